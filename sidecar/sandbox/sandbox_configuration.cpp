@@ -166,6 +166,8 @@ Environment sandbox_environment(const SandboxPlan& plan) {
         {"HOT_BACKUP_HOSTS", host_variable(plan.hosts)},
         {"ERL_LIBS", plan.plugins.string()},
         {"RABBITMQ_BOOT_MODULE", "rabbit_hot_backup_loader"},
+        // RabbitMQ binds its first scheduler to the first core, where the live broker's is.
+        {"RABBITMQ_SCHEDULER_BIND_TYPE", "u"},
         {"RABBITMQ_NODENAME", plan.restored.node},
         {"RABBITMQ_DIST_PORT", std::to_string(plan.ports.distribution)},
         {"RABBITMQ_MNESIA_BASE", plan.directory.string()},

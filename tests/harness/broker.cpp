@@ -92,6 +92,21 @@ void drop_foreign_variables(Environment& environment) {
     }
 }
 
+// The module lies in a directory of its own: the node is to find the rest of the plugin as any
+// does.
+void boot_quickly(const std::filesystem::path& directory, BrokerOptions& options) {
+    const std::string module = "rabbit_hot_backup_quick_boot";
+    for (const auto& file : std::filesystem::recursive_directory_iterator(HOT_BACKUP_PLUGINS_DIR)) {
+        if (file.path().stem() == module) {
+            std::filesystem::create_directory(directory);
+            std::filesystem::copy(file, directory);
+            options.erlang_arguments += " -pz " + directory.string();
+            options.environment.emplace("RABBITMQ_BOOT_MODULE", module);
+            return;
+        }
+    }
+}
+
 }  // namespace
 
 Broker::Broker(BrokerOptions options)
@@ -105,6 +120,10 @@ Broker::Broker(BrokerOptions options)
       node_(options_.node.empty() ? "test" + std::to_string(amqp_port_.number()) + "@" + host_name()
                                   : options_.node),
       cookie_(options_.cookie.empty() ? random_cookie() : options_.cookie) {
+    // Behind a launcher of the test's own there may be another Erlang.
+    if (options_.launcher.empty()) {
+        boot_quickly(files_ / "boot", options_);
+    }
     if (options_.host != nullptr) {
         options_.launcher = options_.host->launcher();
     }
@@ -182,6 +201,8 @@ Environment Broker::node_environment() const {
     }
     environment.merge(client_environment());
     environment.merge(Environment{
+        // Bound, as by default, the first schedulers of all brokers would share the first core.
+        {"RABBITMQ_SCHEDULER_BIND_TYPE", "u"},
         {"RABBITMQ_NODENAME", node_},
         {"RABBITMQ_DIST_PORT", std::to_string(distribution_port_.number())},
         {"RABBITMQ_MNESIA_BASE", data_.string()},

@@ -4,6 +4,7 @@
 
 #include "erlang_port/error.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <thread>
@@ -15,8 +16,10 @@ namespace harness {
 // ...".
 template <class Condition>
 auto wait_for(const std::string& what, std::chrono::milliseconds timeout, Condition&& condition) {
+    constexpr std::chrono::microseconds longest_rest{50'000};
     const auto deadline = std::chrono::steady_clock::now() + timeout;
-    for (;;) {
+    // Asking often takes the processors from what is waited for: the longer it takes, the rarer.
+    for (std::chrono::microseconds rest{5'000};; rest = std::min(rest * 21 / 20, longest_rest)) {
         // Read before asking, so that the condition is asked once more after a long pause of this
         // process.
         const bool last = std::chrono::steady_clock::now() >= deadline;
@@ -28,7 +31,7 @@ auto wait_for(const std::string& what, std::chrono::milliseconds timeout, Condit
                 hot_backup::ErrorCode::failed,
                 "waited " + std::to_string(timeout.count()) + " ms in vain for " + what);
         }
-        std::this_thread::sleep_for(std::chrono::milliseconds(5));
+        std::this_thread::sleep_for(rest);
     }
 }
 

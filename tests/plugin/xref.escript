@@ -20,7 +20,7 @@ main(Ebins) ->
 
 knows_releases(Module) ->
     lists:member(Module, [rabbit_hot_backup_compat, rabbit_hot_backup_declaration,
-                          rabbit_hot_backup_delivery_compat,
+                          rabbit_hot_backup_delivery_compat, rabbit_hot_backup_quick_boot,
                           rabbit_hot_backup_khepri, rabbit_hot_backup_queue_type,
                           rabbit_hot_backup_queue_compat, rabbit_hot_backup_sandbox,
                           rabbit_hot_backup_revival, rabbit_hot_backup_last_member, rabbit_hot_backup_salvage,

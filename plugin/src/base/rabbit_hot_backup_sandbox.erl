@@ -12,6 +12,7 @@
 
 -spec boot() -> ok.
 boot() ->
+    ok = rabbit_hot_backup_quick_boot:load(),
     %% Of a classic queue: takes and returns its state; else it would start the timer.
     ok = disarm(rabbit_amqqueue_process, ensure_expiry_timer),
     %% Of a quorum queue: what it returns is not looked at; else it would start a process that
