@@ -41,11 +41,20 @@ target_link_libraries(hot_backup_engine
 add_subdirectory(transfer)
 
 add_executable(rabbitmq-hot-backup
+    # These include CLI11: side by side, it is compiled once.
+    cli/arguments.cpp
+    cli/create_options.cpp
+    cli/key_command.cpp
+    cli/messages_options.cpp
+    cli/parser.cpp
+    cli/restore_options.cpp
+    cli/show_options.cpp
+    cli/upkeep_options.cpp
+
     cli/main.cpp
     cli/absent_files.cpp
     cli/archive_command.cpp
     cli/argument_checks.cpp
-    cli/arguments.cpp
     cli/choose_backup.cpp
     cli/choose_repository.cpp
     cli/cluster_output.cpp
@@ -55,7 +64,6 @@ add_executable(rabbitmq-hot-backup
     cli/create_cluster_command.cpp
     cli/create_command.cpp
     cli/create_from_directory.cpp
-    cli/create_options.cpp
     cli/created_backup.cpp
     cli/definitions_command.cpp
     cli/delete_command.cpp
@@ -65,14 +73,12 @@ add_executable(rabbitmq-hot-backup
     cli/given_keys.cpp
     cli/help_text.cpp
     cli/import_command.cpp
-    cli/key_command.cpp
     cli/line_reader.cpp
     cli/list_command.cpp
     cli/list_part.cpp
     cli/list_stamp.cpp
     cli/marks_output.cpp
     cli/messages_command.cpp
-    cli/messages_options.cpp
     cli/moment.cpp
     cli/neighbour_check.cpp
     cli/node_access.cpp
@@ -81,20 +87,17 @@ add_executable(rabbitmq-hot-backup
     cli/ordered_backup.cpp
     cli/output.cpp
     cli/output_file.cpp
-    cli/parser.cpp
     cli/protect_command.cpp
     cli/prune_command.cpp
     cli/quantity.cpp
     cli/recovery_forecast.cpp
     cli/restore_command.cpp
     cli/restore_into_command.cpp
-    cli/restore_options.cpp
     cli/restored_node.cpp
     cli/sandbox_options.cpp
     cli/show_cluster.cpp
     cli/show_command.cpp
     cli/show_list.cpp
-    cli/show_options.cpp
     cli/show_queues.cpp
     cli/start_steps.cpp
     cli/store_environment.cpp
@@ -103,7 +106,6 @@ add_executable(rabbitmq-hot-backup
     cli/text_filter.cpp
     cli/transfer_ends.cpp
     cli/transfer_output.cpp
-    cli/upkeep_options.cpp
     cli/usage_error.cpp
     cli/verify_command.cpp
     cli/verify_stored.cpp

@@ -2,41 +2,63 @@
 include(watched_test.cmake)
 find_package(Catch2 2.13 REQUIRED)
 
+# Code of tests takes longer to optimize than to run.
+add_compile_options(-Og)
+add_compile_definitions(CATCH_CONFIG_FAST_COMPILE)
+set(CMAKE_UNITY_BUILD ON)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
+
 add_library(catch_main STATIC harness/catch_main.cpp)
 target_link_libraries(catch_main PUBLIC Catch2::Catch2)
-
-# Catch2 2 is one large header: compiled once, it saves several seconds for each file of tests.
-add_library(catch_header STATIC harness/catch_header.cpp)
-target_link_libraries(catch_header PRIVATE hot_backup_flags Catch2::Catch2)
-target_precompile_headers(catch_header PRIVATE <catch2/catch.hpp>)
 
 # What the sanitized build needs: tests/run.sh builds nothing else there.
 add_custom_target(unit_tests)
 
-# add_hot_backup_test(NAME LABEL label SOURCES file... [LIBRARIES target...] [ARGUMENTS argument...] [TIMEOUT seconds] [OPTIMIZED])
+# add_hot_backup_test(NAME LABEL label SOURCES file... [LIBRARIES target...] [WITHOUT tag] [TIMEOUT seconds] [OPTIMIZED])
 #
-# One executable is one ctest test. A unit test is built and run with sanitizers only, where that is what the build is for; OPTIMIZED: in the
-# release build, too, because it plays fewer rounds with sanitizers.
+# A suite: one process that runs the cases of these files, but for those with the tag. NAME is also a target that builds it.
+#
+# The suites of a folder that have one label share an executable, FOLDER_LABEL, whose files are compiled a dozen at once. So each
+# NAME_test.cpp keeps its names in a namespace NAME_cases.
+#
+# A unit test is built and run with sanitizers only. OPTIMIZED: in the release build, too, where it plays more rounds.
 function(add_hot_backup_test name)
-    cmake_parse_arguments(PARSE_ARGV 1 test "OPTIMIZED" "LABEL;TIMEOUT" "SOURCES;LIBRARIES;ARGUMENTS")
+    cmake_parse_arguments(PARSE_ARGV 1 test "OPTIMIZED" "LABEL;TIMEOUT;WITHOUT" "SOURCES;LIBRARIES")
     if(NOT DEFINED test_TIMEOUT)
         set(test_TIMEOUT 300)
     endif()
-    add_executable(${name} ${test_SOURCES})
-    target_link_libraries(${name} PRIVATE hot_backup_flags catch_main test_harness ${test_LIBRARIES})
-    target_precompile_headers(${name} REUSE_FROM catch_header)
-    if(test_LABEL STREQUAL "unit")
-        if(HOT_BACKUP_SANITIZE)
-            add_dependencies(unit_tests ${name})
-        elseif(test_OPTIMIZED)
-            set(test_LABEL optimized)
-        else()
-            set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL TRUE)
-        endif()
-    elseif(test_LABEL STREQUAL "integration")
-        add_dependencies(${name} rabbitmq-hot-backup hot_backup_plugin)
+    if(test_OPTIMIZED AND NOT HOT_BACKUP_SANITIZE)
+        set(test_LABEL optimized)
     endif()
-    add_watched_test(${name} ${test_LABEL} ${test_TIMEOUT} $<TARGET_FILE:${name}> --durations yes ${test_ARGUMENTS})
+
+    get_filename_component(folder ${CMAKE_CURRENT_SOURCE_DIR} NAME)
+    set(executable ${folder}_${test_LABEL})
+    if(NOT TARGET ${executable})
+        add_executable(${executable})
+        target_link_libraries(${executable} PRIVATE hot_backup_flags catch_main test_harness)
+        if(test_LABEL STREQUAL "unit")
+            set_target_properties(${executable} PROPERTIES EXCLUDE_FROM_ALL TRUE)
+            add_dependencies(unit_tests ${executable})
+        elseif(test_LABEL STREQUAL "optimized")
+            target_compile_options(${executable} PRIVATE -O2)
+        elseif(test_LABEL STREQUAL "integration")
+            add_dependencies(${executable} rabbitmq-hot-backup hot_backup_plugin)
+        endif()
+    endif()
+    target_sources(${executable} PRIVATE ${test_SOURCES})
+    target_link_libraries(${executable} PRIVATE ${test_LIBRARIES})
+    add_custom_target(${name} DEPENDS ${executable})
+
+    # Catch2 tags each case with the name of its file. Hidden cases stay hidden.
+    set(cases ${test_SOURCES})
+    list(FILTER cases INCLUDE REGEX "_test[.]cpp$")
+    list(TRANSFORM cases REPLACE "(.*)[.]cpp" "[#\\1]~[.]")
+    if(test_WITHOUT)
+        list(TRANSFORM cases APPEND "~[${test_WITHOUT}]")
+    endif()
+    list(JOIN cases "," cases)
+    add_watched_test(${name} ${test_LABEL} ${test_TIMEOUT}
+        $<TARGET_FILE:${executable}> --durations yes --warn NoTests --filenames-as-tags ${cases})
 endfunction()
 
 foreach(directory erlang_port protocol repository object_store storage capture definitions restore engine transfer cli plugin harness tools integration sandbox management schedule exactness install ui bench)

@@ -1,29 +1,28 @@
-# Benchmarks are programs of their own, not tests: they take minutes and want the machine for themselves.
+# Benchmarks are a program of their own, not tests: they take minutes and want the machine for themselves.
 find_package(CLI11 2.1 REQUIRED)
 
-function(add_benchmark name)
-    add_executable(bench_${name} ${name}.cpp steps.cpp ${ARGN})
-    target_link_libraries(bench_${name} PRIVATE test_tools hot_backup_repository CLI11::CLI11)
-    add_dependencies(bench_${name} rabbitmq-hot-backup hot_backup_plugin)
-endfunction()
+add_library(bench_support STATIC load.cpp memory_watch.cpp publisher.cpp steps.cpp)
+target_link_libraries(bench_support PUBLIC test_tools)
 
-add_benchmark(metadata memory_watch.cpp)
-add_benchmark(changes)
-add_benchmark(cluster)
-target_compile_definitions(bench_changes
-    PRIVATE CHANGES_PROBE="${CMAKE_CURRENT_SOURCE_DIR}/changes_probe.erl")
-add_benchmark(pause load.cpp publisher.cpp)
-add_benchmark(indexes publisher.cpp)
-add_benchmark(copy load.cpp publisher.cpp)
-add_benchmark(compression publisher.cpp)
-add_benchmark(copies)
-add_benchmark(encryption publisher.cpp)
-add_benchmark(increments load.cpp publisher.cpp)
-add_benchmark(plan)
-add_benchmark(transfer)
-target_link_libraries(bench_transfer PRIVATE transfer_support)
-add_benchmark(restore load.cpp publisher.cpp)
-add_benchmark(backups)
-target_link_libraries(bench_backups PRIVATE engine_test_support)
-add_benchmark(store load.cpp publisher.cpp)
-target_link_libraries(bench_store PRIVATE repository_test_support)
+add_executable(bench
+    backups.cpp
+    changes.cpp
+    cluster.cpp
+    compression.cpp
+    copies.cpp
+    copy.cpp
+    encryption.cpp
+    increments.cpp
+    indexes.cpp
+    metadata.cpp
+    pause.cpp
+    plan.cpp
+    restore.cpp
+    store.cpp
+    transfer.cpp
+    main.cpp)
+target_link_libraries(bench
+    PRIVATE bench_support engine_test_support repository_test_support transfer_support CLI11::CLI11)
+target_compile_definitions(bench PRIVATE CHANGES_PROBE="${CMAKE_CURRENT_SOURCE_DIR}/changes_probe.erl")
+set_target_properties(bench PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+add_dependencies(bench rabbitmq-hot-backup hot_backup_plugin)

@@ -14,9 +14,10 @@
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
-#include <iostream>
 #include <string>
 #include <vector>
+
+namespace backups_bench {
 
 namespace {
 
@@ -144,7 +145,7 @@ void measure_backups(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures what many queues and many backups cost");
     app.add_option("--queues", options.queues, "0: leave that out")->capture_default_str();
@@ -153,16 +154,13 @@ int main(int argc, char** argv) {
     app.add_option("--backups", options.backups, "0: leave that out")->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        if (options.queues > 0) {
-            measure_queues(options);
-        }
-        if (options.backups > 0) {
-            measure_backups(options);
-        }
-        return 0;
-    } catch (const std::exception& error) {
-        std::cerr << "bench_backups: " << error.what() << '\n';
-        return 2;
+    if (options.queues > 0) {
+        measure_queues(options);
     }
+    if (options.backups > 0) {
+        measure_backups(options);
+    }
+    return 0;
 }
+
+}  // namespace backups_bench

@@ -15,10 +15,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
-#include <iostream>
 #include <string>
 #include <thread>
 #include <vector>
+
+namespace changes_bench {
 
 namespace {
 
@@ -136,7 +137,7 @@ int run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures how long a backup keeps metadata from being changed");
     app.add_option("--queues", options.size.queues)->capture_default_str();
@@ -144,10 +145,7 @@ int main(int argc, char** argv) {
     app.add_option("--rounds", options.rounds)->capture_default_str();
     app.add_flag("--khepri", options.khepri, "Have RabbitMQ 4.0 to 4.2 use Khepri.");
     CLI11_PARSE(app, argc, argv);
-    try {
-        return run(options);
-    } catch (const std::exception& error) {
-        std::cerr << "bench_changes: " << error.what() << '\n';
-        return 2;
-    }
+    return run(options);
 }
+
+}  // namespace changes_bench

@@ -16,9 +16,10 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
-#include <iostream>
 #include <string>
 #include <vector>
+
+namespace cluster_bench {
 
 namespace {
 
@@ -94,7 +95,7 @@ bool measure(std::size_t nodes, double delay, int rounds) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Pauses of a cluster for a backup.");
     app.add_option("--nodes", options.nodes, "Sizes of clusters.")->capture_default_str();
@@ -105,17 +106,14 @@ int main(int argc, char** argv) {
         ->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        bool kept = true;
-        for (const auto nodes : options.nodes) {
-            kept = measure(nodes, options.rounds) && kept;
-            for (const auto delay : options.delays) {
-                kept = (delay <= 0 || measure(nodes, delay, options.rounds)) && kept;
-            }
+    bool kept = true;
+    for (const auto nodes : options.nodes) {
+        kept = measure(nodes, options.rounds) && kept;
+        for (const auto delay : options.delays) {
+            kept = (delay <= 0 || measure(nodes, delay, options.rounds)) && kept;
         }
-        return kept ? 0 : 1;
-    } catch (const std::exception& error) {
-        std::cerr << error.what() << std::endl;
-        return 1;
     }
+    return kept ? 0 : 1;
 }
+
+}  // namespace cluster_bench

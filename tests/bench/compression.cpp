@@ -15,10 +15,11 @@
 #include <array>
 #include <cstdio>
 #include <filesystem>
-#include <iostream>
 #include <random>
 #include <string>
 #include <vector>
+
+namespace compression_bench {
 
 namespace {
 
@@ -175,16 +176,13 @@ int run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures what compression costs a backup and a restore");
     app.add_option("--megabytes", options.megabytes)->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        return run(options);
-    } catch (const std::exception& error) {
-        std::cerr << "bench_compression: " << error.what() << '\n';
-        return 2;
-    }
+    return run(options);
 }
+
+}  // namespace compression_bench

@@ -17,6 +17,8 @@
 #include <string>
 #include <vector>
 
+namespace copies_bench {
+
 namespace {
 
 namespace fs = std::filesystem;
@@ -72,7 +74,7 @@ void print(const char* what, const std::vector<double>& seconds, std::size_t meg
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     std::size_t megabytes = 1000;
     int rounds = 5;
     CLI::App app("Copies of a repository.");
@@ -108,3 +110,5 @@ int main(int argc, char** argv) {
     print("copy of the next backup", next, megabytes);
     return 0;
 }
+
+}  // namespace copies_bench

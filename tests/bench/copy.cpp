@@ -13,9 +13,10 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <iostream>
 #include <string>
 #include <vector>
+
+namespace copy_bench {
 
 namespace {
 
@@ -99,16 +100,13 @@ int run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures the copy of a node's messages against tar");
     app.add_option("--megabytes", options.megabytes)->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        return run(options);
-    } catch (const std::exception& error) {
-        std::cerr << "bench_copy: " << error.what() << '\n';
-        return 2;
-    }
+    return run(options);
 }
+
+}  // namespace copy_bench

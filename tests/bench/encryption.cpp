@@ -14,11 +14,12 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <iostream>
 #include <map>
 #include <random>
 #include <string>
 #include <vector>
+
+namespace encryption_bench {
 
 namespace {
 
@@ -113,16 +114,13 @@ int run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures what encryption costs a backup and a verification");
     app.add_option("--megabytes", options.megabytes)->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        return run(options);
-    } catch (const std::exception& error) {
-        std::cerr << "bench_encryption: " << error.what() << '\n';
-        return 2;
-    }
+    return run(options);
 }
+
+}  // namespace encryption_bench

@@ -9,8 +9,9 @@
 #include <CLI/CLI.hpp>
 
 #include <cstdio>
-#include <iostream>
 #include <string>
+
+namespace increments_bench {
 
 namespace {
 
@@ -79,7 +80,7 @@ void run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures backups that are built upon each other");
     app.add_option("--megabytes", options.megabytes)->capture_default_str();
@@ -87,11 +88,8 @@ int main(int argc, char** argv) {
     app.add_option("--new", options.new_megabytes)->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        run(options);
-        return 0;
-    } catch (const std::exception& error) {
-        std::cerr << "bench_increments: " << error.what() << '\n';
-        return 2;
-    }
+    run(options);
+    return 0;
 }
+
+}  // namespace increments_bench

@@ -17,11 +17,12 @@
 #include <exception>
 #include <filesystem>
 #include <functional>
-#include <iostream>
 #include <sstream>
 #include <string>
 #include <thread>
 #include <vector>
+
+namespace indexes_bench {
 
 namespace {
 
@@ -215,7 +216,7 @@ bool run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures the pause of a node with many active classic queues");
     app.add_option("--queues", options.queues)->capture_default_str();
@@ -225,10 +226,7 @@ int main(int argc, char** argv) {
         ->capture_default_str();
     app.add_option("--beside", options.beside, "another build of the program, for comparison");
     CLI11_PARSE(app, argc, argv);
-    try {
-        return run(options) ? 0 : 1;
-    } catch (const std::exception& error) {
-        std::cerr << "bench_indexes: " << error.what() << '\n';
-        return 2;
-    }
+    return run(options) ? 0 : 1;
 }
+
+}  // namespace indexes_bench

@@ -19,9 +19,10 @@
 #include <algorithm>
 #include <cstdio>
 #include <functional>
-#include <iostream>
 #include <string>
 #include <vector>
+
+namespace metadata_bench {
 
 namespace {
 
@@ -183,17 +184,14 @@ int run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures metadata backups against the broker's own means");
     app.add_option("--queues", options.size.queues)->capture_default_str();
     app.add_option("--bindings", options.size.bindings)->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        return run(options);
-    } catch (const std::exception& error) {
-        std::cerr << "bench_metadata: " << error.what() << '\n';
-        return 2;
-    }
+    return run(options);
 }
+
+}  // namespace metadata_bench

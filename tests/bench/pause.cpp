@@ -16,10 +16,11 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <iostream>
 #include <string>
 #include <thread>
 #include <vector>
+
+namespace pause_bench {
 
 namespace {
 
@@ -172,7 +173,7 @@ void print_throughput(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures the pause of a backup and what clients feel of it");
     app.add_option("--queues", options.queues)->capture_default_str();
@@ -181,13 +182,10 @@ int main(int argc, char** argv) {
     app.add_option("--load", options.load, "bytes a second")->capture_default_str();
     app.add_option("--copied", options.copied_megabytes, "megabytes")->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        bool kept = by_queues(options);
-        kept &= by_messages(options);
-        print_throughput(options);
-        return kept ? 0 : 1;
-    } catch (const std::exception& error) {
-        std::cerr << "bench_pause: " << error.what() << '\n';
-        return 2;
-    }
+    bool kept = by_queues(options);
+    kept &= by_messages(options);
+    print_throughput(options);
+    return kept ? 0 : 1;
 }
+
+}  // namespace pause_bench

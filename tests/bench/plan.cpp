@@ -11,9 +11,10 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
-#include <iostream>
 #include <string>
 #include <vector>
+
+namespace plan_bench {
 
 namespace {
 
@@ -73,17 +74,14 @@ int run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures how long a live restore plans");
     app.add_option("--queues", options.queues)->capture_default_str();
     app.add_option("--policies", options.policies)->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        return run(options);
-    } catch (const std::exception& error) {
-        std::cerr << "bench_plan: " << error.what() << '\n';
-        return 2;
-    }
+    return run(options);
 }
+
+}  // namespace plan_bench

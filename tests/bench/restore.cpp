@@ -13,9 +13,10 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <iostream>
 #include <string>
 #include <vector>
+
+namespace restore_bench {
 
 namespace {
 
@@ -103,16 +104,13 @@ int run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures a restore against a copy and a pass with a checksum");
     app.add_option("--megabytes", options.megabytes)->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        return run(options);
-    } catch (const std::exception& error) {
-        std::cerr << "bench_restore: " << error.what() << '\n';
-        return 2;
-    }
+    return run(options);
 }
+
+}  // namespace restore_bench

@@ -10,8 +10,9 @@
 #include <CLI/CLI.hpp>
 
 #include <cstdio>
-#include <iostream>
 #include <string>
+
+namespace store_bench {
 
 namespace {
 
@@ -74,21 +75,18 @@ void measure_list(const Options& options, const harness::S3Server& server) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures a repository in a store of objects");
     app.add_option("--megabytes", options.megabytes)->capture_default_str();
     app.add_option("--backups", options.backups)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        if (harness::S3Server::is_installed()) {
-            const harness::S3Server server;
-            measure_node(options, server);
-            measure_list(options, server);
-        }
-        return 0;
-    } catch (const std::exception& error) {
-        std::cerr << "bench_store: " << error.what() << '\n';
-        return 2;
+    if (harness::S3Server::is_installed()) {
+        const harness::S3Server server;
+        measure_node(options, server);
+        measure_list(options, server);
     }
+    return 0;
 }
+
+}  // namespace store_bench

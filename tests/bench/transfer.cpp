@@ -20,13 +20,14 @@
 #include <cstdio>
 #include <exception>
 #include <fstream>
-#include <iostream>
 #include <iterator>
 #include <optional>
 #include <sstream>
 #include <stdexcept>
 #include <string>
 #include <vector>
+
+namespace transfer_bench {
 
 namespace {
 
@@ -211,17 +212,14 @@ int run(const Options& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures how fast messages get into a live broker");
     app.add_option("--messages", options.messages)->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     app.add_option("--type", options.types)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
-    try {
-        return run(options);
-    } catch (const std::exception& error) {
-        std::cerr << "bench_transfer: " << error.what() << '\n';
-        return 2;
-    }
+    return run(options);
 }
+
+}  // namespace transfer_bench

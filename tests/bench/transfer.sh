@@ -5,5 +5,5 @@ export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/../.."
 sh tests/packages.sh
 cmake --preset release > /dev/null
-cmake --build --preset release --target bench_transfer -j "$(nproc)"
-exec build/release/tests/bench/bench_transfer "$@"
+cmake --build --preset release --target bench -j "$(nproc)"
+exec build/release/tests/bench/bench transfer "$@"

@@ -11,6 +11,8 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+namespace earlier_files_cases {
+
 using namespace capture_test;
 using hot_backup::FileEntry;
 
@@ -384,3 +386,5 @@ TEST_CASE("before a copy it is known how much of it is there already") {
     CHECK(left.memory_bytes + left.tail_bytes == 8 * block + 7);
     CHECK(left.known_bytes == 8 * block);
 }
+
+}  // namespace earlier_files_cases

@@ -5,6 +5,8 @@
 
 #include <string>
 
+namespace file_rules_cases {
+
 using namespace hot_backup;
 
 TEST_CASE("each kind of file has the rule of who writes it") {
@@ -116,3 +118,5 @@ TEST_CASE("the index of a Raft segment ends where its header says") {
         CHECK_FALSE(raft_index_end(header));
     }
 }
+
+}  // namespace file_rules_cases

@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace interleavings_rules_cases {
+
 using namespace capture_test;
 using mutator::make_symlink;
 using mutator::remove_file;
@@ -148,3 +150,5 @@ TEST_CASE("segments of a Raft log") {
         play_everywhere(scenario);
     }
 }
+
+}  // namespace interleavings_rules_cases

@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace interleavings_cases {
+
 using namespace capture_test;
 using mutator::change_mode;
 using mutator::make_directory;
@@ -373,3 +375,5 @@ TEST_CASE("names that become something else") {
         play_everywhere(scenario);
     }
 }
+
+}  // namespace interleavings_cases

@@ -9,6 +9,8 @@
 #include <atomic>
 #include <thread>
 
+namespace live_copy_errors_cases {
+
 using namespace capture_test;
 using namespace std::chrono_literals;
 using hot_backup::CopyOptions;
@@ -174,3 +176,5 @@ TEST_CASE("the steps of a copy have an order") {
     copy.finish();
     CHECK_THROWS_AS(copy->take_entries(), Error);
 }
+
+}  // namespace live_copy_errors_cases

@@ -8,6 +8,8 @@
 
 #include <thread>
 
+namespace live_copy_events_cases {
+
 using namespace capture_test;
 using namespace std::chrono_literals;
 using hot_backup::CopyOptions;
@@ -195,3 +197,5 @@ TEST_CASE("in a walk, events do not run over") {
     CHECK(copy.cut().outcome == Outcome::captured);
     CHECK(difference(node.image(), copy.finish()) == "");
 }
+
+}  // namespace live_copy_events_cases

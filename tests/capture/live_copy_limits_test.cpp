@@ -12,6 +12,8 @@
 #include <system_error>
 #include <thread>
 
+namespace live_copy_limits_cases {
+
 using namespace capture_test;
 using namespace std::chrono_literals;
 using hot_backup::CopyOptions;
@@ -296,3 +298,5 @@ TEST_CASE("a file of any size takes little memory") {
     CHECK(copy.cut(LiveCopy::Clock::now() + 60s).files == 0);
     CHECK(most < before + (std::uint64_t{16} << 20));
 }
+
+}  // namespace live_copy_limits_cases

@@ -10,6 +10,8 @@
 
 #include <algorithm>
 
+namespace live_copy_cases {
+
 using namespace capture_test;
 using hot_backup::Cut;
 using hot_backup::Pass;
@@ -585,3 +587,5 @@ TEST_CASE("files that come and go all the time are not kept in mind") {
     CHECK(taken == 10);
     CHECK(tree.dirty_files().size() == 1);
 }
+
+}  // namespace live_copy_cases

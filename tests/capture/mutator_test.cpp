@@ -16,6 +16,8 @@
 #include <iostream>
 #include <map>
 
+namespace mutator_cases {
+
 using namespace hot_backup;
 using namespace capture_test;
 using Outcome = Cut::Outcome;
@@ -204,3 +206,5 @@ TEST_CASE("an image of thousands of files is exact") {
 TEST_CASE("an image in a repository is exact") {
     play_all({.destination = [] { return std::make_unique<InRepository>(); }}, rounds_here(24));
 }
+
+}  // namespace mutator_cases

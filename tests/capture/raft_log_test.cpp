@@ -8,6 +8,8 @@
 
 #include <vector>
 
+namespace raft_log_cases {
+
 using namespace capture_test;
 using namespace hot_backup;
 
@@ -97,3 +99,5 @@ TEST_CASE("what does not begin as a log has no such end") {
     CHECK_FALSE(Log("RAWA\x02" + raft_entry("data")).end());
     CHECK_FALSE(Log("RASG\x01" + raft_entry("data")).end());
 }
+
+}  // namespace raft_log_cases

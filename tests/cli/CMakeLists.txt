@@ -3,19 +3,16 @@ add_hot_backup_test(cli.commands
     LABEL unit
     SOURCES commands_test.cpp
     LIBRARIES engine_test_support)
-add_dependencies(cli.commands rabbitmq-hot-backup)
 
 add_hot_backup_test(cli.show
     LABEL unit
     SOURCES show_test.cpp
     LIBRARIES hot_backup_engine snapshot_builder)
-add_dependencies(cli.show rabbitmq-hot-backup)
 
 add_hot_backup_test(cli.show_list
     LABEL unit
     SOURCES show_list_test.cpp
     LIBRARIES hot_backup_engine snapshot_builder)
-add_dependencies(cli.show_list rabbitmq-hot-backup)
 
 add_hot_backup_test(cli.output
     LABEL unit
@@ -36,14 +33,12 @@ add_hot_backup_test(cli.usage
     LABEL unit
     SOURCES usage_test.cpp samples.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/usage_error.cpp
     LIBRARIES hot_backup_engine snapshot_builder repository_test_support)
-add_dependencies(cli.usage rabbitmq-hot-backup)
 
 add_hot_backup_test(cli.configured_repository
     LABEL unit
     SOURCES configured_repository_test.cpp samples.cpp
         ${PROJECT_SOURCE_DIR}/sidecar/cli/configured_repository.cpp
     LIBRARIES hot_backup_engine snapshot_builder repository_test_support)
-add_dependencies(cli.configured_repository rabbitmq-hot-backup)
 
 add_hot_backup_test(cli.node_repository
     LABEL integration
@@ -55,6 +50,6 @@ foreach(name IN ITEMS archive at cluster copy diff key list marks prune relative
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp
         LIBRARIES hot_backup_engine snapshot_builder repository_test_support)
-    add_dependencies(cli.${name} rabbitmq-hot-backup)
 endforeach()
-target_compile_definitions(cli.released PRIVATE RELEASED_REPOSITORIES="${CMAKE_CURRENT_SOURCE_DIR}/released")
+target_compile_definitions(cli_unit PRIVATE RELEASED_REPOSITORIES="${CMAKE_CURRENT_SOURCE_DIR}/released")
+add_dependencies(cli_unit rabbitmq-hot-backup)

@@ -10,6 +10,8 @@
 
 #include <csignal>
 
+namespace archive_cases {
+
 using namespace hot_backup;
 using namespace cli_test;
 using Catch::Contains;
@@ -187,3 +189,5 @@ TEST_CASE("an error is a frame: the first one, or after an early end of the tar"
     }
     CHECK(sent < nlohmann::json::parse(frames.front())["bytes"].get<std::size_t>());
 }
+
+}  // namespace archive_cases

@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace at_cases {
+
 using namespace hot_backup;
 using namespace cli_test;
 using Catch::Contains;
@@ -113,3 +115,5 @@ TEST_CASE("a backup that cannot be read and may be the one is named") {
     CHECK(hours.run({"show", "--at", "2026-11-22T09:30:00Z"}).line("passed_over").is_null());
     CHECK(hours.run({"show", "--at", "2026-11-22T07:30:00Z"}).line("passed_over").is_null());
 }
+
+}  // namespace at_cases

@@ -8,6 +8,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace cluster_cases {
+
 using namespace hot_backup;
 using namespace cli_test;
 using Catch::Contains;
@@ -278,3 +280,5 @@ TEST_CASE("an archive has all parts, or one with the manifest of the whole") {
     CHECK(whole.exit_code == 0);
     CHECK(states(whole.line("summary")) == nlohmann::json{"whole", "whole"});
 }
+
+}  // namespace cluster_cases

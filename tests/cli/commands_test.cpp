@@ -16,6 +16,8 @@
 #include <fstream>
 #include <iterator>
 
+namespace commands_cases {
+
 using namespace hot_backup;
 using Catch::Contains;
 using harness::run_cli;
@@ -400,3 +402,5 @@ TEST_CASE("a repository that a living process writes to is locked, one of a dead
     CHECK(run_cli({"delete", id, "-r", repository}).exit_code == 0);
     CHECK_FALSE(std::filesystem::exists(repository / "lock"));
 }
+
+}  // namespace commands_cases

@@ -10,6 +10,8 @@
 
 #include <fstream>
 
+namespace configured_repository_cases {
+
 using namespace hot_backup;
 using namespace cli_test;
 using Catch::Contains;
@@ -203,3 +205,5 @@ TEST_CASE("a user who may not read the configuration is told") {
     fs::permissions(path, fs::perms::owner_all);
     CHECK(configured.unread == std::vector{path});
 }
+
+}  // namespace configured_repository_cases

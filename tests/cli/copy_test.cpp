@@ -10,6 +10,8 @@
 
 #include <csignal>
 
+namespace copy_cases {
+
 using namespace hot_backup;
 using namespace cli_test;
 using Catch::Contains;
@@ -182,3 +184,5 @@ TEST_CASE("a part of a cluster's backup is not copied by itself") {
     CHECK(list(files / "t") == std::vector<std::string>{cluster});
     CHECK(run_cli({"verify", "--all", "-r", files / "t"}).exit_code == 0);
 }
+
+}  // namespace copy_cases

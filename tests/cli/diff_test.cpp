@@ -9,6 +9,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace diff_cases {
+
 using namespace hot_backup;
 using namespace snapshot_builder;
 using Catch::Contains;
@@ -199,3 +201,5 @@ TEST_CASE("backups of a cluster are compared by the part with the metadata") {
     CHECK(diff.exit_code == 0);
     CHECK(diff.line("summary")["from"] == cid);
 }
+
+}  // namespace diff_cases

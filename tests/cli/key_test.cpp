@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace key_cases {
+
 using namespace hot_backup;
 using namespace cli_test;
 using Catch::Contains;
@@ -179,3 +181,5 @@ TEST_CASE("a repository that is there is not begun again") {
                    Contains("is not encrypted"));
     }
 }
+
+}  // namespace key_cases

@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace list_cases {
+
 using namespace hot_backup;
 using namespace cli_test;
 using harness::run_cli;
@@ -184,3 +186,5 @@ TEST_CASE("the list says where the manifests are") {
     }
     CHECK(found == 2);
 }
+
+}  // namespace list_cases

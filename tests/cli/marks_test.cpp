@@ -8,6 +8,8 @@
 #include <unistd.h>
 #include <catch2/catch.hpp>
 
+namespace marks_cases {
+
 using namespace hot_backup;
 using namespace cli_test;
 using Catch::Contains;
@@ -184,3 +186,5 @@ TEST_CASE("a mark that cannot be written is a warning of verify, a mark of booti
                Contains("differs, 2 differences; 41.1 MB in 52.0 s, version 0.1.0, RabbitMQ "
                         "3.10.8"));
 }
+
+}  // namespace marks_cases

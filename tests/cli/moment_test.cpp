@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace moment_cases {
+
 using namespace hot_backup;
 using Catch::Contains;
 
@@ -112,3 +114,5 @@ TEST_CASE("a moment is printed as it can be typed again") {
     CHECK(span_text(7500s) == "2 h 5 min");
     CHECK(span_text(76h) == "3 d 4 h");
 }
+
+}  // namespace moment_cases

@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace node_repository_cases {
+
 using namespace harness;
 
 namespace {
@@ -101,3 +103,5 @@ TEST_CASE("create, list, show and restore use the node's repository, running and
     broker.stop();
     check_commands(broker, broker.repository());
 }
+
+}  // namespace node_repository_cases

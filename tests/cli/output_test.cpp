@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace output_cases {
+
 using namespace hot_backup;
 using namespace std::chrono_literals;
 
@@ -60,3 +62,5 @@ TEST_CASE("the pace of a phase is that of its own progress") {
     pace.begin(begin + 1h, 0);
     CHECK(pace.bytes_per_second(begin + 1h + 1s, 5) == 5U);
 }
+
+}  // namespace output_cases

@@ -9,6 +9,8 @@
 
 #include <csignal>
 
+namespace prune_cases {
+
 using namespace hot_backup;
 using namespace cli_test;
 using Catch::Contains;
@@ -208,3 +210,5 @@ TEST_CASE("prune that is killed at any moment leaves whole backups only") {
         CHECK(posix_file_system().list(repository / "packs").size() == 2);
     }
 }
+
+}  // namespace prune_cases

@@ -7,6 +7,8 @@
 #include <random>
 #include <string>
 
+namespace quantity_cases {
+
 using namespace hot_backup;
 using namespace std::chrono_literals;
 
@@ -134,3 +136,5 @@ TEST_CASE("a text of random characters is refused, or is within the bounds") {
     }
     CHECK(taken > 100);
 }
+
+}  // namespace quantity_cases

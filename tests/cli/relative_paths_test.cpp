@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace relative_paths_cases {
+
 using namespace cli_test;
 using harness::CliResult;
 
@@ -66,3 +68,5 @@ TEST_CASE("--target-dir may be a bare name, also of what is moved aside") {
     run_in(files.path(), {"restore", "--target-dir", "node/", "--force"});
     CHECK(read_file(files / "node" / "0.rdq") == "messages");
 }
+
+}  // namespace relative_paths_cases

@@ -17,6 +17,8 @@
 #include <fstream>
 #include <set>
 
+namespace released_cases {
+
 using namespace cli_test;
 using harness::CliResult;
 using nlohmann::json;
@@ -358,3 +360,5 @@ TEST_CASE("what released programs wrote is copied as it is") {
         }
     }
 }
+
+}  // namespace released_cases

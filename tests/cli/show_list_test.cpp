@@ -9,6 +9,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace show_list_cases {
+
 using namespace hot_backup;
 using namespace snapshot_builder;
 using Catch::Contains;
@@ -229,3 +231,5 @@ TEST_CASE("what the last verification found is kept, and latest passes over what
     CHECK(verified.exit_code == 3);
     CHECK_THAT(verified.output, Contains("\"what\":\"manifest\"") && Contains(older));
 }
+
+}  // namespace show_list_cases

@@ -13,6 +13,8 @@
 #include <algorithm>
 #include <sstream>
 
+namespace show_cases {
+
 using namespace hot_backup;
 using namespace snapshot_builder;
 using Catch::Contains;
@@ -287,3 +289,5 @@ TEST_CASE("a pause and a rate that make no sense are wrong usage") {
         CHECK(create("--rate-limit", rate) != 2);
     }
 }
+
+}  // namespace show_cases

@@ -9,6 +9,8 @@
 
 #include <random>
 
+namespace usage_cases {
+
 using namespace hot_backup;
 using Catch::Contains;
 using harness::run_cli;
@@ -171,3 +173,5 @@ TEST_CASE("a reader that has seen enough is no error") {
         CHECK(cli_test::read_file(pipe / "code") == "1\n");
     }
 }
+
+}  // namespace usage_cases

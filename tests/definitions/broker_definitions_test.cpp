@@ -14,6 +14,8 @@
 #include <string>
 #include <vector>
 
+namespace broker_definitions_cases {
+
 using namespace hot_backup;
 using namespace harness;
 using nlohmann::json;
@@ -144,3 +146,5 @@ TEST_CASE("definitions equal the broker's export, and a fresh node takes them") 
     }
     check_equal(taken, expected);
 }
+
+}  // namespace broker_definitions_cases

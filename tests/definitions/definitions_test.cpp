@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+namespace definitions_cases {
+
 using namespace hot_backup;
 using namespace snapshot_builder;
 using erlang::atom;
@@ -377,3 +379,5 @@ TEST_CASE("a Khepri snapshot gives the same definitions, without what is not dur
     CHECK(document["queues"][0]["type"] == "quorum");
     CHECK(document["bindings"].size() == 2);
 }
+
+}  // namespace definitions_cases

@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+namespace json_writer_cases {
+
 using namespace hot_backup;
 using erlang::atom;
 using erlang::binary;
@@ -122,3 +124,5 @@ TEST_CASE("an integer of any sensible length is written, a longer one is an erro
         CHECK_FALSE(error.hint().empty());
     }
 }
+
+}  // namespace json_writer_cases

@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace queue_inventory_cases {
+
 using namespace hot_backup;
 using namespace snapshot_builder;
 using erlang::atom;
@@ -124,3 +126,5 @@ TEST_CASE("names that only U+FFFD makes equal get no statistics") {
     CHECK_FALSE(vhosts[0].queues[1].statistics.ready);
     CHECK_FALSE(vhosts[0].queues[2].statistics.ready);
 }
+
+}  // namespace queue_inventory_cases

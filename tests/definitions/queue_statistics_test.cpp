@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+namespace queue_statistics_cases {
+
 using namespace hot_backup;
 
 namespace {
@@ -116,3 +118,5 @@ TEST_CASE("what is no line of statistics is damage, and named") {
     CHECK(damage_of(good + std::string(70'000, ' ')) == second + std::string("is too long"));
     CHECK(damage_of(good + std::string(70'000, ' ') + "\n") == second + std::string("is too long"));
 }
+
+}  // namespace queue_statistics_cases

@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace rabbitmq_version_cases {
+
 using hot_backup::RabbitmqVersion;
 
 TEST_CASE("a version is read as far as it is three numbers") {
@@ -21,3 +23,5 @@ TEST_CASE("versions are compared by their numbers") {
     CHECK(RabbitmqVersion::of("4.0.9") < RabbitmqVersion::of("4.0.10"));
     CHECK(RabbitmqVersion::of("unknown") < RabbitmqVersion::of("0.0.0"));
 }
+
+}  // namespace rabbitmq_version_cases

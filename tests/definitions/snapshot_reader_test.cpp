@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+namespace snapshot_reader_cases {
+
 using namespace hot_backup;
 using namespace snapshot_builder;
 using erlang::atom;
@@ -297,3 +299,5 @@ TEST_CASE("no single changed byte does harm beyond an error") {
     }
     CHECK(errors > bytes.size());
 }
+
+}  // namespace snapshot_reader_cases

@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace stray_bindings_cases {
+
 using namespace hot_backup;
 using namespace snapshot_builder;
 
@@ -76,3 +78,5 @@ TEST_CASE("many strays take few lines") {
                                  "\"key\") in virtual host \"/\": the exchange is gone."));
     CHECK(warnings.back() == "and 2 more such bindings");
 }
+
+}  // namespace stray_bindings_cases

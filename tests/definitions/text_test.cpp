@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace text_cases {
+
 using namespace hot_backup;
 
 TEST_CASE("UTF-8 is told from what only looks like it") {
@@ -50,3 +52,5 @@ TEST_CASE("an argument that is not UTF-8 becomes a text that holds its base64") 
     CHECK(exported_argument(std::string(58, '\xFF')) ==
           "Not UTF-8, base64 is: " + std::string(76, '/') + "\n/w==");
 }
+
+}  // namespace text_cases

@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace affected_queues_cases {
+
 using namespace hot_backup;
 using namespace snapshot_builder;
 using erlang::atom;
@@ -122,3 +124,5 @@ TEST_CASE("what is in no backup, or is not known, is not affected") {
                    {"c@h"})
               .size() == 1);
 }
+
+}  // namespace affected_queues_cases

@@ -20,6 +20,8 @@
 #include <cerrno>
 #include <set>
 
+namespace backup_cases {
+
 using namespace hot_backup;
 using namespace engine_test;
 using repository_test::FaultyFileSystem;
@@ -541,3 +543,5 @@ TEST_CASE("a backup of a locked repository says so to the plugin and to the oper
     }
     CHECK(record->outcome == "failed");
 }
+
+}  // namespace backup_cases

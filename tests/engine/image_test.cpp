@@ -14,6 +14,8 @@
 #include <fstream>
 #include <thread>
 
+namespace image_cases {
+
 using namespace hot_backup;
 using namespace engine_test;
 using repository_test::MemoryFileSystem;
@@ -261,3 +263,5 @@ TEST_CASE("what the node knows of its queues is in the backup") {
     const auto text = content_of(files, result.id, "statistics/queues");
     CHECK_THAT(text, Catch::Contains(R"("orders")") && Catch::Contains("12"));
 }
+
+}  // namespace image_cases

@@ -3,6 +3,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace named_files_cases {
+
 using namespace hot_backup;
 
 TEST_CASE("rabbitmq.conf names definitions, certificates and keys") {
@@ -45,3 +47,5 @@ TEST_CASE("advanced.config and the environment name files, too") {
           std::vector<NamedFile>{{"/etc/rabbitmq/tls.config", "ssl_dist_optfile", false}});
     CHECK(named_files("enabled_plugins", "[rabbitmq_management].").empty());
 }
+
+}  // namespace named_files_cases

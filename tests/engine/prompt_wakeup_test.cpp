@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace prompt_wakeup_cases {
+
 using namespace hot_backup;
 
 TEST_CASE("a prompt wakeup shortens the time slice for as long as it lives") {
@@ -24,3 +26,5 @@ TEST_CASE("a prompt wakeup shortens the time slice for as long as it lives") {
     CHECK(::sched_getscheduler(0) == policy);
     CHECK(::getpriority(PRIO_PROCESS, 0) == nice);
 }
+
+}  // namespace prompt_wakeup_cases

@@ -8,6 +8,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace self_check_cases {
+
 using namespace hot_backup;
 using namespace engine_test;
 
@@ -126,3 +128,5 @@ TEST_CASE("a RAM node is like the others without a log of Mnesia's") {
     CHECK(attempt.error.empty());
     CHECK(attempt.backups == 1);
 }
+
+}  // namespace self_check_cases

@@ -1,4 +1,4 @@
-# One executable a source file of erlang_port, so that a failure names what broke.
+# One suite for each source file of erlang_port, so that a failure names what broke.
 add_library(erlang_port_recorded STATIC recorded.cpp)
 target_compile_definitions(erlang_port_recorded PRIVATE TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
 target_link_libraries(erlang_port_recorded PUBLIC hot_backup_flags)
@@ -33,11 +33,9 @@ add_custom_command(
     OUTPUT ${fake_plugin_dir}/rabbit_hot_backup_session.beam
     COMMAND ${ERLC_EXECUTABLE} -Werror -o ${fake_plugin_dir} ${fake_plugin_source}
     DEPENDS ${fake_plugin_source})
-target_sources(erlang_port.node_channel PRIVATE
+target_sources(erlang_port_unit PRIVATE
     ${fake_plugin_dir}/rabbit_hot_backup_session.beam)
-foreach(test node_channel tls)
-    target_compile_definitions(erlang_port.${test} PRIVATE FAKE_PLUGIN_DIR="${fake_plugin_dir}")
-endforeach()
+target_compile_definitions(erlang_port_unit PRIVATE FAKE_PLUGIN_DIR="${fake_plugin_dir}")
 
 if(HOT_BACKUP_FUZZ)
     # Compiled once more, with the instrumentation that leads the fuzzer to new paths.

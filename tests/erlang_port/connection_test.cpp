@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace connection_cases {
+
 using namespace erlang;
 using namespace std::chrono_literals;
 using hot_backup::Error;
@@ -438,3 +440,5 @@ TEST_CASE("the errors of waits have hints") {
     session.plugin.incoming = {stream_end(1, 2, 0)};
     CHECK_THAT(error_of(receive).hint(), Catch::Contains("release"));
 }
+
+}  // namespace connection_cases

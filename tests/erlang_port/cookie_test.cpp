@@ -7,6 +7,8 @@
 
 #include <cstdlib>
 
+namespace cookie_cases {
+
 using namespace erlang;
 using hot_backup::Error;
 using hot_backup::ErrorCode;
@@ -79,3 +81,5 @@ TEST_CASE("the usual places are the home directory and that of the packages") {
     CHECK(files == std::vector<std::filesystem::path>{"/home/somebody/.erlang.cookie",
                                                       "/var/lib/rabbitmq/.erlang.cookie"});
 }
+
+}  // namespace cookie_cases

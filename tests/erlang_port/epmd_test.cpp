@@ -14,6 +14,8 @@
 #include <cstdlib>
 #include <string>
 
+namespace epmd_cases {
+
 using namespace erlang;
 using namespace std::chrono_literals;
 using hot_backup::Error;
@@ -99,3 +101,5 @@ TEST_CASE("a lack of descriptors is told as that") {
     CHECK(message == "cannot make a socket: Too many open files");
     CHECK_THAT(hint, Catch::Contains("limit of open files"));
 }
+
+}  // namespace epmd_cases

@@ -8,6 +8,8 @@
 
 #include <limits>
 
+namespace external_term_cases {
+
 using namespace erlang;
 using namespace std::string_literals;
 using hot_backup::Error;
@@ -362,3 +364,5 @@ TEST_CASE("a list is read item by item") {
     CHECK_THROWS_WITH(items_of(from_hex("836c000000026101506a")),
                       "malformed Erlang term at byte 8: a tag that is not known here");
 }
+
+}  // namespace external_term_cases

@@ -17,6 +17,8 @@
 #include <fstream>
 #include <thread>
 
+namespace frame_cases {
+
 using namespace erlang;
 using namespace std::chrono_literals;
 using namespace std::string_literals;
@@ -309,3 +311,5 @@ TEST_CASE("a stdio channel refuses what is not a term") {
     in.put("\0\0\0\2\x83j"s);
     CHECK(ours.receive(soon()).message == list({}));
 }
+
+}  // namespace frame_cases

@@ -10,6 +10,8 @@
 #include <map>
 #include <set>
 
+namespace messages_cases {
+
 using namespace erlang;
 using namespace std::chrono_literals;
 using hot_backup::Error;
@@ -197,3 +199,5 @@ TEST_CASE("recorded notices") {
     session.connection.poll();
     CHECK(details == map_of("cancel", 2));
 }
+
+}  // namespace messages_cases

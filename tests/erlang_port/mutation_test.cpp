@@ -9,6 +9,8 @@
 
 #include <random>
 
+namespace mutation_cases {
+
 using namespace erlang;
 
 namespace {
@@ -115,3 +117,5 @@ TEST_CASE("damaged messages are refused or harmless") {
     CHECK(taken < rounds * 9 / 10);
     INFO("of " << rounds << " taken " << taken);
 }
+
+}  // namespace mutation_cases

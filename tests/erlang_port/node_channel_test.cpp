@@ -14,6 +14,8 @@
 #include <cstdlib>
 #include <string>
 
+namespace node_channel_cases {
+
 using namespace erlang;
 using namespace std::chrono_literals;
 using hot_backup::Error;
@@ -324,3 +326,5 @@ TEST_CASE("a node that is stopped does not answer") {
     CHECK(error.code() == ErrorCode::unreachable);
     CHECK(error.what() == "the node " + stopped.name() + " does not answer");
 }
+
+}  // namespace node_channel_cases

@@ -4,6 +4,8 @@
 
 #include <limits>
 
+namespace term_cases {
+
 using namespace erlang;
 
 TEST_CASE("integers outside of int64_t print in decimal") {
@@ -106,3 +108,5 @@ TEST_CASE("a long term prints cut, never within a character") {
     const auto numbers = list(std::vector<Term>(1000, integer(1)));
     CHECK(to_string(numbers, 10) == "[1,1,1,1,1...");
 }
+
+}  // namespace term_cases

@@ -8,6 +8,8 @@
 #include <csignal>
 #include <string>
 
+namespace tls_cases {
+
 using namespace erlang;
 using namespace std::chrono_literals;
 using hot_backup::Error;
@@ -128,3 +130,5 @@ TEST_CASE("a node that takes nothing does not hold up the end") {
     ::kill(stopped.process().pid(), SIGCONT);
     CHECK(Clock::now() - begun < 20s);
 }
+
+}  // namespace tls_cases

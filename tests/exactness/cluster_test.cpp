@@ -9,6 +9,8 @@
 #include <cstdlib>
 #include <iostream>
 
+namespace cluster_cases {
+
 using namespace exactness;
 using harness::CliResult;
 using harness::Cluster;
@@ -139,3 +141,5 @@ TEST_CASE("backups of the nodes at different times are found out") {
     }
     CHECK(found_out);
 }
+
+}  // namespace cluster_cases

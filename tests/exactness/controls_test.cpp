@@ -7,6 +7,8 @@
 #include <csignal>
 #include <iostream>
 
+namespace controls_cases {
+
 using namespace exactness;
 using namespace std::chrono_literals;
 using harness::Broker;
@@ -136,3 +138,5 @@ TEST_CASE("a mere copy of the files of a running broker is found out") {
     }
     CHECK(found_out);
 }
+
+}  // namespace controls_cases

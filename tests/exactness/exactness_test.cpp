@@ -11,6 +11,8 @@
 #include <iomanip>
 #include <iostream>
 
+namespace exactness_cases {
+
 using namespace exactness;
 using harness::CliResult;
 using harness::TempDir;
@@ -144,3 +146,5 @@ TEST_CASE("backups under load hold what was confirmed, and nothing else") {
         before_that = backup;
     }
 }
+
+}  // namespace exactness_cases

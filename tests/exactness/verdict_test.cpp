@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace verdict_cases {
+
 using namespace exactness;
 using std::chrono::microseconds;
 
@@ -176,3 +178,5 @@ TEST_CASE("the ledger takes its times on the side that claims less") {
     CHECK(ledger.confirms() == 1);
     CHECK(ledger.deletions().at(first) >= between);
 }
+
+}  // namespace verdict_cases

@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace amqp_client_cases {
+
 using namespace harness;
 using namespace std::chrono_literals;
 
@@ -98,3 +100,5 @@ TEST_CASE("what the broker refuses is an error") {
         CHECK_THROWS_AS(AmqpClient(plain_broker().amqp_port(), "no such vhost"), hot_backup::Error);
     }
 }
+
+}  // namespace amqp_client_cases

@@ -7,6 +7,8 @@
 
 #include <csignal>
 
+namespace broker_cases {
+
 using namespace harness;
 
 TEST_CASE("a broker keeps its data over a crash and an orderly stop") {
@@ -60,3 +62,5 @@ TEST_CASE("code is evaluated in the node") {
     CHECK_THROWS_WITH(broker.rabbitmqctl({"delete_vhost", "no such"}),
                       Catch::Contains("no such") || Catch::Contains("failed"));
 }
+
+}  // namespace broker_cases

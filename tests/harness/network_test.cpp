@@ -15,6 +15,8 @@
 #include <set>
 #include <sstream>
 
+namespace network_cases {
+
 using namespace harness;
 using namespace std::chrono_literals;
 
@@ -121,3 +123,5 @@ TEST_CASE("nothing is left of a network whose test is killed") {
     });
     CHECK(interfaces({}) == before);
 }
+
+}  // namespace network_cases

@@ -8,6 +8,8 @@
 #include <list>
 #include <set>
 
+namespace port_cases {
+
 using namespace harness;
 using namespace std::chrono_literals;
 
@@ -32,3 +34,5 @@ TEST_CASE("a port on which somebody listens is left alone") {
     const Port next;
     CHECK(next.number() != taken);
 }
+
+}  // namespace port_cases

@@ -50,6 +50,8 @@ struct EndWithParent : bp::extend::handler {
         }
         // At exec; until then Boost needs its pipe.
         close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
+        // Some tests ignore it for themselves.
+        std::signal(SIGPIPE, SIG_DFL);
         // A tool that waits for its signals with sigwait() blocks them; its children shall not.
         sigset_t none;
         sigemptyset(&none);

@@ -7,6 +7,8 @@
 
 #include <csignal>
 
+namespace process_cases {
+
 using namespace harness;
 using namespace std::chrono_literals;
 
@@ -113,3 +115,5 @@ TEST_CASE("a program that is not there is an error") {
     CHECK_THROWS_AS(run("/no/such/program", {}), hot_backup::Error);
     CHECK_THROWS_AS(run("no-such-program", {}), hot_backup::Error);
 }
+
+}  // namespace process_cases

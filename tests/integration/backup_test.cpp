@@ -13,6 +13,8 @@
 
 #include <algorithm>
 
+namespace backup_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -155,3 +157,5 @@ TEST_CASE("a backup holds the node's configuration byte by byte") {
     check("conf.d/10-limits.conf", files / "conf.d/10-limits.conf");
     check("conf.d/20-heartbeat.conf", files / "conf.d/20-heartbeat.conf");
 }
+
+}  // namespace backup_cases

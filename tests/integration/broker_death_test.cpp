@@ -8,6 +8,8 @@
 
 #include <csignal>
 
+namespace broker_death_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -82,3 +84,5 @@ TEST_CASE("a broker that is stopped ends its port program and what it is doing")
     check_one_error(create.wait(), 1);
     CHECK(listed(repository).empty());
 }
+
+}  // namespace broker_death_cases

@@ -12,6 +12,8 @@
 #include <csignal>
 #include <thread>
 
+namespace cluster_deaths_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -265,3 +267,5 @@ TEST_CASE("a command that is killed or stopped is not needed, one that is interr
     }
     shared().check_next_backup();
 }
+
+}  // namespace cluster_deaths_cases

@@ -9,6 +9,8 @@
 #include <memory>
 #include <set>
 
+namespace cluster_members_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -148,3 +150,5 @@ TEST_CASE("a node that is forgotten") {
         shared().check_next_backup();
     }
 }
+
+}  // namespace cluster_members_cases

@@ -9,6 +9,8 @@
 
 #include <iostream>
 
+namespace cluster_network_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -148,3 +150,5 @@ TEST_CASE("participants that do not reach each other leave nothing") {
     }
     shared().check_logged_pauses();
 }
+
+}  // namespace cluster_network_cases

@@ -13,6 +13,8 @@
 #include <map>
 #include <set>
 
+namespace cluster_cases {
+
 using namespace harness;
 using namespace integration;
 using nlohmann::json;
@@ -248,3 +250,5 @@ TEST_CASE("a cluster is one backup, and starts again from it") {
         CHECK(take_all(again.at(1), queue) == expected(queue));
     }
 }
+
+}  // namespace cluster_cases

@@ -11,6 +11,8 @@
 
 #include <memory>
 
+namespace cluster_tls_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -151,3 +153,5 @@ TEST_CASE("the command line backs up a node that talks TLS, and brings a queue b
     CHECK(refused.exit_code == 2);
     CHECK_THAT(refused.error_output, Catch::Contains("names no certificate"));
 }
+
+}  // namespace cluster_tls_cases

@@ -6,6 +6,8 @@
 
 #include <csignal>
 
+namespace conflict_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -47,3 +49,5 @@ TEST_CASE("while a backup runs, others of its node and of its repository are ref
     CHECK(running.wait().exit_code == 0);
     CHECK(check_listed_is_whole(repository) == 2);
 }
+
+}  // namespace conflict_cases

@@ -15,6 +15,8 @@
 #include <string>
 #include <tuple>
 
+namespace consistency_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace hot_backup;
@@ -174,3 +176,5 @@ TEST_CASE("snapshots under writers that change several tables at once are consis
     // Otherwise the writers never met a reader and nothing was proven.
     CHECK(broken_without_corrections > 0);
 }
+
+}  // namespace consistency_cases

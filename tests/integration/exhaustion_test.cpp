@@ -11,6 +11,8 @@
 
 #include <csignal>
 
+namespace exhaustion_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -101,3 +103,5 @@ TEST_CASE("a node serves on when the plugin's application ends") {
     const TempDir files;
     check_next_backup(broker, files / "repository");
 }
+
+}  // namespace exhaustion_cases

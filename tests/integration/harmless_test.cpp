@@ -12,6 +12,8 @@
 #include <csignal>
 #include <cstdlib>
 
+namespace harmless_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -215,3 +217,5 @@ TEST_CASE("thousands of queues, the node on tmpfs, the repository on a disk") {
     CHECK(check_listed_is_whole(files / "repository") == 1);
     service.finish();
 }
+
+}  // namespace harmless_cases

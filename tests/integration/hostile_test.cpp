@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+namespace hostile_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -169,3 +171,5 @@ TEST_CASE("a session ends at what the protocol does not have, and the broker goe
     service.finish();
     check_next_backup(broker, files / "repository");
 }
+
+}  // namespace hostile_cases

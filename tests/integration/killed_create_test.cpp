@@ -10,6 +10,8 @@
 #include <optional>
 #include <utility>
 
+namespace killed_create_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -158,3 +160,5 @@ TEST_CASE("create interrupted by a signal publishes nothing and ends with 130") 
         check_nothing_is_left(broker, repository);
     }
 }
+
+}  // namespace killed_create_cases

@@ -10,6 +10,8 @@
 #include <optional>
 #include <utility>
 
+namespace killed_port_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -99,3 +101,5 @@ TEST_CASE("a port program that stands still in the stream is killed and replaced
     check_next_backup(broker, repository);
     service.finish();
 }
+
+}  // namespace killed_port_cases

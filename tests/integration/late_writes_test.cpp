@@ -12,6 +12,8 @@
 #include <thread>
 #include <vector>
 
+namespace late_writes_cases {
+
 using namespace harness;
 using namespace integration;
 
@@ -179,3 +181,5 @@ TEST_CASE("how long the retained messages of MQTT take to be written", "[.measur
         print_times("meanwhile ", during);
     }
 }
+
+}  // namespace late_writes_cases

@@ -8,6 +8,8 @@
 
 #include <csignal>
 
+namespace lifecycle_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -76,3 +78,5 @@ TEST_CASE("the plugin comes and goes on a running node") {
     CHECK(listed(repository).empty());
     service.finish();
 }
+
+}  // namespace lifecycle_cases

@@ -13,6 +13,8 @@
 #include <memory>
 #include <thread>
 
+namespace metadata_store_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -198,3 +200,5 @@ TEST_CASE("an export that is killed fails its backup, and no more") {
         check_next_backup(broker, files / "repository");
     }
 }
+
+}  // namespace metadata_store_cases

@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace own_repository_cases {
+
 using namespace harness;
 using namespace integration;
 
@@ -47,3 +49,5 @@ TEST_CASE("a repository whose disk is not mounted is missed, whoever asks for th
     REQUIRE(create_backup(broker, repository).exit_code == 0);
     CHECK(check_listed_is_whole(repository) == 2);
 }
+
+}  // namespace own_repository_cases

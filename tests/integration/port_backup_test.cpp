@@ -8,6 +8,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace port_backup_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -75,3 +77,5 @@ TEST_CASE("a backup of the port program tells of the node as it is now") {
     CHECK(shown.at("metadata").at("store") == metadata_store(broker));
     CHECK((!can_move || metadata_store(broker) == "khepri"));
 }
+
+}  // namespace port_backup_cases

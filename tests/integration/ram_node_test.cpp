@@ -7,6 +7,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace ram_node_cases {
+
 using namespace harness;
 using namespace integration;
 
@@ -50,3 +52,5 @@ TEST_CASE("a cluster with a RAM node is backed up and boots, whatever its releas
     back_up();
     CHECK(run_cli({"verify", "latest", "--repository", repository}).exit_code == 0);
 }
+
+}  // namespace ram_node_cases

@@ -16,6 +16,8 @@
 #include <string>
 #include <utility>
 
+namespace session_failure_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -161,3 +163,5 @@ TEST_CASE("an engine that is silent without a checkpoint holds up nobody but oth
     }
     service.finish();
 }
+
+}  // namespace session_failure_cases

@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace slow_reader_cases {
+
 using namespace harness;
 using namespace integration;
 
@@ -44,3 +46,5 @@ TEST_CASE("while a reader stands still the broker declares queues and keeps its 
         client.delete_queue("while it stands still " + std::to_string(n));
     }
 }
+
+}  // namespace slow_reader_cases

@@ -12,6 +12,8 @@
 #include <optional>
 #include <utility>
 
+namespace stop_failure_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -139,3 +141,5 @@ TEST_CASE("the holder killed within the stop does not keep the node") {
     check_still_exact(broker);
     service.finish();
 }
+
+}  // namespace stop_failure_cases

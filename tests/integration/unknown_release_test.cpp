@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace unknown_release_cases {
+
 using namespace harness;
 using namespace integration;
 
@@ -52,3 +54,5 @@ TEST_CASE("a release that nobody has tried is backed up with a warning, or refus
     wait_until_idle(broker);
     check_serves(broker);
 }
+
+}  // namespace unknown_release_cases

@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace unreachable_cases {
+
 using namespace harness;
 using namespace integration;
 
@@ -63,3 +65,5 @@ TEST_CASE("a node without the plugin") {
     CHECK_THAT(refusal({plain.node(), plain.cookie_file(), plain.client_environment()}),
                Catch::Contains("rabbitmq_hot_backup is not enabled"));
 }
+
+}  // namespace unreachable_cases

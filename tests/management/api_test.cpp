@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+namespace api_cases {
+
 namespace {
 
 using namespace management_tests;
@@ -347,3 +349,5 @@ TEST_CASE("every action is logged and emitted with who did it") {
 }
 
 }  // namespace
+
+}  // namespace api_cases

@@ -9,6 +9,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace cluster_cases {
+
 namespace {
 
 using namespace management_tests;
@@ -169,3 +171,5 @@ TEST_CASE("a cluster's backup is booted where all its parts are") {
     CHECK(drill.at("state") == "done");
     CHECK(call(client, "GET", "/backups/" + shared, 200).at("booted").at("outcome") == "same");
 }
+
+}  // namespace cluster_cases

@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace commands_cases {
+
 namespace {
 
 using namespace management_tests;
@@ -127,3 +129,5 @@ TEST_CASE("what fails has an exit code") {
 }
 
 }  // namespace
+
+}  // namespace commands_cases

@@ -12,6 +12,8 @@
 #include <fstream>
 #include <random>
 
+namespace download_cases {
+
 namespace {
 
 using namespace management_tests;
@@ -193,3 +195,5 @@ TEST_CASE("damage ends a download before its announced length") {
 }
 
 }  // namespace
+
+}  // namespace download_cases

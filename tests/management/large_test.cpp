@@ -12,6 +12,8 @@
 #include <iostream>
 #include <thread>
 
+namespace large_cases {
+
 namespace {
 
 using namespace hot_backup;
@@ -125,3 +127,5 @@ TEST_CASE("a page of fifty thousand queues costs the broker some megabytes") {
 }
 
 }  // namespace
+
+}  // namespace large_cases

@@ -6,6 +6,8 @@
 
 #include <filesystem>
 
+namespace new_repository_cases {
+
 using namespace management_tests;
 
 TEST_CASE("a repository that is gone is begun anew only when the request says so") {
@@ -41,3 +43,5 @@ TEST_CASE("a repository that is gone is begun anew only when the request says so
     make_backup(client);
     CHECK(std::filesystem::exists(unmounted + "/repository.json"));
 }
+
+}  // namespace new_repository_cases

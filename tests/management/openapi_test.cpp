@@ -11,6 +11,8 @@
 #include <set>
 #include <sstream>
 
+namespace openapi_cases {
+
 namespace {
 
 using namespace management_tests;
@@ -251,3 +253,5 @@ TEST_CASE("every operation answers as the document says") {
 }
 
 }  // namespace
+
+}  // namespace openapi_cases

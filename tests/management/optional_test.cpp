@@ -6,6 +6,8 @@
 
 #include <sstream>
 
+namespace optional_cases {
+
 namespace {
 
 using namespace management_tests;
@@ -72,3 +74,5 @@ TEST_CASE("the API and the page come and go with the management plugin, the rest
 }
 
 }  // namespace
+
+}  // namespace optional_cases

@@ -8,6 +8,8 @@
 
 #include <algorithm>
 
+namespace settings_cases {
+
 namespace {
 
 using namespace management_tests;
@@ -271,3 +273,5 @@ TEST_CASE("what is set on one node of a cluster holds on the others") {
 }
 
 }  // namespace
+
+}  // namespace settings_cases

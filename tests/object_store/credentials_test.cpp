@@ -8,6 +8,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace credentials_cases {
+
 using namespace hot_backup;
 using Catch::Matchers::Contains;
 
@@ -175,3 +177,5 @@ TEST_CASE("an answer without a key is refused") {
         CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("has no credentials in it"));
     }
 }
+
+}  // namespace credentials_cases

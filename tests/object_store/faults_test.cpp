@@ -11,6 +11,8 @@
 #include <algorithm>
 #include <ctime>
 
+namespace faults_cases {
+
 using namespace hot_backup;
 using Catch::Matchers::Contains;
 
@@ -320,3 +322,5 @@ TEST_CASE("a proxy is told the whole address") {
     CHECK(request.target == "http://[::ffff:127.0.0.1]:9/backups/a");
     CHECK(request.headers.at("proxy-authorization") == "Basic bWU6cGFzcw==");
 }
+
+}  // namespace faults_cases

@@ -9,6 +9,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace place_cases {
+
 using namespace hot_backup;
 using Catch::Matchers::Contains;
 
@@ -150,3 +152,5 @@ TEST_CASE("names are encoded and decoded") {
     CHECK(percent_decode("%zz%4") == "%zz%4");
     CHECK(percent_decode("%41") == "A");
 }
+
+}  // namespace place_cases

@@ -14,6 +14,8 @@
 #include <csignal>
 #include <future>
 
+namespace server_cases {
+
 using namespace hot_backup;
 using Catch::Matchers::Contains;
 using harness::S3Server;
@@ -256,3 +258,5 @@ TEST_CASE("the way to the store may lead through a proxy") {
     REQUIRE(proxy.requests().size() == 1);
     CHECK(proxy.requests()[0].target == host);
 }
+
+}  // namespace server_cases

@@ -7,6 +7,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace signature_cases {
+
 using namespace hot_backup;
 
 namespace {
@@ -63,3 +65,5 @@ TEST_CASE("times of stores are read") {
     CHECK(!parse_iso_time("2026-12-24"));
     CHECK(!parse_iso_time("2026-12-24T18:00:01.5"));
 }
+
+}  // namespace signature_cases

@@ -7,6 +7,8 @@
 
 #include <random>
 
+namespace xml_cases {
+
 using namespace hot_backup;
 
 namespace {
@@ -105,3 +107,5 @@ TEST_CASE("damaged XML is refused or harmless") {
     CHECK(taken > rounds / 100);
     CHECK(taken < rounds * 9 / 10);
 }
+
+}  // namespace xml_cases

@@ -25,9 +25,9 @@ endforeach()
 foreach(name IN ITEMS chain cluster copy earlier marks power_cut)
     add_hot_backup_test(repository.encrypted_${name}
         LABEL unit
-        SOURCES encrypted_by_default.cpp $<TARGET_OBJECTS:repository.${name}>
-        ARGUMENTS ~[plain]
-        LIBRARIES repository_test_support Threads::Threads)
+        SOURCES ${name}_test.cpp encrypted_by_default.cpp
+        WITHOUT plain)
+    set_tests_properties(repository.encrypted_${name} PROPERTIES ENVIRONMENT HOT_BACKUP_TEST_ENCRYPTED=1)
 endforeach()
 
 # It mounts a small file system, and says so when it may not.

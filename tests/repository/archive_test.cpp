@@ -14,6 +14,8 @@
 
 #include <fstream>
 
+namespace archive_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -250,3 +252,5 @@ TEST_CASE("sizes beyond 8 GiB are written as pax has them") {
     }
     CHECK(error_of([] { tar_header({std::string(100, 'x'), 0, {}}); }).code() == ErrorCode::failed);
 }
+
+}  // namespace archive_cases

@@ -7,6 +7,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace basics_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -162,3 +164,5 @@ TEST_CASE("a foreign file is told from a damaged one") {
     CHECK(has(error_of([&] { SealedTextReader(disk, "/cut"); }).what(),
               "/cut is damaged: its last line is not a seal"));
 }
+
+}  // namespace basics_cases

@@ -9,6 +9,8 @@
 #include <catch2/catch.hpp>
 #include <random>
 
+namespace chain_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -132,3 +134,5 @@ TEST_CASE("an archive of one of a chain has what that one needs, and no more") {
     CHECK(packs > 500'000);
     CHECK(archived < 350'000);
 }
+
+}  // namespace chain_cases

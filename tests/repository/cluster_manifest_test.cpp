@@ -9,6 +9,8 @@
 #include <catch2/catch.hpp>
 #include <sstream>
 
+namespace cluster_manifest_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -243,3 +245,5 @@ TEST_CASE("a manifest whose lines disagree about the part is damaged") {
               read(R"("version":2,"cluster_backup":"20261122T073241.513Z")", later);
           }).code() == ErrorCode::damaged);
 }
+
+}  // namespace cluster_manifest_cases

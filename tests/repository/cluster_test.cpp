@@ -8,6 +8,8 @@
 #include <catch2/catch.hpp>
 #include <cerrno>
 
+namespace cluster_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -339,3 +341,5 @@ TEST_CASE("a power cut or a failure while a cluster manifest is published leaves
         }
     }
 }
+
+}  // namespace cluster_cases

@@ -9,6 +9,8 @@
 #include <random>
 #include <thread>
 
+namespace codec_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -219,3 +221,5 @@ TEST_CASE("a compressed extent that is not its content is damage with file, pack
     backup.disk.content(backup.repository.pack_path(good.pack.text())).at(good.offset + 7) ^= 1;
     check_damaged("a changed byte");
 }
+
+}  // namespace codec_cases

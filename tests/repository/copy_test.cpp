@@ -17,6 +17,8 @@
 
 #include <fstream>
 
+namespace copy_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -432,3 +434,5 @@ TEST_CASE("a manifest of the first releases is copied as it is", "[plain]") {
     CHECK(disk.content(source.manifest_path(referring)) ==
           disk.content(target.manifest_path(referring)));
 }
+
+}  // namespace copy_cases

@@ -7,6 +7,8 @@
 #include <catch2/catch.hpp>
 #include <random>
 
+namespace crypto_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -211,3 +213,5 @@ TEST_CASE("sizes of contents and of files belong to each other") {
     CHECK(stored_size(block_content) == block_size);
     CHECK(content_size(block_overhead) == 0);
 }
+
+}  // namespace crypto_cases

@@ -8,6 +8,8 @@
 #include <catch2/catch.hpp>
 #include <set>
 
+namespace damage_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -228,3 +230,5 @@ TEST_CASE("a backup that is deleted while it is verified is not called damaged")
     CHECK(has(error.what(), "was deleted while it was verified"));
     CHECK_FALSE(error.hint().empty());
 }
+
+}  // namespace damage_cases

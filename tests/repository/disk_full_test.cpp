@@ -12,6 +12,8 @@
 #include <cerrno>
 #include <iostream>
 
+namespace disk_full_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -191,3 +193,5 @@ TEST_CASE(
     });
     CHECK(result == 0);
 }
+
+}  // namespace disk_full_cases

@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace earlier_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -95,3 +97,5 @@ TEST_CASE("the earlier backup may be deleted") {
     CHECK(verify_backup(place.repository, ids.back()).whole());
     CHECK(place.write("metadata/snapshot", content) == 0);
 }
+
+}  // namespace earlier_cases

@@ -1,7 +1,10 @@
-// Linked to a test of the repository, it lets each repository that the test makes be an encrypted
+// With HOT_BACKUP_TEST_ENCRYPTED in the environment, each repository of a test is an encrypted
 // one: what is promised of plain ones holds for these, too.
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "tests/harness/temp_dir.hpp"
+
+#include <cstdlib>
+#include <memory>
 
 namespace {
 
@@ -16,6 +19,7 @@ private:
     harness::TempDir place_;
 };
 
-const DefaultKey default_key;
+const auto default_key =
+    std::getenv("HOT_BACKUP_TEST_ENCRYPTED") != nullptr ? std::make_unique<DefaultKey>() : nullptr;
 
 }  // namespace

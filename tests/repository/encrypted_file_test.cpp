@@ -10,6 +10,8 @@
 #include <catch2/catch.hpp>
 #include <random>
 
+namespace encrypted_file_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -240,3 +242,5 @@ TEST_CASE("a block that is lost is written anew without the others") {
     CHECK(disk.read(0, 20) == std::string(5, '\0') + content.substr(5, 10) + std::string(5, '\0'));
     CHECK((disk.read(block_content, block_content) == content.substr(block_content)));
 }
+
+}  // namespace encrypted_file_cases

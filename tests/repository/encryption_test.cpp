@@ -16,6 +16,8 @@
 #include <cerrno>
 #include <fstream>
 
+namespace encryption_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -297,3 +299,5 @@ TEST_CASE("an archive of an encrypted backup is encrypted, and opened by the sam
     CHECK(read_backup(unpacked, id) == sample_files());
     CHECK_THROWS_AS(Repository::open(posix_file_system(), place / archive.name(), {}), NoKey);
 }
+
+}  // namespace encryption_cases

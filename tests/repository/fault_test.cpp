@@ -10,6 +10,8 @@
 #include <cerrno>
 #include <functional>
 
+namespace fault_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -374,3 +376,5 @@ TEST_CASE("who publishes can answer others between the syncs") {
         CHECK(repository.list().empty());
     }
 }
+
+}  // namespace fault_cases

@@ -11,6 +11,8 @@
 #include <cerrno>
 #include <csignal>
 
+namespace file_system_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -234,3 +236,5 @@ TEST_CASE("a path lies within a directory by whole names") {
     CHECK(is_within("/", "/"));
     CHECK_FALSE(is_within("a", "/"));
 }
+
+}  // namespace file_system_cases

@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace format_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -228,3 +230,5 @@ TEST_CASE("the program itself streams in extents of 64 KiB") {
     CHECK(entry.extents[2].size == 1);
     CHECK(read_backup(repository, writer.id()).at("metadata/snapshot") == content);
 }
+
+}  // namespace format_cases

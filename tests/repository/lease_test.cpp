@@ -12,6 +12,8 @@
 #include <csignal>
 #include <thread>
 
+namespace lease_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -287,3 +289,5 @@ TEST_CASE("whatever fails while a part is begun and written, nothing is left tha
         }
     }
 }
+
+}  // namespace lease_cases

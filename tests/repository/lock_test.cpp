@@ -13,6 +13,8 @@
 #include <csignal>
 #include <thread>
 
+namespace lock_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -444,3 +446,5 @@ TEST_CASE("patience for the lock has an end, and can be interrupted") {
     CHECK(wait({}, [](std::chrono::milliseconds, const Error&) { FAIL("nobody waits"); }).code() ==
           ErrorCode::locked);
 }
+
+}  // namespace lock_cases

@@ -7,6 +7,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace manifest_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -280,3 +282,5 @@ TEST_CASE("a sealed text that is no manifest is refused") {
     check_damaged("another backup", [](Lines& l) { l.format["backup"] = "x"; });
     check_damaged("\"summary\" is missing", [](Lines& l) { l.summary = l.files[0]; });
 }
+
+}  // namespace manifest_cases

@@ -9,6 +9,8 @@
 #include <unistd.h>
 #include <catch2/catch.hpp>
 
+namespace marks_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -390,3 +392,5 @@ TEST_CASE("what root makes in the repository of somebody else is that one's") {
     }
     CHECK(seen >= 9);
 }
+
+}  // namespace marks_cases

@@ -8,6 +8,8 @@
 #include <catch2/catch.hpp>
 #include <fstream>
 
+namespace memory_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -147,3 +149,5 @@ TEST_CASE("publishing 100,000 files of 500,000 extents takes a few hundred bytes
         CHECK(peak_memory() - before - added < 8 * mebibyte);
     }
 }
+
+}  // namespace memory_cases

@@ -10,6 +10,8 @@
 #include <cerrno>
 #include <functional>
 
+namespace power_cut_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -199,3 +201,5 @@ TEST_CASE("the power goes while several backups are pruned") {
             require_whole(repository);
         });
 }
+
+}  // namespace power_cut_cases

@@ -11,6 +11,8 @@
 #include <catch2/catch.hpp>
 #include <regex>
 
+namespace repository_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -390,3 +392,5 @@ TEST_CASE("a backup that is deleted while it is read is not called damaged") {
         CHECK(read_on(named).code() == ErrorCode::damaged);
     }
 }
+
+}  // namespace repository_cases

@@ -6,6 +6,8 @@
 
 #include <algorithm>
 
+namespace retention_cases {
+
 using namespace hot_backup;
 
 namespace {
@@ -305,3 +307,5 @@ TEST_CASE("a year of backups, one each hour") {
     CHECK(kept > 24 + 6 + 11);
     CHECK(kept < 24 + 7 + 5 + 12 + 2);
 }
+
+}  // namespace retention_cases

@@ -13,6 +13,8 @@
 #include <cstring>
 #include <thread>
 
+namespace store_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 
@@ -301,3 +303,5 @@ TEST_CASE("verify finds damage in a named extent, and no damage where no extent 
     CHECK(report.findings[0].name == "data/bad");
     CHECK(report.findings[0].offset == bad.offset);
 }
+
+}  // namespace store_cases

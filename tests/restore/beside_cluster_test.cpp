@@ -9,6 +9,8 @@
 
 #include <algorithm>
 
+namespace beside_cluster_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -247,3 +249,5 @@ TEST_CASE("half of a cluster, and then one node of it, run by the printed steps"
         }
     }
 }
+
+}  // namespace beside_cluster_cases

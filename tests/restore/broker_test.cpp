@@ -13,6 +13,8 @@
 #include <csignal>
 #include <map>
 
+namespace broker_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -428,3 +430,5 @@ TEST_CASE("flipped bits end a restore, and a salvaged node serves the rest") {
         }
     }
 }
+
+}  // namespace broker_cases

@@ -13,6 +13,8 @@
 #include <csignal>
 #include <map>
 
+namespace cut_off_cases {
+
 using namespace hot_backup;
 using harness::read_file;
 using harness::write_file;
@@ -185,3 +187,5 @@ TEST_CASE("names that cannot be given are given back") {
     CHECK(backup.around() == Names{"rabbit@here"});
     CHECK(fs::exists(backup.target() / "precious"));
 }
+
+}  // namespace cut_off_cases

@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace message_store_holes_cases {
+
 using namespace hot_backup;
 using namespace message_store_double;
 
@@ -75,3 +77,5 @@ TEST_CASE("a file without any message that is known here stays as it is") {
         CHECK(restored(content) == content);
     }
 }
+
+}  // namespace message_store_holes_cases

@@ -7,6 +7,8 @@
 #include <set>
 #include <string>
 
+namespace message_store_repair_cases {
+
 using namespace hot_backup;
 
 namespace {
@@ -134,3 +136,5 @@ TEST_CASE("files that a release with the trap may read are lengthened") {
         CHECK_FALSE(gives_up_in_holes(version));
     }
 }
+
+}  // namespace message_store_repair_cases

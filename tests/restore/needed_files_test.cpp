@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace needed_files_cases {
+
 using namespace harness;
 using namespace integration;
 namespace fs = std::filesystem;
@@ -72,3 +74,5 @@ TEST_CASE("what the configuration names is backed up, or named by whoever tells 
         run_cli({"show", "--list", "configuration", "--repository", repository, "--json"});
     CHECK_THAT(shown.output, Catch::Contains("key.pem") && !Catch::Contains("SECRET"));
 }
+
+}  // namespace needed_files_cases

@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace releases_cases {
+
 using restore_test::NodeBackup;
 
 namespace {
@@ -47,3 +49,5 @@ TEST_CASE("the message store of every release has no holes afterwards") {
                        first + std::string(100, '\0') + second) == first + second);
     }
 }
+
+}  // namespace releases_cases

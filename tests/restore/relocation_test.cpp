@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace relocation_cases {
+
 using namespace hot_backup;
 
 namespace {
@@ -138,3 +140,5 @@ TEST_CASE("paths that are not ASCII are found, and written so that Erlang reads 
     CHECK(moves.moved_config("{\"/daten/h\xE4se/x\"}", "/a/b/config") ==
           "{[47,100,97,116,101,110,47,8364,47,120]}");
 }
+
+}  // namespace relocation_cases

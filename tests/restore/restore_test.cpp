@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+namespace restore_cases {
+
 using namespace hot_backup;
 using harness::read_file;
 using harness::write_file;
@@ -377,3 +379,5 @@ TEST_CASE("the message store of an affected version is repaired") {
         CHECK(read_file(backup.target() / "0.rdq") == store);
     }
 }
+
+}  // namespace restore_cases

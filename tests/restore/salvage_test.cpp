@@ -7,6 +7,8 @@
 
 #include <set>
 
+namespace salvage_cases {
+
 using namespace hot_backup;
 using harness::read_file;
 using repository_test::has;
@@ -137,3 +139,5 @@ TEST_CASE("several at once, and other files") {
     CHECK(outcome.missing.contains("data/schema.DAT"));
     CHECK(outcome.shortened == Paths{store + "1.rdq"});
 }
+
+}  // namespace salvage_cases

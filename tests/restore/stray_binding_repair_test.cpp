@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+namespace stray_binding_repair_cases {
+
 using namespace hot_backup;
 using erlang::atom;
 using erlang::binary;
@@ -142,3 +144,5 @@ TEST_CASE("a directory without Mnesia's log is left alone") {
     CHECK(remove_stray_bindings(directory.path(), "rabbit@here").empty());
     CHECK(std::filesystem::is_empty(directory.path()));
 }
+
+}  // namespace stray_binding_repair_cases

@@ -9,6 +9,8 @@
 
 #include <string>
 
+namespace stray_binding_cases {
+
 using namespace harness;
 namespace fs = std::filesystem;
 
@@ -119,3 +121,5 @@ TEST_CASE("a binding whose exchange is gone keeps no restored virtual host down"
     }
     CHECK(strays(broker) == 0);
 }
+
+}  // namespace stray_binding_cases

@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+namespace stream_hole_cases {
+
 using namespace harness;
 using namespace std::chrono_literals;
 namespace fs = std::filesystem;
@@ -123,3 +125,5 @@ TEST_CASE("a stream whose newest segment had no record yet can be read after a r
         CHECK_FALSE(read);
     }
 }
+
+}  // namespace stream_hole_cases

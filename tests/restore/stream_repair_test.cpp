@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+namespace stream_repair_cases {
+
 using namespace hot_backup;
 using harness::read_file;
 using harness::write_file;
@@ -95,3 +97,5 @@ TEST_CASE("a stream that has a record in its newest index is left alone") {
     }
     CHECK(repaired({}) == std::pair(Files(), false));
 }
+
+}  // namespace stream_repair_cases

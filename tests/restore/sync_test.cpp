@@ -12,6 +12,8 @@
 
 #include <algorithm>
 
+namespace sync_cases {
+
 using namespace hot_backup;
 
 TEST_CASE("only from Linux 5.8 on a file system's sync tells of failed writes") {
@@ -45,3 +47,5 @@ TEST_CASE("each file of a tree is synced, however deep, and what cannot be is na
     CHECK(repository_test::has(repository_test::error_of([&] { sync_tree(tree.path()); }).what(),
                                place));
 }
+
+}  // namespace sync_cases

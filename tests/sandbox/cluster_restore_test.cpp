@@ -9,6 +9,8 @@
 #include <algorithm>
 #include <csignal>
 
+namespace cluster_restore_cases {
+
 using namespace harness;
 using namespace sandbox_test;
 using namespace std::chrono_literals;
@@ -135,3 +137,5 @@ TEST_CASE("a restore into another cluster that is cut off goes on, and brings no
     CHECK(booted.exit_code == 0);
     CHECK(booted.line("summary").at("nodes").size() == other.size());
 }
+
+}  // namespace cluster_restore_cases

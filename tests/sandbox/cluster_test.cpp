@@ -11,6 +11,8 @@
 #include <set>
 #include <sstream>
 
+namespace cluster_cases {
+
 using namespace harness;
 using namespace sandbox_test;
 using namespace std::chrono_literals;
@@ -267,3 +269,5 @@ TEST_CASE("a backup without a node that was down boots the others, and says what
                                           Catch::Contains("All other queues are complete"));
     CHECK(lines_of(restored, "queue").size() == nodes - 1);
 }
+
+}  // namespace cluster_cases

@@ -18,6 +18,8 @@
 #include <cstdlib>
 #include <iostream>
 
+namespace damaged_files_cases {
+
 using namespace harness;
 using namespace hot_backup;
 using namespace sandbox_test;
@@ -255,3 +257,5 @@ TEST_CASE("whichever file of a node is damaged, the other queues come back") {
     std::cout << whole << " of " << cases.size() << " cases: all other queues come back\n";
     CHECK(static_cast<double>(whole) > 0.95 * static_cast<double>(cases.size()));
 }
+
+}  // namespace damaged_files_cases

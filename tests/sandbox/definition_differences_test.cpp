@@ -6,6 +6,8 @@
 
 #include <algorithm>
 
+namespace definition_differences_cases {
+
 using namespace hot_backup;
 using namespace snapshot_builder;
 
@@ -96,3 +98,5 @@ TEST_CASE("a binding that a restore leaves out is excused") {
     CHECK_THAT(compared.differences[0],
                Catch::EndsWith("(its exchange is gone, and a restore leaves it out)"));
 }
+
+}  // namespace definition_differences_cases

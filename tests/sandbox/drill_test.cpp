@@ -12,6 +12,8 @@
 
 #include <algorithm>
 
+namespace drill_cases {
+
 using namespace harness;
 using namespace sandbox_test;
 using namespace std::chrono_literals;
@@ -183,3 +185,5 @@ TEST_CASE("a node whose name has an IPv6 address is refused before anything is r
     CHECK(lines_of(result, "status").empty());
     CHECK(names_in(scratch.path()).empty());
 }
+
+}  // namespace drill_cases

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <csignal>
 
+namespace failures_cases {
+
 using namespace harness;
 using namespace sandbox_test;
 using namespace std::chrono_literals;
@@ -181,3 +183,5 @@ TEST_CASE("an interrupt leaves nothing") {
                  [&] { return processes_of(scratch.path()).empty(); });
     }
 }
+
+}  // namespace failures_cases

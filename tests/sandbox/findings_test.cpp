@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+namespace findings_cases {
+
 using namespace harness;
 using namespace sandbox_test;
 
@@ -127,3 +129,5 @@ TEST_CASE("definitions that are not those of the files are found one by one") {
     CHECK(found[2].at("name") == "newcomer");
     CHECK(found[2].at("found").is_null());
 }
+
+}  // namespace findings_cases

@@ -9,6 +9,8 @@
 #include <algorithm>
 #include <csignal>
 
+namespace from_directory_cases {
+
 using namespace harness;
 using namespace sandbox_test;
 using namespace std::chrono_literals;
@@ -291,3 +293,5 @@ TEST_CASE("an interrupt leaves neither a half backup nor a broker") {
     CHECK_FALSE(fs::exists(files / "repository"));
     wait_for("the end of all processes", 10s, [&] { return processes_of(scratch.path()).empty(); });
 }
+
+}  // namespace from_directory_cases

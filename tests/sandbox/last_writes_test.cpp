@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace last_writes_cases {
+
 using namespace hot_backup;
 using namespace std::chrono_literals;
 using restore_test::NodeBackup;
@@ -53,3 +55,5 @@ TEST_CASE("each classic queue has its own last write, quorum queues have one") {
     CHECK(seconds(*writes.quorum) < 60);
     CHECK(seconds(*writes.quorum) >= 4);
 }
+
+}  // namespace last_writes_cases

@@ -7,6 +7,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace lifetimes_cases {
+
 using namespace harness;
 using namespace sandbox_test;
 using namespace std::chrono_literals;
@@ -85,3 +87,5 @@ TEST_CASE("neither messages nor queues expire in a sandbox") {
     REQUIRE(restored.exit_code == 0);
     CHECK(restored.line("summary").at("messages") == load.messages.size() * messages);
 }
+
+}  // namespace lifetimes_cases

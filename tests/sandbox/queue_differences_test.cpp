@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace queue_differences_cases {
+
 using namespace hot_backup;
 using namespace std::chrono_literals;
 
@@ -237,3 +239,5 @@ TEST_CASE("a stream of a cluster ends where most of its replicas have come to") 
     // None runs.
     CHECK(check({full, full, full}, {{}, {}, {}}) == Found{"state"});
 }
+
+}  // namespace queue_differences_cases

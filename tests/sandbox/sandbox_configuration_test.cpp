@@ -6,6 +6,8 @@
 
 #include <cstdlib>
 
+namespace sandbox_configuration_cases {
+
 using namespace hot_backup;
 using harness::read_file;
 using harness::TempDir;
@@ -135,3 +137,5 @@ TEST_CASE("a host that is an address is reached at it, and localhost is what it 
     hosts[1].epmd = 2;
     CHECK(host_variable(hosts) == "192.168.0.5=1,127.0.0.1=2");
 }
+
+}  // namespace sandbox_configuration_cases

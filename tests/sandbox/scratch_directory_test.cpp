@@ -10,6 +10,8 @@
 
 #include <thread>
 
+namespace scratch_directory_cases {
+
 using namespace hot_backup;
 using namespace std::chrono_literals;
 using harness::read_file;
@@ -144,3 +146,5 @@ TEST_CASE("a free port can be listened on") {
     CHECK(port < 32'768);
     CHECK_FALSE(harness::accepts_connections(port));
 }
+
+}  // namespace scratch_directory_cases

@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace stream_offsets_cases {
+
 using harness::TempDir;
 using harness::write_file;
 using hot_backup::read_stream_offsets;
@@ -79,3 +81,5 @@ TEST_CASE("a stream with nothing in it has no offsets, a node without streams no
     REQUIRE(offsets.size() == 1);
     CHECK_FALSE(offsets.at("__e_1").has_value());
 }
+
+}  // namespace stream_offsets_cases

@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <ctime>
 
+namespace cluster_cases {
+
 using namespace harness;
 using namespace schedule_tests;
 using namespace std::chrono_literals;
@@ -130,3 +132,5 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     CHECK(run_now(conducts) == "done");
     CHECK(backups(conducts.repository()).back()["kind"] == "full");
 }
+
+}  // namespace cluster_cases

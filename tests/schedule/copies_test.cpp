@@ -9,6 +9,8 @@
 
 #include <fstream>
 
+namespace copies_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace schedule_tests;
@@ -116,3 +118,5 @@ TEST_CASE("a directory that does not answer is a failure soon") {
     });
     CHECK_FALSE(std::filesystem::exists(copies));
 }
+
+}  // namespace copies_cases

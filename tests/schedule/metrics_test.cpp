@@ -11,6 +11,8 @@
 #include <csignal>
 #include <ctime>
 
+namespace metrics_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -192,3 +194,5 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
     }
     CHECK(nlohmann::json::accept(read_file(docs / "grafana/rabbitmq-hot-backup.json")));
 }
+
+}  // namespace metrics_cases

@@ -9,6 +9,8 @@
 
 #include <ctime>
 
+namespace runs_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace schedule_tests;
@@ -214,3 +216,5 @@ TEST_CASE("a backup that is ordered before the node has booted is the missed one
               .is_atom("done"));
     CHECK(backups(broker.repository()).size() == 1);
 }
+
+}  // namespace runs_cases

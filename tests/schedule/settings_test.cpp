@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace settings_cases {
+
 using namespace harness;
 using namespace integration;
 
@@ -140,3 +142,5 @@ hot_backup.hook.timeout = 10ms
 TEST_CASE("a setting that does not exist is refused when the node boots") {
     CHECK_THAT(refusal("hot_backup.shedule = @daily\n"), Catch::Contains("hot_backup.shedule"));
 }
+
+}  // namespace settings_cases

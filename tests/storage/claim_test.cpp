@@ -10,6 +10,8 @@
 #include <condition_variable>
 #include <random>
 
+namespace claim_cases {
+
 using namespace hot_backup;
 using namespace storage_test;
 using namespace std::chrono_literals;
@@ -148,3 +150,5 @@ TEST_CASE("a claim that cannot be read counts until it is old") {
     contents->pass(10min);
     CHECK(Claim::make(store, place, {}));
 }
+
+}  // namespace claim_cases

@@ -7,6 +7,8 @@
 
 #include <random>
 
+namespace file_system_cases {
+
 using namespace hot_backup;
 using namespace storage_test;
 using repository_test::error_of;
@@ -153,3 +155,5 @@ TEST_CASE("what a store cannot do is refused, and a failure says what the store 
     CHECK_FALSE(is_damage(failure));
     CHECK(failure.hint() == "Look at the network.");
 }
+
+}  // namespace file_system_cases

@@ -11,6 +11,8 @@
 
 #include <algorithm>
 
+namespace repository_cases {
+
 using namespace hot_backup;
 using namespace repository_test;
 using namespace storage_test;
@@ -254,3 +256,5 @@ TEST_CASE("backups that build upon each other are copied into a store and out of
         REQUIRE(contents->uploads.empty());
     }
 }
+
+}  // namespace repository_cases

@@ -9,6 +9,8 @@
 
 #include <csignal>
 
+namespace s3_cases {
+
 using namespace harness;
 using namespace integration;
 using namespace std::chrono_literals;
@@ -160,3 +162,5 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
     REQUIRE(created.exit_code == 0);
     CHECK(created.line("summary").at("repository") == place);
 }
+
+}  // namespace s3_cases

@@ -8,6 +8,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+namespace image_cases {
+
 using harness::TempDir;
 namespace fs = std::filesystem;
 
@@ -22,3 +24,5 @@ TEST_CASE("what a process has open below a directory is seen") {
     CHECK(tools::open_below(getpid(), files / "our").empty());
     close(descriptor);
 }
+
+}  // namespace image_cases

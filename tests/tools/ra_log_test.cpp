@@ -7,6 +7,8 @@
 #include <boost/crc.hpp>
 #include <catch2/catch.hpp>
 
+namespace ra_log_cases {
+
 using harness::read_file;
 using harness::TempDir;
 using harness::write_file;
@@ -222,3 +224,5 @@ TEST_CASE("a flipped bit is found") {
         CHECK_THAT(first_problem(logs), Catch::Contains("wrong checksum at byte"));
     }
 }
+
+}  // namespace ra_log_cases

@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+namespace tools_cases {
+
 using namespace harness;
 using namespace std::chrono_literals;
 
@@ -45,3 +47,5 @@ TEST_CASE("a topology of the wanted size, and traffic on it") {
     wait_for("the clients to notice", 20s, [&] { return !traffic.failure().empty(); });
     traffic.stop();
 }
+
+}  // namespace tools_cases

@@ -16,6 +16,8 @@
 #include <string>
 #include <vector>
 
+namespace across_cases {
+
 namespace {
 
 using namespace transfer_tests;
@@ -338,3 +340,5 @@ TEST_CASE("a later RabbitMQ boots a backup of an earlier one where it upgrades f
 }
 
 }  // namespace
+
+}  // namespace across_cases

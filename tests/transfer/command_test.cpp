@@ -12,6 +12,8 @@
 #include <string>
 #include <vector>
 
+namespace command_cases {
+
 namespace {
 
 using namespace transfer_tests;
@@ -167,3 +169,5 @@ TEST_CASE("wrong usage is refused at once") {
 }
 
 }  // namespace
+
+}  // namespace command_cases

@@ -6,6 +6,8 @@
 
 #include <string>
 
+namespace compressed_batches_cases {
+
 namespace {
 
 using harness::TempDir;
@@ -77,3 +79,5 @@ TEST_CASE("the end of what is written is the end of the search") {
 }
 
 }  // namespace
+
+}  // namespace compressed_batches_cases

@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+namespace definition_difference_cases {
+
 namespace {
 
 using hot_backup::compare_definitions;
@@ -431,3 +433,5 @@ TEST_CASE("queues that will not last are named, with the shorter of two times") 
 }
 
 }  // namespace
+
+}  // namespace definition_difference_cases

@@ -14,6 +14,8 @@
 #include <string>
 #include <vector>
 
+namespace delayed_cases {
+
 namespace {
 
 using namespace transfer_tests;
@@ -269,3 +271,5 @@ TEST_CASE("a vhost comes back from a backup with its delayed messages") {
 }
 
 }  // namespace
+
+}  // namespace delayed_cases

@@ -17,6 +17,8 @@
 #include <tuple>
 #include <vector>
 
+namespace interrupted_cases {
+
 namespace {
 
 using namespace transfer_tests;
@@ -385,3 +387,5 @@ TEST_CASE("a delivery that another session does is not taken over") {
 }
 
 }  // namespace
+
+}  // namespace interrupted_cases

@@ -10,6 +10,8 @@
 #include <filesystem>
 #include <string>
 
+namespace journal_cases {
+
 namespace {
 
 using hot_backup::Destination;
@@ -129,3 +131,5 @@ TEST_CASE("a sum depends on the messages and not on their order") {
 }
 
 }  // namespace
+
+}  // namespace journal_cases

@@ -16,6 +16,8 @@
 #include <string>
 #include <vector>
 
+namespace lines_cases {
+
 namespace {
 
 using namespace transfer_tests;
@@ -258,3 +260,5 @@ TEST_CASE("a queue that the backup does not have is named with one that it has")
 }
 
 }  // namespace
+
+}  // namespace lines_cases

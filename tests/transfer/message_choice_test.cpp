@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace message_choice_cases {
+
 namespace {
 
 using namespace std::string_literals;
@@ -46,3 +48,5 @@ TEST_CASE("a text is looked for in the body and in what a publisher has written"
 }
 
 }  // namespace
+
+}  // namespace message_choice_cases

@@ -11,6 +11,8 @@
 #include <limits>
 #include <random>
 
+namespace message_json_cases {
+
 namespace {
 
 using namespace std::string_literals;
@@ -342,3 +344,5 @@ TEST_CASE("whatever a line holds is a message or an error") {
 }
 
 }  // namespace
+
+}  // namespace message_json_cases

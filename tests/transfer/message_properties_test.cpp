@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+namespace message_properties_cases {
+
 namespace {
 
 using hot_backup::without_headers;
@@ -60,3 +62,5 @@ TEST_CASE("bytes that are no properties are refused, wherever they end") {
 }
 
 }  // namespace
+
+}  // namespace message_properties_cases

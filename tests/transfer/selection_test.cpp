@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+namespace selection_cases {
+
 namespace {
 
 using namespace snapshot_builder;
@@ -70,3 +72,5 @@ TEST_CASE("what matches nothing is wrong usage") {
 }
 
 }  // namespace
+
+}  // namespace selection_cases

@@ -10,6 +10,8 @@
 #include <thread>
 #include <vector>
 
+namespace transfer_cases {
+
 namespace {
 
 using namespace transfer_tests;
@@ -390,3 +392,5 @@ TEST_CASE("a target queue of another type is refused before anything is written"
 }
 
 }  // namespace
+
+}  // namespace transfer_cases

@@ -1,1 +1,0 @@
-// Holds the precompiled <catch2/catch.hpp>, see tests/CMakeLists.txt.
