@@ -138,6 +138,7 @@ var keep_reasons = {
     within: 'younger than the rule says',
     last: 'one of the last', hourly: 'hourly', daily: 'daily', weekly: 'weekly',
     monthly: 'monthly', yearly: 'yearly', protected: 'protected',
+    locked: 'under object lock in the store',
     newest_intact: 'the newest that is known to be intact',
     newest_readable: 'the newest that may be intact',
     no_intact_is_kept: 'damaged, but no newer one that is intact stays',

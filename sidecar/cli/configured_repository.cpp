@@ -44,6 +44,7 @@ const std::vector<Setting> store_settings{
     {"hot_backup.s3.endpoint", "s3_endpoint", "AWS_ENDPOINT_URL_S3"},
     {"hot_backup.s3.region", "s3_region", "AWS_REGION"},
     {"hot_backup.s3.ca_file", "s3_ca_file", "AWS_CA_BUNDLE"},
+    {"hot_backup.s3.lock", "s3_lock", "HOT_BACKUP_S3_LOCK"},
     {"hot_backup.s3.path_style", "s3_path_style", "HOT_BACKUP_S3_PATH_STYLE"}};
 
 // Reads the files one after the other, and remembers which it could not.

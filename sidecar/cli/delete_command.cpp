@@ -1,6 +1,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/object_lock.hpp"
 #include "sidecar/storage/storage.hpp"
 
 #include <algorithm>
@@ -61,6 +62,11 @@ ExitCode delete_command(const Arguments& arguments, Output& output) {
     for (const auto& id : ids) {
         if (is_protected(repository, id)) {
             throw protected_error(repository, id);
+        }
+        if (const auto until = locked_until(repository, id)) {
+            throw Error(ErrorCode::kept,
+                        "backup " + id + " is under object lock until " + to_text(*until),
+                        "Nobody can lift that. Delete it afterwards, or leave it to `prune`.");
         }
     }
     for (const auto& id : ids) {

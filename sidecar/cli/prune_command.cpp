@@ -2,6 +2,7 @@
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/engine/interrupt.hpp"
+#include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/parallel.hpp"
 #include "sidecar/repository/removal.hpp"
 #include "sidecar/repository/retention.hpp"
@@ -79,7 +80,8 @@ std::vector<Candidate> read_candidates(const Repository& repository) {
     return candidates;
 }
 
-void decide(std::vector<Candidate>& candidates, const PruneArguments& prune) {
+void decide(const Repository& repository, std::vector<Candidate>& candidates,
+            const PruneArguments& prune) {
     std::vector<RetentionBackup> backups;
     for (const auto& candidate : candidates) {
         backups.push_back(candidate.backup);
@@ -88,9 +90,12 @@ void decide(std::vector<Candidate>& candidates, const PruneArguments& prune) {
         backups, prune.rules,
         [&](Timestamp time) { return prune.utc ? std::chrono::seconds{0} : local_offset(time); },
         now());
-    for (std::size_t i = 0; i < candidates.size(); ++i) {
+    for_each_index(candidates.size(), repository.file_system().reads_at_once(), [&](std::size_t i) {
         candidates[i].reasons = std::move(reasons[i]);
-    }
+        if (!candidates[i].kept() && locked_until(repository, candidates[i].backup.id)) {
+            candidates[i].reasons.push_back(RetentionReason::locked);
+        }
+    });
 }
 
 std::string describe_time_zone(bool utc) {
@@ -198,7 +203,7 @@ void summarize(const std::vector<Candidate>& candidates,
 
 void dry_run(const Repository& repository, const PruneArguments& prune, Output& output) {
     auto candidates = read_candidates(repository);
-    decide(candidates, prune);
+    decide(repository, candidates, prune);
     report_all(candidates, prune, output);
     std::vector<const Candidate*> removed;
     std::uint64_t bytes = 0;
@@ -222,7 +227,7 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
     }
     const auto lock = lock_for_writing(repository, "prune", arguments.retry_lock, output);
     auto candidates = read_candidates(repository);
-    decide(candidates, prune);
+    decide(repository, candidates, prune);
     report_all(candidates, prune, output);
     Removal removal(repository, *lock);
     const auto removed = remove(removal, candidates, output);

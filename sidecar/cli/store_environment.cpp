@@ -10,9 +10,9 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::array<std::string_view, 6> of_words{
-    "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_REGION",
-    "AWS_DEFAULT_REGION",  "AWS_PROFILE",      "HOT_BACKUP_S3_PATH_STYLE"};
+constexpr std::array<std::string_view, 7> of_words{
+    "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL",         "AWS_REGION",        "AWS_DEFAULT_REGION",
+    "AWS_PROFILE",         "HOT_BACKUP_S3_PATH_STYLE", "HOT_BACKUP_S3_LOCK"};
 constexpr std::array<std::string_view, 3> of_files{"AWS_CA_BUNDLE", "AWS_CONFIG_FILE",
                                                    "AWS_SHARED_CREDENTIALS_FILE"};
 

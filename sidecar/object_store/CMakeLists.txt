@@ -12,7 +12,9 @@ add_library(hot_backup_object_store STATIC
     http_url.cpp
     profile.cpp
     s3_client.cpp
+    s3_past.cpp
     s3_place.cpp
+    s3_reading.cpp
     s3_store.cpp
     s3_upload.cpp
     signature.cpp

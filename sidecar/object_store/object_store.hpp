@@ -27,6 +27,7 @@ struct StoredObject {
     std::uint64_t size = 0;
     std::string tag;  // another one when the content is another one
     StoreTime written{};
+    StoreTime retained_until{};  // by object lock; only find() knows
 };
 
 // An object that is written in parts. Without complete() there is none; its destructor lets the
@@ -62,6 +63,9 @@ public:
     virtual std::unique_ptr<Upload> begin_upload(const std::string& key) = 0;
     // Does nothing for those that are not there.
     virtual void remove(const std::vector<std::string>& keys) = 0;
+    // Object lock: nobody can destroy what the object holds now before that time. It can be put
+    // off, never brought forward.
+    virtual void retain(const std::string& key, StoreTime until) = 0;
 
     struct Listing {
         std::vector<StoredObject> objects;  // in byte order of their keys

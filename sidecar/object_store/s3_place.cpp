@@ -3,9 +3,11 @@
 #include "sidecar/object_store/profile.hpp"
 #include "sidecar/object_store/s3_client.hpp"
 #include "sidecar/object_store/s3_store.hpp"
+#include "sidecar/object_store/times.hpp"
 
 #include <algorithm>
 #include <cctype>
+#include <charconv>
 
 namespace hot_backup {
 namespace {
@@ -92,6 +94,31 @@ void read_path_style(S3Place& place) {
     }
 }
 
+void read_lock(S3Place& place) {
+    constexpr int most_days = 9999;
+    const auto value = environment_value("HOT_BACKUP_S3_LOCK");
+    if (!value) {
+        return;
+    }
+    int days = 0;
+    const char* unit = std::from_chars(value->data(), value->data() + value->size(), days).ptr;
+    if (days < 1 || days > most_days || std::string_view(unit) != "d") {
+        throw Error(ErrorCode::usage, "HOT_BACKUP_S3_LOCK is " + *value,
+                    "It is a number of days from 1d to 9999d, such as 30d.");
+    }
+    place.lock = std::chrono::days(days);
+}
+
+void read_as_of(S3Place& place) {
+    if (const auto value = environment_value("HOT_BACKUP_S3_AS_OF")) {
+        place.as_of = parse_iso_time(*value);
+        if (!place.as_of || !value->ends_with('Z')) {
+            throw Error(ErrorCode::usage, "HOT_BACKUP_S3_AS_OF is " + *value,
+                        "It is a time in UTC, such as 2026-12-18T14:05:00Z.");
+        }
+    }
+}
+
 }  // namespace
 
 S3Place s3_place_from_environment(std::string_view url) {
@@ -107,6 +134,8 @@ S3Place s3_place_from_environment(std::string_view url) {
     read_endpoint(place);
     read_region(place);
     read_path_style(place);
+    read_lock(place);
+    read_as_of(place);
     place.ca_file = environment_value("AWS_CA_BUNDLE").value_or("");
     // So that a proxy that cannot be used is refused now, not when the first request goes out.
     proxy_for(bucket_server(place, place.region));

@@ -2,13 +2,14 @@
 
 #include "sidecar/object_store/digest.hpp"
 #include "sidecar/object_store/s3_client.hpp"
+#include "sidecar/object_store/s3_past.hpp"
+#include "sidecar/object_store/s3_reading.hpp"
 #include "sidecar/object_store/s3_upload.hpp"
 #include "sidecar/object_store/times.hpp"
 #include "sidecar/object_store/xml.hpp"
 
 #include <algorithm>
 #include <atomic>
-#include <charconv>
 #include <utility>
 
 namespace hot_backup {
@@ -21,18 +22,6 @@ bool fits_xml(const std::string& key) {
     });
 }
 
-// As keys are in a listing with encoding-type=url.
-std::string form_decode(std::string text) {
-    std::replace(text.begin(), text.end(), '+', ' ');
-    return percent_decode(text);
-}
-
-std::uint64_t number(const std::string& text) {
-    std::uint64_t value = 0;
-    std::from_chars(text.data(), text.data() + text.size(), value);
-    return value;
-}
-
 class S3Store : public ObjectStore {
 public:
     explicit S3Store(const S3Place& place) : client_(place) {}
@@ -41,7 +30,10 @@ public:
         return find_object(client_, key);
     }
 
-    std::size_t read(const std::string& key, std::uint64_t offset, std::span<char> buffer) override;
+    std::size_t read(const std::string& key, std::uint64_t offset,
+                     std::span<char> buffer) override {
+        return read_object(client_, key, offset, buffer);
+    }
     void put(const std::string& key, std::string_view bytes) override;
 
     std::uint64_t part_size() const noexcept override { return 16 << 20; }
@@ -51,6 +43,7 @@ public:
     }
 
     void remove(const std::vector<std::string>& keys) override;
+    void retain(const std::string& key, StoreTime until) override;
     Listing list(const std::string& prefix, std::string_view delimiter) override;
     void abort_uploads(const std::string& prefix) override;
     StoreTime now() override;
@@ -70,39 +63,11 @@ private:
     std::atomic<bool> removes_together_{true};
 };
 
-std::size_t S3Store::read(const std::string& key, std::uint64_t offset, std::span<char> buffer) {
-    if (buffer.empty()) {
-        return 0;
-    }
-    static constexpr unsigned beyond_the_end = 416;
-    const std::string range =
-        "bytes=" + std::to_string(offset) + '-' + std::to_string(offset + buffer.size() - 1);
-    const HttpAnswer answer = client_.call({.purpose = "read",
-                                            .method = "GET",
-                                            .key = key,
-                                            .headers = {{"range", range}},
-                                            .into = buffer,
-                                            .expected = beyond_the_end});
-    if (answer.status == beyond_the_end) {
-        return 0;
-    }
-    // Who knows no ranges sends the whole object, which is the same when it is small.
-    if ((answer.status != 206 && offset != 0) || answer.received > buffer.size()) {
-        throw Error(ErrorCode::failed,
-                    "the store does not give a part of " + client_.place().prefix + key);
-    }
-    // There when the store did not say the length before.
-    std::copy(answer.body.begin(), answer.body.end(), buffer.begin());
-    return answer.received;
-}
-
 void S3Store::put(const std::string& key, std::string_view bytes) {
-    auto headers = headers_of_content(client_.place(), bytes);
-    headers.merge(headers_of_lock(client_.place()));
     client_.call({.purpose = "write",
                   .method = "PUT",
                   .key = key,
-                  .headers = std::move(headers),
+                  .headers = headers_of_content(client_.place(), bytes),
                   .body = bytes});
 }
 
@@ -161,6 +126,26 @@ void S3Store::remove(const std::vector<std::string>& keys) {
     }
 }
 
+void S3Store::retain(const std::string& key, StoreTime until) {
+    const std::string retention = R"(<Retention xmlns="http://s3.amazonaws.com/doc/2006-03-01/">)"
+                                  "<Mode>COMPLIANCE</Mode><RetainUntilDate>" +
+                                  iso_time(std::chrono::ceil<std::chrono::seconds>(until)) +
+                                  "</RetainUntilDate></Retention>";
+    try {
+        client_.call({.purpose = "set the object lock of",
+                      .method = "PUT",
+                      .key = key,
+                      .query = {{"retention", ""}},
+                      .headers = {{"content-md5", md5_base64(retention)},
+                                  {"content-type", "application/xml"}},
+                      .body = retention});
+    } catch (const S3Refusal& refusal) {
+        throw Error(ErrorCode::failed, refusal.what(),
+                    "hot_backup.s3.lock needs a bucket with object lock, and the permissions "
+                    "PutObjectRetention and GetObjectRetention.");
+    }
+}
+
 XmlElement S3Store::ask_bucket(const char* purpose, const Query& query) {
     return parse_xml(
         client_.call({.purpose = purpose, .method = "GET", .is_bucket = true, .query = query})
@@ -181,15 +166,12 @@ ObjectStore::Listing S3Store::list(const std::string& prefix, std::string_view d
     Listing listing;
     for (;;) {
         const XmlElement page = ask_bucket("list", query);
-        const bool is_encoded = page["EncodingType"] == "url";
         const auto key_in = [&](const XmlElement& element, const char* name) {
-            return own_key(is_encoded ? form_decode(element[name]) : element[name]);
+            return own_key(listed_key(page, element[name]));
         };
         for (const XmlElement& element : page.children) {
             if (element.name == "Contents") {
-                listing.objects.push_back(
-                    {key_in(element, "Key"), number(element["Size"]), tag_in(element["ETag"]),
-                     parse_iso_time(element["LastModified"]).value_or(StoreTime())});
+                listing.objects.push_back(listed_object(key_in(element, "Key"), element));
             } else if (element.name == "CommonPrefixes") {
                 listing.prefixes.push_back(key_in(element, "Prefix"));
             }
@@ -249,6 +231,9 @@ StoreTime S3Store::now() {
 }  // namespace
 
 std::unique_ptr<ObjectStore> open_s3_store(const S3Place& place) {
+    if (place.as_of) {
+        return open_past_store(place);
+    }
     return std::make_unique<S3Store>(place);
 }
 

@@ -23,9 +23,10 @@ struct S3Place {
     bool path_style = false;  // the bucket is in the path, not in the name of the host
     std::string ca_file;      // empty: whom the system trusts
 
-    // With more than 0, nobody can delete or replace an object for so many days after it was
-    // written. The bucket has to be made for that (object lock).
-    int lock_days = 0;
+    // For how long backups are to be kept by object lock; 0: they are not.
+    std::chrono::days lock{0};
+    // The bucket, which keeps versions, is seen as it was then. Nothing can be written.
+    std::optional<StoreTime> as_of;
 
     // How long a request is tried again. A store that has never answered gets half a minute at
     // most: then the address is more likely to be wrong.
@@ -38,7 +39,8 @@ struct S3Place {
 };
 
 // Of an address such as s3://BUCKET/PREFIX, and of the environment: AWS_ENDPOINT_URL_S3,
-// AWS_ENDPOINT_URL, AWS_REGION, AWS_DEFAULT_REGION, AWS_CA_BUNDLE and HOT_BACKUP_S3_PATH_STYLE.
+// AWS_ENDPOINT_URL, AWS_REGION, AWS_DEFAULT_REGION, AWS_CA_BUNDLE, HOT_BACKUP_S3_PATH_STYLE,
+// HOT_BACKUP_S3_LOCK and HOT_BACKUP_S3_AS_OF.
 // Throws Error (usage) for what is wrong in them, or in the settings of a proxy.
 S3Place s3_place_from_environment(std::string_view url);
 

@@ -9,11 +9,8 @@
 namespace hot_backup {
 
 S3Upload::S3Upload(S3Client& client, std::string key) : client_(client), key_(std::move(key)) {
-    const HttpAnswer answer = client_.call({.purpose = "write",
-                                            .method = "POST",
-                                            .key = key_,
-                                            .query = {{"uploads", ""}},
-                                            .headers = headers_of_lock(client_.place())});
+    const HttpAnswer answer = client_.call(
+        {.purpose = "write", .method = "POST", .key = key_, .query = {{"uploads", ""}}});
     id_ = parse_xml(answer.body)["UploadId"];
     if (id_.empty()) {
         throw Error(ErrorCode::failed, "the store does not take objects in parts");
@@ -105,23 +102,15 @@ std::optional<StoredObject> find_object(S3Client& client, const std::string& key
     std::from_chars(length.data(), length.data() + length.size(), object.size);
     object.tag = tag_in(answer.header("etag"));
     object.written = parse_http_date(answer.header("last-modified")).value_or(StoreTime());
+    object.retained_until =
+        parse_iso_time(answer.header("x-amz-object-lock-retain-until-date")).value_or(StoreTime());
     return object;
-}
-
-std::map<std::string, std::string> headers_of_lock(const S3Place& place) {
-    if (place.lock_days == 0) {
-        return {};
-    }
-    const auto end = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()) +
-                     std::chrono::days(place.lock_days);
-    return {{"x-amz-object-lock-mode", "COMPLIANCE"},
-            {"x-amz-object-lock-retain-until-date", iso_time(end)}};
 }
 
 std::map<std::string, std::string> headers_of_content(const S3Place& place,
                                                       std::string_view bytes) {
-    // A store takes no object with a lock without this digest.
-    return place.lock_days == 0
+    // A bucket that locks objects by itself takes none without this digest.
+    return place.lock.count() == 0
                ? std::map<std::string, std::string>()
                : std::map<std::string, std::string>{{"content-md5", md5_base64(bytes)}};
 }

@@ -41,8 +41,7 @@ std::optional<StoredObject> find_object(S3Client& client, const std::string& key
 // A tag without its quotes, which some stores leave out here or there.
 std::string tag_in(std::string text);
 
-// The headers of what is written: its digest and until when it is locked, where the place wants it.
-std::map<std::string, std::string> headers_of_lock(const S3Place& place);
+// The digest of what is written, where the place may want it.
 std::map<std::string, std::string> headers_of_content(const S3Place& place, std::string_view bytes);
 
 }  // namespace hot_backup

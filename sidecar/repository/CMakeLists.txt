@@ -52,6 +52,7 @@ add_library(hot_backup_repository STATIC
     needed_extents.cpp
     needed_packs.cpp
     next_lists.cpp
+    object_lock.cpp
     pack.cpp
     pack_table.cpp
     process_identity.cpp

@@ -2,6 +2,7 @@
 
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/json_fields.hpp"
+#include "sidecar/repository/object_lock.hpp"
 
 #include <algorithm>
 
@@ -263,7 +264,10 @@ Summary BackupWriter::publish(Summary summary, Timestamp finished,
     repository_.raise_version(lock_);
     lock_.throw_unless_held();
     manifest_may_be_visible_ = true;
-    file_system_.rename(temporary_manifest(), repository_.manifest_path(id_));
+    publish_manifest(repository_, id_, options_.earlier ? options_.earlier->id() : "", [&] {
+        after_sync();
+        lock_.throw_unless_held();
+    });
     file_system_.sync_directory(repository_.manifests());
     step.done(State::published);
     return summary;

@@ -4,6 +4,7 @@
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/names.hpp"
+#include "sidecar/repository/object_lock.hpp"
 
 #include <algorithm>
 
@@ -383,13 +384,13 @@ void BackupCopy::publish(const std::string& backup_id, const std::vector<std::st
                          const std::optional<std::string>& cluster) {
     copy_marks(backup_id);
     lock_.throw_unless_held();
-    auto& file_system = target_.file_system();
     for (const std::string& id : manifests) {
-        const Path path = target_.manifest_path(id);
-        file_system.rename(Path(path) += temporary_suffix, path);
+        const auto& of_node = known_[source_.node_of(id)];
+        publish_manifest(target_, id, of_node.empty() ? "" : *of_node.rbegin(),
+                         [&] { lock_.throw_unless_held(); });
         known_[target_.node_of(id)].insert(id);
     }
-    file_system.sync_directory(target_.manifests());
+    target_.file_system().sync_directory(target_.manifests());
     if (cluster) {
         target_.publish_cluster(lock_, backup_id, *cluster);
     }

@@ -150,6 +150,13 @@ public:
     // Forgets what others have begun to write below this directory and will not end. Only for who
     // is the only one to write there.
     virtual void forget_unfinished(const Path& /*directory*/) {}
+
+    // For how long the operator wants backups kept by object lock; 0: not at all.
+    virtual std::chrono::days object_lock() const noexcept { return {}; }
+    // Nobody can destroy the file before that time, nor one that replaces it. Never shortens it.
+    virtual void retain(const Path& /*path*/, std::chrono::sys_seconds /*until*/) {}
+    // In the past where it is not retained, or not there.
+    virtual std::chrono::sys_seconds retained_until(const Path& /*path*/) { return {}; }
 };
 
 // The real one. It has no state.

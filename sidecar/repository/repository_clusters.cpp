@@ -1,6 +1,7 @@
 // Cluster backups in a repository: their manifests, their parts, and parts in doubt.
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/names.hpp"
+#include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <algorithm>
@@ -151,6 +152,7 @@ void Repository::publish_cluster(const Lock& lock, std::string_view cluster_id,
         lock.throw_unless_held();
         write_cluster(lock, cluster_id, text);
     });
+    retain_cluster(*this, cluster_id);
 }
 
 void Repository::write_cluster(const Lock& lock, std::string_view cluster_id,

@@ -181,6 +181,8 @@ std::string_view name_of(RetentionReason reason) {
             return "unreadable";
         case RetentionReason::no_intact_is_kept:
             return "no_intact_is_kept";
+        case RetentionReason::locked:
+            return "locked";
     }
     return "";
 }

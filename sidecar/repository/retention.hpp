@@ -53,6 +53,7 @@ enum class RetentionReason {
     newest_readable,    // none is known to be intact: the newest that may be
     unreadable,         // nobody knows what it is
     no_intact_is_kept,  // damaged, but nothing newer is kept that is known to be intact
+    locked,             // no rule keeps it, but the store does: never of apply_retention()
 };
 
 // As it is written in JSON: "last", "protected", "newest_intact".

@@ -80,10 +80,11 @@ private:
 }  // namespace
 
 ObjectFileSystem::ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root,
-                                   const ClaimTimes& times)
+                                   const ClaimTimes& times, std::chrono::days object_lock)
     : store_(std::move(store)),
       root_(root.string()),
       times_(times),
+      object_lock_(object_lock),
       index_(*store_),
       blocks_(*store_) {}
 
@@ -215,8 +216,12 @@ void ObjectFileSystem::rename(const Path& from, const Path& to) {
         throw SystemError(ENOENT, "rename to", to);
     }
     const auto name = key_of(to);
+    const auto until = retained_until(to);
     ask_store(to, "rename to", [&] { object->publish(name); });
     index_.note_written(name);
+    if (until > std::chrono::system_clock::now()) {
+        retain(to, until);
+    }
     const std::lock_guard lock(mutex_);
     unnamed_.erase(key);
 }
@@ -279,6 +284,17 @@ unsigned ObjectFileSystem::reads_at_once() const noexcept {
 void ObjectFileSystem::forget_unfinished(const Path& directory) {
     const auto key = key_below_root(directory).value_or("");
     ask_store(directory, "clean up", [&] { store_->abort_uploads(key.empty() ? "" : key + '/'); });
+}
+
+void ObjectFileSystem::retain(const Path& path, std::chrono::sys_seconds until) {
+    if (retained_until(path) < until) {
+        ask_store(path, "lock", [&] { store_->retain(key_of(path), until); });
+    }
+}
+
+std::chrono::sys_seconds ObjectFileSystem::retained_until(const Path& path) {
+    const auto found = ask_store(path, "examine", [&] { return store_->find(key_of(path)); });
+    return std::chrono::ceil<std::chrono::seconds>(found ? found->retained_until : StoreTime());
 }
 
 }  // namespace hot_backup

@@ -20,7 +20,8 @@ namespace hot_backup {
 class ObjectFileSystem final : public FileSystem {
 public:
     // The store's keys are below `root`, such as s3://BUCKET/PREFIX.
-    ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root, const ClaimTimes& times = {});
+    ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root, const ClaimTimes& times = {},
+                     std::chrono::days object_lock = {});
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
     std::unique_ptr<OpenFile> open(const Path& path) override;
@@ -41,6 +42,9 @@ public:
     bool has_holes() const noexcept override { return false; }
     unsigned reads_at_once() const noexcept override;
     void forget_unfinished(const Path& directory) override;
+    std::chrono::days object_lock() const noexcept override { return object_lock_; }
+    void retain(const Path& path, std::chrono::sys_seconds until) override;
+    std::chrono::sys_seconds retained_until(const Path& path) override;
 
 private:
     class NewFile;
@@ -53,6 +57,7 @@ private:
     std::unique_ptr<ObjectStore> store_;
     const std::string root_;
     const ClaimTimes times_;
+    const std::chrono::days object_lock_;
     ObjectIndex index_;
     BlockCache blocks_;
     std::mutex mutex_;

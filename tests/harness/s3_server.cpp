@@ -107,6 +107,8 @@ Environment S3Server::environment() const {
             {"AWS_CONTAINER_CREDENTIALS_FULL_URI", std::nullopt},
             {"AWS_EC2_METADATA_DISABLED", "true"},
             {"HOT_BACKUP_S3_PATH_STYLE", std::nullopt},
+            {"HOT_BACKUP_S3_LOCK", std::nullopt},
+            {"HOT_BACKUP_S3_AS_OF", std::nullopt},
             {"HTTPS_PROXY", std::nullopt},
             {"https_proxy", std::nullopt}};
 }

@@ -299,15 +299,17 @@ TEST_CASE("only uploads below the prefix are aborted") {
     CHECK(server.requests().back().target == "/backups/p/x/1?uploadId=1");
 }
 
-TEST_CASE("a lock goes with what is written") {
+TEST_CASE("a lock is asked for by itself, and what is written has its digest") {
     const StandIn server([](const StandInRequest&) { return StandInAnswer{}; });
     S3Place place = place_of(server);
-    place.lock_days = 30;
-    open_s3_store(place)->put("a", "b");
-    const auto headers = server.requests().at(0).headers;
-    CHECK(headers.at("x-amz-object-lock-mode") == "COMPLIANCE");
-    CHECK(headers.contains("x-amz-object-lock-retain-until-date"));
-    CHECK(headers.at("content-md5") == "kutf/uauL+w61xx3dTFXjw==");
+    place.lock = std::chrono::days(30);
+    const auto store = open_s3_store(place);
+    store->put("a", "b");
+    store->retain("a", StoreTime(std::chrono::days(1)));
+    const auto requests = server.requests();
+    CHECK_FALSE(requests.at(0).headers.contains("x-amz-object-lock-mode"));
+    CHECK(requests.at(0).headers.at("content-md5") == "kutf/uauL+w61xx3dTFXjw==");
+    CHECK_THAT(requests.at(1).body, Contains("COMPLIANCE") && Contains("1970-01-02T00:00:00Z"));
 }
 
 TEST_CASE("a proxy is told the whole address") {

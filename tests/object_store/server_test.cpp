@@ -196,7 +196,6 @@ TEST_CASE("what is written can be locked for some days") {
     }
     S3Place where = place("lock");
     where.bucket = "locked";
-    where.lock_days = 2;
     S3Client client(where);
     client.call({.purpose = "make",
                  .method = "PUT",
@@ -208,6 +207,11 @@ TEST_CASE("what is written can be locked for some days") {
     upload->append_part("x");
     upload->complete();
     for (const char* key : {"small", "large"}) {
+        const StoreTime until = store->now() + std::chrono::days(2);
+        store->retain(key, until);
+        CHECK(store->find(key)->retained_until == until);
+        CHECK_THROWS_WITH(store->retain(key, until - std::chrono::days(1)),
+                          Contains("object lock"));
         const auto answer = client.call(
             {.purpose = "look at", .method = "GET", .key = key, .query = {{"retention", ""}}});
         CHECK_THAT(answer.body, Contains("<Mode>COMPLIANCE</Mode>"));

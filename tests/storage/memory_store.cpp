@@ -45,7 +45,7 @@ private:
 };
 
 StoredObject told(const std::string& key, const Contents::Object& object) {
-    return {key, object.bytes.size(), object.tag, object.written};
+    return {key, object.bytes.size(), object.tag, object.written, object.retained_until};
 }
 
 }  // namespace
@@ -71,6 +71,16 @@ void Contents::pass(std::chrono::milliseconds time) {
 
 MemoryStore::MemoryStore(std::shared_ptr<Contents> contents, Before before, std::uint64_t part_size)
     : contents_(std::move(contents)), before_(std::move(before)), part_size_(part_size) {}
+
+void MemoryStore::retain(const std::string& key, StoreTime until) {
+    pass();
+    const std::lock_guard lock(contents_->mutex);
+    auto& retained = contents_->objects.at(key).retained_until;
+    if (until < retained) {
+        throw std::logic_error("a lock is shortened");
+    }
+    retained = until;
+}
 
 void MemoryStore::pass() const {
     if (before_) {

@@ -23,6 +23,7 @@ struct Contents {
         std::string bytes;
         std::string tag;
         StoreTime written;
+        StoreTime retained_until{};
     };
     std::mutex mutex;
     std::map<std::string, Object> objects;
@@ -49,6 +50,7 @@ public:
     std::uint64_t part_size() const noexcept override { return part_size_; }
     std::unique_ptr<Upload> begin_upload(const std::string& key) override;
     void remove(const std::vector<std::string>& keys) override;
+    void retain(const std::string& key, StoreTime until) override;
     Listing list(const std::string& prefix, std::string_view delimiter) override;
     void abort_uploads(const std::string& prefix) override;
     StoreTime now() override;

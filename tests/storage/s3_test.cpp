@@ -1,5 +1,8 @@
 // Backups in a real store: the whole story, by the command line and by the plugin.
+#include "sidecar/object_store/s3_client.hpp"
+#include "sidecar/object_store/times.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/cluster.hpp"
 #include "tests/harness/s3_server.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
@@ -19,6 +22,11 @@ using nlohmann::json;
 namespace {
 
 const std::string place = "s3://backups/of/node";
+
+const S3Server& shared_server() {
+    static const S3Server server;
+    return server;
+}
 
 // A program that knows the store, and the node.
 struct Operator {
@@ -57,7 +65,7 @@ TEST_CASE("a node is backed up into a store, and comes back from there") {
     if (!S3Server::is_installed()) {
         return;
     }
-    const S3Server server;
+    const S3Server& server = shared_server();
     const Broker& broker = loaded_broker();
     const Operator user(broker, server);
     const TempDir files;
@@ -104,7 +112,7 @@ TEST_CASE("an encrypted backup in a store boots, and gives back its messages") {
     if (!S3Server::is_installed()) {
         return;
     }
-    const S3Server server;
+    const S3Server& server = shared_server();
     const Broker& broker = shared_broker();
     const Operator user(broker, server);
     AmqpClient client(broker.amqp_port());
@@ -129,7 +137,7 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
     if (!S3Server::is_installed()) {
         return;
     }
-    const S3Server server;
+    const S3Server& server = shared_server();
     BrokerOptions options;
     options.configuration =
         "hot_backup.s3.endpoint = " + server.endpoint() +
@@ -161,6 +169,63 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
     CHECK(created.line("summary").at("repository") == place);
+}
+
+TEST_CASE("a cluster's backups under object lock outlive whoever has the key") {
+    if (!S3Server::is_installed()) {
+        return;
+    }
+    const S3Server& server = shared_server();
+    server.select();
+    const std::string locked = "s3://locked/cluster";
+    const auto bucket = hot_backup::s3_place_from_environment(locked);
+    hot_backup::S3Client(bucket).call({.purpose = "make",
+                                       .method = "PUT",
+                                       .is_bucket = true,
+                                       .headers = {{"x-amz-bucket-object-lock-enabled", "true"}}});
+    const auto store = hot_backup::open_s3_store(bucket);
+    Cluster cluster(
+        2, {.configuration = "hot_backup.s3.lock = 2d\n", .environment = server.environment()});
+    Operator user(cluster.at(0), server);
+    const auto back_up = [&](const std::string& repository, int exit_code) {
+        auto arguments = create(cluster.at(0));
+        arguments.back() = repository;
+        return user.run(arguments, exit_code);
+    };
+
+    const std::string first = back_up(locked, 0).line("summary").at("backup");
+    back_up(locked, 0);
+    const auto pruned = user.run({"prune", "--keep-last", "1", "-r", locked});
+    CHECK(pruned.line("decision").at("reasons") == json::array({"locked"}));
+    CHECK_THAT(user.run({"delete", first, "-r", locked}, 13).output,
+               Catch::Contains("object lock"));
+    const auto backups = user.list(locked);
+    REQUIRE(backups.size() == 2);
+
+    const auto before = std::chrono::floor<std::chrono::seconds>(store->now()) + 1s;
+    // A bucket that cannot lock gets no backup that would only seem safe.
+    CHECK_THAT(back_up("s3://backups/unlocked", 1).output, Catch::Contains("object lock"));
+    CHECK(user.list("s3://backups/unlocked").empty());
+
+    wait_for("a later second", 10s, [&] { return store->now() > before; });
+    for (const auto& object : store->list("").objects) {
+        if (object.key.ends_with(".pack")) {
+            store->put(object.key, "pay up");
+        } else if (!object.key.ends_with('/')) {
+            store->remove({object.key});
+        }
+    }
+    user.run({"list", "-r", locked}, 3);
+
+    user.environment["HOT_BACKUP_S3_AS_OF"] = hot_backup::iso_time(before);
+    const TempDir files;
+    user.run({"verify", "--all", "-r", locked});
+    user.run({"copy", "--all", "-r", locked, "--to", files / "rescued"});
+    CHECK(user.list(files / "rescued") == backups);
+    user.run({"verify", "--all", "-r", files / "rescued"});
+    user.run({"delete", first, "-r", locked}, 1);
+    user.environment["HOT_BACKUP_S3_AS_OF"] = "yesterday";
+    user.run({"list", "-r", locked}, 2);
 }
 
 }  // namespace s3_cases

@@ -19,7 +19,7 @@
 %% stores secrets is up to the owner of the configuration file.
 
 -type type() :: place | optional_place | path | address | region | hook | pause | hook_timeout | age | bytes | space | schedule | count
-              | {one_of, [atom()]}.
+              | days | {one_of, [atom()]}.
 
 %% A path has no more characters, and nothing else nearly as many.
 -define(LONGEST, 4096).
@@ -51,6 +51,7 @@ all() ->
          file_only("s3.region", s3_region, region, none),
          file_only("s3.path_style", s3_path_style, Switch, false),
          file_only("s3.ca_file", s3_ca_file, path, none),
+         file_only("s3.lock", s3_lock, days, none),
          file_only("secrets", secrets, Switch, false),
          file_only("encryption.key_file", encryption_key_file, hook, none),
          file_only("hook.before", hook_before, hook, none),
@@ -227,6 +228,7 @@ must(#{type := place} = Setting) -> [must(Setting#{type := path}), ", or s3://BU
 must(#{type := optional_place} = Setting) -> [must(Setting#{type := place}), ", or none"];
 must(#{type := address}) -> "an address that begins with https:// or http://";
 must(#{type := region}) -> "the name of a region, as eu-central-1";
+must(#{type := days}) -> "a number of days from 1d to 9999d, as 30d";
 must(#{type := hook} = Setting) -> must(Setting#{type := path});
 must(#{type := pause}) -> "from 1ms to 10s";
 must(#{type := hook_timeout}) -> "from 1s to 1d";
@@ -278,6 +280,10 @@ is_valid(#{type := address}, Address) ->
     Address =:= none
         orelse (is_text(Address)
                 andalso re:run(Address, "^https?://[^/]", [unicode, {capture, none}]) =:= match);
+is_valid(#{type := days}, Days) ->
+    Days =:= none
+        orelse (is_text(Days)
+                andalso re:run(Days, "^[1-9][0-9]{0,3}d$", [unicode, {capture, none}]) =:= match);
 is_valid(#{type := region}, Region) ->
     Region =:= none
         orelse (is_text(Region)

@@ -304,7 +304,7 @@ copy_to() ->
 copy_retention() ->
     retention(copy_retention).
 
--spec store(s3_endpoint | s3_region | s3_path_style | s3_ca_file) ->
+-spec store(s3_endpoint | s3_region | s3_path_style | s3_ca_file | s3_lock) ->
           none | boolean() | string() | binary().
 store(Key) ->
     %% Only the file counts, so nobody waits for the metadata store.

@@ -10,7 +10,7 @@
 %% Whoever may ask the node may know these. None of them is a secret.
 -define(TOLD, ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_REGION", "AWS_DEFAULT_REGION",
                "AWS_CA_BUNDLE", "AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE",
-               "HOT_BACKUP_S3_PATH_STYLE"]).
+               "HOT_BACKUP_S3_PATH_STYLE", "HOT_BACKUP_S3_LOCK"]).
 
 -spec variables() -> [{Name :: string(), Value :: string()}].
 %% As it is set. What is not is as the node's own environment has it.
@@ -18,6 +18,7 @@ variables() ->
     [{Name, Value} || {Name, Setting} <- [{"AWS_ENDPOINT_URL_S3", s3_endpoint},
                                           {"AWS_REGION", s3_region},
                                           {"AWS_CA_BUNDLE", s3_ca_file},
+                                          {"HOT_BACKUP_S3_LOCK", s3_lock},
                                           {"HOT_BACKUP_S3_PATH_STYLE", s3_path_style}],
                       Value <- written(rabbit_hot_backup_settings:store(Setting))].
 

@@ -47,6 +47,13 @@ public:
     bool has_holes() const noexcept override { return below_.has_holes(); }
     unsigned reads_at_once() const noexcept override { return below_.reads_at_once(); }
     void forget_unfinished(const Path& directory) override { below_.forget_unfinished(directory); }
+    std::chrono::days object_lock() const noexcept override { return below_.object_lock(); }
+    void retain(const Path& path, std::chrono::sys_seconds until) override {
+        below_.retain(path, until);
+    }
+    std::chrono::sys_seconds retained_until(const Path& path) override {
+        return below_.retained_until(path);
+    }
 
 private:
     bool is_encrypted(const Path& path) const;

@@ -1,0 +1,95 @@
+#include "sidecar/repository/object_lock.hpp"
+
+#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/parallel.hpp"
+
+#include <set>
+
+namespace hot_backup {
+namespace {
+
+// At midnight: a pack is renewed once a day, however many backups need it.
+std::chrono::sys_seconds end_of_lock(const FileSystem& file_system) {
+    return std::chrono::ceil<std::chrono::days>(now()) + file_system.object_lock();
+}
+
+std::set<Path> files_needed_by(const Repository& repository, ManifestReader manifest) {
+    std::set<Path> files{repository.directory() / "repository.json"};
+    if (repository.master_keys()) {
+        for (const auto& name : repository.file_system().list(repository.keys())) {
+            files.insert(repository.keys() / name);
+        }
+    }
+    for (const PackSize& pack : manifest.summary().packs) {
+        files.insert(repository.pack_path(pack.name));
+    }
+    for (const PackUse& use : manifest.uses()) {
+        files.insert(repository.pack_path(use.pack));
+    }
+    return files;
+}
+
+std::set<Path> retained_with(const Repository& repository, const std::string& manifest_id,
+                             std::chrono::sys_seconds until) {
+    if (manifest_id.empty() ||
+        repository.file_system().retained_until(repository.manifest_path(manifest_id)) < until) {
+        return {};
+    }
+    try {
+        return files_needed_by(repository, repository.read_manifest(manifest_id));
+    } catch (const Error& error) {
+        if (!is_damage(error)) {
+            throw;
+        }
+        return {};
+    }
+}
+
+void retain_all(FileSystem& file_system, std::span<const Path> files,
+                std::chrono::sys_seconds until, const std::function<void()>& look_up) {
+    constexpr std::size_t between_looks = 200;
+    while (!files.empty()) {
+        const auto count = std::min(files.size(), between_looks);
+        for_each_index(count, file_system.reads_at_once(),
+                       [&](std::size_t index) { file_system.retain(files[index], until); });
+        files = files.subspan(count);
+        look_up();
+    }
+}
+
+}  // namespace
+
+void publish_manifest(const Repository& repository, const std::string& manifest_id,
+                      const std::string& earlier, const std::function<void()>& look_up) {
+    auto& file_system = repository.file_system();
+    const Path path = repository.manifest_path(manifest_id);
+    const Path temporary = Path(path) += temporary_suffix;
+    if (file_system.object_lock().count() == 0) {
+        file_system.rename(temporary, path);
+        return;
+    }
+    const auto until = end_of_lock(file_system);
+    std::vector<Path> files;
+    std::ranges::set_difference(files_needed_by(repository, {file_system, temporary, manifest_id}),
+                                retained_with(repository, earlier, until),
+                                std::back_inserter(files));
+    retain_all(file_system, files, until, look_up);
+    file_system.rename(temporary, path);
+    file_system.retain(path, until);
+}
+
+void retain_cluster(const Repository& repository, std::string_view cluster_id) {
+    auto& file_system = repository.file_system();
+    if (file_system.object_lock().count() > 0) {
+        file_system.retain(repository.cluster_path(cluster_id), end_of_lock(file_system));
+    }
+}
+
+std::optional<Timestamp> locked_until(const Repository& repository, std::string_view backup_id) {
+    const Timestamp until = repository.file_system().retained_until(
+        repository.has_cluster(backup_id) ? repository.cluster_path(backup_id)
+                                          : repository.manifest_path(backup_id));
+    return until > now() ? std::optional(until) : std::nullopt;
+}
+
+}  // namespace hot_backup
