@@ -29,6 +29,11 @@ std::vector<std::string> list_directory(const Repository& repository) {
                                                   : std::vector<std::string>{};
 }
 
+// Most marks are not there, and a list of thousands of backups cannot afford an exception for each.
+bool has_mark(const Repository& repository, std::string_view backup_id, std::string_view mark) {
+    return repository.file_system().status(mark_path(repository, backup_id, mark)).has_value();
+}
+
 // A file that has the name protects, whatever is in it. Throws SystemError when nobody can tell.
 std::optional<Protection> read_protection(const Repository& repository,
                                           std::string_view backup_id) {
@@ -50,7 +55,9 @@ std::optional<Protection> read_protection(const Repository& repository,
 std::optional<Protection> look_for_protection(const Repository& repository,
                                               std::string_view backup_id) {
     try {
-        return read_protection(repository, backup_id);
+        return has_mark(repository, backup_id, protected_mark)
+                   ? read_protection(repository, backup_id)
+                   : std::nullopt;
     } catch (const SystemError&) {
         return Protection{};
     }
@@ -75,10 +82,13 @@ Check check_of(const Fields& fields, CheckKind kind) {
 std::optional<Check> read_check(const Repository& repository, std::string_view backup_id,
                                 CheckKind kind) {
     try {
+        if (!has_mark(repository, backup_id, words_of(kind).mark)) {
+            return std::nullopt;
+        }
         const auto lines = read_mark(repository, backup_id, words_of(kind).mark);
         return check_of(Fields(lines.front()), kind);
     } catch (const std::runtime_error&) {
-        return std::nullopt;  // there is none, or it cannot be read
+        return std::nullopt;  // it cannot be read
     }
 }
 
@@ -164,7 +174,7 @@ std::vector<std::string> list_marks(const Repository& repository, std::string_vi
     std::vector<std::string> names;
     for (const std::string_view mark : {words_of(CheckKind::booted).mark, log_mark, protected_mark,
                                         words_of(CheckKind::verified).mark}) {
-        if (repository.file_system().status(mark_path(repository, backup_id, mark))) {
+        if (has_mark(repository, backup_id, mark)) {
             names.push_back(mark_name(backup_id, mark));
         }
     }

@@ -92,7 +92,7 @@ void SealedTextReader::check_seal() {
         throw damaged("it is not a file of RabbitMQ Hot Backup, or nothing is left of it");
     }
     Checksum checksum;
-    std::string buffer(buffer_size, '\0');
+    std::string buffer(std::min<std::uint64_t>(buffer_size, text_size_), '\0');
     char last = '\n';
     for (std::uint64_t offset = 0; offset < text_size_;) {
         const auto wanted = std::min<std::uint64_t>(buffer.size(), text_size_ - offset);

@@ -40,6 +40,7 @@ void ObjectIndex::read(const std::string& name, Directory& directory) {
     }
     directory.names = std::move(names);
     directory.read = begun;
+    directory.is_slow = Clock::now() - begun > fresh_for / 2;
 }
 
 ObjectIndex::Names ObjectIndex::list(const std::string& directory) {
@@ -54,7 +55,8 @@ std::optional<StoredObject> ObjectIndex::find(const std::string& key) {
     {
         const std::lock_guard lock(mutex_);
         Directory& directory = directories_[name];
-        if (!is_fresh(directory) && (name.empty() || ++directory.questions > worth_a_list)) {
+        if (!is_fresh(directory) && !directory.is_slow &&
+            (name.empty() || ++directory.questions > worth_a_list)) {
             read(name, directory);
         }
         if (is_fresh(directory)) {

@@ -43,6 +43,7 @@ private:
         Names names;
         std::optional<Clock::time_point> read;
         unsigned questions = 0;
+        bool is_slow = false;  // its list is old when it has arrived
     };
     static bool is_fresh(const Directory& directory);
     void read(const std::string& name, Directory& directory);

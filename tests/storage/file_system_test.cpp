@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <thread>
+
 #include <random>
 
 namespace file_system_cases {
@@ -154,6 +156,23 @@ TEST_CASE("what a store cannot do is refused, and a failure says what the store 
     CHECK(failure.code() == ErrorCode::failed);
     CHECK_FALSE(is_damage(failure));
     CHECK(failure.hint() == "Look at the network.");
+}
+
+TEST_CASE("a list that takes long is not asked for at each question") {
+    const auto contents = std::make_shared<Contents>();
+    contents->put("manifests/a", "x");
+    unsigned calls = 0;
+    MemoryStore store(contents, [&] {
+        if (++calls == 1) {
+            std::this_thread::sleep_for(std::chrono::milliseconds(600));  // some thousand names
+        }
+    });
+    ObjectIndex index(store);
+    index.list("manifests");
+    for (int question = 0; question < 20; ++question) {
+        CHECK(index.find("manifests/a"));
+    }
+    CHECK(calls == 21);
 }
 
 }  // namespace file_system_cases
