@@ -75,7 +75,7 @@ bool Removal::has_whole_pack(const std::string& name) const {
     }
 }
 
-std::uint64_t Removal::give_back(Run& run) const {
+std::optional<std::uint64_t> Removal::give_back(Run& run) const {
     std::erase_if(run.extents, [&](const auto& pack) { return !has_whole_pack(pack.first); });
     std::string before = before_.before(run.first, run.node);
     while (withdrawn_.contains(before)) {
@@ -108,7 +108,7 @@ std::uint64_t Removal::give_back(Run& run) const {
         lock_.throw_unless_held();
         if (!ranges.empty() &&
             !repository_.file_system().give_back(repository_.pack_path(pack), ranges)) {
-            return 0;
+            return std::nullopt;
         }
     }
     return bytes;
@@ -123,7 +123,12 @@ Repository::Swept Removal::finish() {
     // A manifest that cannot be read may need anything.
     if (before_.all_readable()) {
         for (Run& run : runs_) {
-            swept.bytes += give_back(run);
+            const auto bytes = give_back(run);
+            if (!bytes) {
+                swept.bytes += thin_out(repository_, lock_);
+                break;
+            }
+            swept.bytes += *bytes;
         }
     }
     return swept;

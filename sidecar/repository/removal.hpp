@@ -44,7 +44,8 @@ private:
     void add(Run gone);
     void forget(const std::string& manifest_id, Extents& extents) const;
     bool has_whole_pack(const std::string& name) const;
-    std::uint64_t give_back(Run& run) const;
+    // Nothing: the file system refuses holes.
+    std::optional<std::uint64_t> give_back(Run& run) const;
 
     const Repository& repository_;
     const Lock& lock_;

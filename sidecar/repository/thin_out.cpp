@@ -82,10 +82,13 @@ std::uint64_t thin_out(const Repository& repository, const Lock& lock) {
         try {
             write_anew(repository, lock, name, joined(std::move(ranges)));
         } catch (const Error& error) {
-            if (!is_damage(error)) {
+            const auto* of_system = dynamic_cast<const SystemError*>(&error);
+            if (!is_damage(error) && (of_system == nullptr || !of_system->no_space())) {
                 throw;
             }
-            continue;  // `verify` says what is wrong with it
+            // It stays as it is. `verify` tells of damage, and a later deletion may have room.
+            file_system.remove(repository.pack_path(name) += temporary_suffix);
+            continue;
         }
         bytes += before - std::min(before, size_of(name));
     }

@@ -1,4 +1,4 @@
-// Space that deleted backups leave where no file can have holes, as in a store.
+// Space that deleted backups leave where no file can have holes, as in a store or on NFS 3.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"

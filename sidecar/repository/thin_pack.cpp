@@ -26,6 +26,7 @@ ThinPack::ThinPack(const Repository& repository, const std::string& name,
     const Path temporary = Path(path_) += temporary_suffix;
     file_system_.remove(temporary);
     file_ = file_system_.create(temporary);
+    file_system_.inherit_owner(temporary);
     if (ranges == std::vector{ByteRange{pack_header_size, size - pack_header_size}}) {
         append(pack_header(name));
         return;

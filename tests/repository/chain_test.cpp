@@ -3,6 +3,7 @@
 #include "sidecar/repository/archive.hpp"
 #include "sidecar/repository/removal.hpp"
 #include "tests/repository/changing_node.hpp"
+#include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
 
@@ -38,6 +39,9 @@ TEST_CASE("any backups of a chain may be deleted, in any order") {
         CAPTURE(seed);
         std::mt19937 random(seed);
         MemoryFileSystem disk;
+        if (seed % 2 == 1) {
+            disk.refuse_holes();
+        }
         const Repository repository = Repository::open_or_create(disk, "/r");
         std::vector<ChangingNode> nodes;
         nodes.emplace_back("rabbit@a", random);
@@ -133,6 +137,44 @@ TEST_CASE("an archive of one of a chain has what that one needs, and no more") {
     Archive(repository, last).write([&](std::string_view bytes) { archived += bytes.size(); });
     CHECK(packs > 500'000);
     CHECK(archived < 350'000);
+}
+
+TEST_CASE("space comes back with holes and without, and a power cut meanwhile harms nothing",
+          "[plain]") {
+    const bool holes = GENERATE(true, false);
+    for (std::uint64_t call = 1;; ++call) {
+        CAPTURE(holes, call);
+        std::mt19937 random(3);
+        MemoryFileSystem disk;
+        if (!holes) {
+            disk.refuse_holes();
+        }
+        const Repository repository = Repository::open_or_create(disk, "/r");
+        ChangingNode node("rabbit@a", random);
+        node.put("data/consumed", sample_bytes(400'000, 1));
+        const auto first = node.back_up(repository, sample_time(), false);
+        node.put("data/consumed", "");
+        const auto second =
+            node.back_up(repository, sample_time() + std::chrono::minutes(1), false);
+        FaultyFileSystem faulty(disk, {.at = call, .error = EIO, .lasting = true});
+        std::uint64_t freed = 0;
+        try {
+            freed =
+                Repository::open(faulty, "/r").remove(Lock(faulty, "/r", "delete"), first).bytes;
+        } catch (const Error&) {
+            REQUIRE(faulty.struck());
+        }
+        random.seed(call);
+        disk.cut_power(random);
+        for (const auto& id : repository.list()) {
+            REQUIRE(verify_backup(repository, id).whole());
+        }
+        REQUIRE((read_backup(repository, second) == node.files()));
+        if (!faulty.struck()) {
+            CHECK(freed > 390'000);
+            break;
+        }
+    }
 }
 
 }  // namespace chain_cases

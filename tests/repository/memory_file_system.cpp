@@ -166,6 +166,9 @@ bool MemoryFileSystem::give_back(const Path& path,
     if (!node) {
         throw SystemError(ENOENT, "give back space of", path);
     }
+    if (refuses_holes_) {
+        return false;
+    }
     for (std::string* content : {&node->content, &node->durable_content}) {
         for (const auto& [offset, size] : ranges) {
             content->replace(offset, size, size, '\0');

@@ -38,6 +38,9 @@ public:
     void sync_directory(const Path& directory) override;
     void sync_parent(const Path& path) override;
 
+    // As NFS 3 and FAT do.
+    void refuse_holes() { refuses_holes_ = true; }
+
     // Nothing that was not synced survives.
     void cut_power();
     // Of each name and each file that was not synced, chance decides whether the old or the new
@@ -65,6 +68,7 @@ private:
 
     NodePointer root_;
     std::uint64_t last_inode_ = 0;
+    bool refuses_holes_ = false;
 };
 
 }  // namespace repository_test
