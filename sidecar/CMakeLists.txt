@@ -78,6 +78,7 @@ add_executable(rabbitmq-hot-backup
     cli/list_part.cpp
     cli/list_stamp.cpp
     cli/marks_output.cpp
+    cli/message_server.cpp
     cli/messages_command.cpp
     cli/moment.cpp
     cli/neighbour_check.cpp

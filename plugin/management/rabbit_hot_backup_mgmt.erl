@@ -23,6 +23,7 @@ dispatcher() ->
      resource("/hot-backup/backups", backups, backups),
      resource(?BACKUP, backups, backup),
      resource(?BACKUP "/queues", backups, queues),
+     resource(?BACKUP "/messages", backups, messages),
      resource(?BACKUP "/files", backups, files),
      resource(?BACKUP "/configuration", backups, configuration),
      resource(?BACKUP "/log", backups, log),

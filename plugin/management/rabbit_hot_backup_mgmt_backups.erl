@@ -5,7 +5,7 @@
 -export([find/1, find/2]).
 
 -type name() :: backups | timeline | backup | queues | files | configuration | log | findings | definitions
-              | protection.
+              | protection | messages.
 
 -type reply() :: rabbit_hot_backup_mgmt_reply:answer().
 
@@ -13,6 +13,7 @@
 methods(backups) -> [<<"HEAD">>, <<"GET">>, <<"POST">>];
 methods(backup) -> [<<"HEAD">>, <<"GET">>, <<"DELETE">>];
 methods(protection) -> [<<"PUT">>, <<"DELETE">>];
+methods(messages) -> [<<"POST">>];
 methods(_) -> [<<"HEAD">>, <<"GET">>].
 
 -spec answer(get | post | put | delete, name(), rabbit_hot_backup_mgmt_resource:request()) ->
@@ -42,7 +43,7 @@ answer(Method, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
         {error, Error} -> {error, Error}
     end.
 
--spec of_one(get | put | delete, name(), Backup :: binary(),
+-spec of_one(get | post | put | delete, name(), Backup :: binary(),
              rabbit_hot_backup_mgmt_resource:request()) -> reply().
 of_one(get, backup, Backup, _) ->
     case rabbit_hot_backup_contents:show(Backup) of
@@ -53,6 +54,19 @@ of_one(delete, backup, Backup, #{actor := Actor}) ->
     done(rabbit_hot_backup:delete(Backup, Actor));
 of_one(get, queues, Backup, #{query := Query}) ->
     page(Backup, "queues", metadata, Query);
+of_one(post, messages, Backup, #{body := Body, actor := Actor}) ->
+    case rabbit_hot_backup_mgmt_body:fields(Body, #{queue => text, from => positive,
+                                                    count => positive, grep => text}) of
+        {ok, #{queue := _} = Question} ->
+            case rabbit_hot_backup:messages(Backup, Question, Actor) of
+                later -> accepted;
+                Answer -> Answer
+            end;
+        {ok, _} ->
+            {error, rabbit_hot_backup_protocol:error(usage, "the request names no queue")};
+        {error, Error} ->
+            {error, Error}
+    end;
 of_one(get, files, Backup, #{query := Query}) ->
     page(Backup, "files", files_of(Query), Query);
 of_one(get, configuration, Backup, #{query := Query}) ->

@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_mgmt_compat).
 
 -export([context/1, resource/1, actor/2]).
--export([with_common_headers/2, is_authorized_admin/2, api_path/1, encode/1]).
+-export([with_common_headers/2, is_authorized_admin/2, api_path/1]).
 -export([allow_silence/1, send_part/2]).
 
 -export_type([context/0]).
@@ -47,11 +47,6 @@ is_authorized_admin(Request, Context) ->
 %% The whole path of one below /api.
 api_path(Path) ->
     iolist_to_binary([rabbit_mgmt_util:get_path_prefix(), "/api", Path]).
-
--spec encode(term()) -> iodata().
-%% Maps become objects and `null` the JSON value.
-encode(Json) ->
-    rabbit_json:encode(Json).
 
 -spec allow_silence(request()) -> ok.
 %% Else cowboy ends a connection on which nothing comes in for a minute. Its cast/2 is there from

@@ -47,19 +47,19 @@ allow(Methods, Req, Context) ->
 
 -spec send(answer(), map()) -> map().
 send({ok, Json}, Req) ->
-    send_json(200, rabbit_hot_backup_mgmt_compat:encode(Json), Req);
+    send_json(200, rabbit_hot_backup_compat:encode_json(Json), Req);
 send({ok_text, Json}, Req) ->
     send_json(200, Json, Req);
 send({created, Path, Json}, Req) ->
     Location = rabbit_hot_backup_mgmt_compat:api_path(Path),
-    send_json(201, rabbit_hot_backup_mgmt_compat:encode(Json),
+    send_json(201, rabbit_hot_backup_compat:encode_json(Json),
               cowboy_req:set_resp_header(<<"location">>, Location, Req));
 send(accepted, Req) ->
     cowboy_req:reply(202, Req);
 send(no_content, Req) ->
     cowboy_req:reply(204, Req);
 send({unhealthy, Json}, Req) ->
-    send_json(503, rabbit_hot_backup_mgmt_compat:encode(Json), Req);
+    send_json(503, rabbit_hot_backup_compat:encode_json(Json), Req);
 send({unauthorized, Error}, Req) ->
     send_error(401, <<"not_authorised">>, Error, Req);
 send({conflict, Error}, Req) ->
@@ -81,7 +81,7 @@ status(_) -> {500, <<"internal_server_error">>}.
 -spec send_error(100..599, Name :: binary(), rabbit_hot_backup_protocol:error(), map()) -> map().
 send_error(Status, Name, Error, Req) ->
     Reason = iolist_to_binary(rabbit_hot_backup_protocol:format_error(Error)),
-    Json = rabbit_hot_backup_mgmt_compat:encode(#{error => Name, reason => Reason}),
+    Json = rabbit_hot_backup_compat:encode_json(#{error => Name, reason => Reason}),
     send_json(Status, Json, Req).
 
 -spec send_json(100..599, iodata(), map()) -> map().

@@ -129,6 +129,15 @@ var actions = {
     restore: function() {
         return start_restore(page);
     },
+    look: function(button) {
+        return look_from(page, button.getAttribute('data-from'));
+    },
+    plan_ticked: function() {
+        return plan_ticked(page);
+    },
+    plan_found: function() {
+        return plan_messages(page, {grep: page.question.grep});
+    },
     sort: function(heading) {
         sort_listing(page.listings[heading.getAttribute('data-listing')],
                      heading.getAttribute('data-sort'));
@@ -198,6 +207,7 @@ function act(button) {
 function listen() {
     listen_to_sections();
     listen_to_restore();
+    listen_to_messages();
     listen_to_settings();
     $(document).on('click', '#main [data-action], .form-popup-warn [data-action]', function(event) {
         event.preventDefault();

@@ -19,6 +19,9 @@ dispatcher_add(function(sammy) {
     sammy.get('#/hot-backup/backups/:id/restore/:vhost/:queue', function() {
         open_restore(this.params.id, this.params.vhost, this.params.queue);
     });
+    sammy.get('#/hot-backup/backups/:id/messages/:vhost/:queue', function() {
+        open_messages(this.params.id, this.params.vhost, this.params.queue);
+    });
 });
 
 NAVIGATION['Admin'][0]['Backups'] = ['#/hot-backup', 'administrator'];
@@ -45,7 +48,7 @@ function load_stylesheet() {
     document.head.appendChild(link);
 }
 
-['list', 'backup', 'restore'].forEach(offer_template);
+['list', 'backup', 'restore', 'messages'].forEach(offer_template);
 load_stylesheet();
 listen();
 setInterval(tick, 1000);

@@ -109,7 +109,10 @@ function read_selection(restore) {
 
 function plan_restore(restore) {
     var selection = read_selection(restore);
-    if (!selection) return undefined;
+    return selection && plan_selection(restore, selection);
+}
+
+function plan_selection(restore, selection) {
     restore.plan = undefined;
     restore.job = undefined;
     // The rate makes no difference to what is restored.
@@ -120,6 +123,17 @@ function plan_restore(restore) {
         restore.plan = answer.body.findings;
         restore.selection = selection;
     });
+}
+
+// Which messages a queue of the plan is to get.
+function planned_text(queue, selection) {
+    if (selection.messages) {
+        return fmt_plural(selection.messages.split(',').length, 'message', 'messages');
+    }
+    if (selection.grep) return 'all messages with "' + selection.grep + '"';
+    return is_number(queue.expected_messages) ?
+        'about ' + fmt_plural(queue.expected_messages, 'message', 'messages') :
+        'an unknown number of messages';
 }
 
 // Exactly what was planned, whatever is in the form by now.

@@ -33,6 +33,7 @@ init([]) ->
                 worker(rabbit_hot_backup_catalogue),
                 worker(rabbit_hot_backup_turnstile),
                 worker(rabbit_hot_backup_tickets),
+                worker(rabbit_hot_backup_looks),
                 worker(rabbit_hot_backup_port),
                 worker(rabbit_hot_backup_part),
                 supervisor(rabbit_hot_backup_cluster_sup, {rabbit_hot_backup_conductor, []}),

@@ -57,6 +57,7 @@ struct MessagesArguments {
     std::optional<std::uint64_t> count;  // none: to the end
     std::string text;                    // --grep; empty: all
     std::optional<std::string> body_directory;
+    bool serve = false;
     std::string file;  // import; empty: standard input
 };
 

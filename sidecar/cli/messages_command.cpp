@@ -1,9 +1,9 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/message_server.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer_ends.hpp"
 #include "sidecar/engine/interrupt.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
 #include "sidecar/transfer/message_json.hpp"
 #include "sidecar/transfer/source_contents.hpp"
 
@@ -12,13 +12,6 @@
 
 namespace hot_backup {
 namespace {
-
-QueueName find_queue(const WholeBackup& backup, const std::string& name) {
-    const auto& metadata = backup.with_metadata();
-    StoredSnapshot stored(*metadata.repository, metadata.backup);
-    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    return choose_queue(snapshot, name, QueueHome::backup);
-}
 
 // Whether somebody still reads them.
 bool print_message(const OrderedJson& message, Output& output) {
@@ -69,6 +62,10 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
     const auto repositories = open_repositories(arguments);
     const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
     const auto backup = find_whole_backup(repositories, id);
+    if (arguments.messages.serve) {
+        serve_messages(backup, sandbox_options(arguments.sandbox, backup.rabbitmq_version), output);
+        return exit_done;
+    }
     const auto queue = find_queue(backup, arguments.messages.queue);
     const auto options = sandbox_options(arguments.sandbox, backup.rabbitmq_version);
     std::optional<BodyDirectory> bodies;

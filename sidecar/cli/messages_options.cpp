@@ -5,8 +5,8 @@
 namespace hot_backup {
 namespace {
 
-void add_queue(Parser& parser, CLI::App& command, const std::string& description) {
-    command.add_option("--queue", parser.arguments.messages.queue, description)
+CLI::Option* add_queue(Parser& parser, CLI::App& command, const std::string& description) {
+    return command.add_option("--queue", parser.arguments.messages.queue, description)
         ->type_name("VHOST/NAME")
         ->required();
 }
@@ -17,7 +17,7 @@ void add_messages(Parser& parser) {
     auto* messages = parser.add("messages", "Print messages of a backup's queue, one a line.",
                                 Arguments::Command::messages);
     parser.add_backup(*messages);
-    add_queue(parser, *messages, "The queue, as VHOST/NAME (default vhost: //NAME).");
+    auto* queue = add_queue(parser, *messages, "The queue, as VHOST/NAME (default vhost: //NAME).");
     auto& wanted = parser.arguments.messages;
     messages->add_option("--from", wanted.from, "Begin with the Nth message of the queue.")
         ->type_name("N")
@@ -38,31 +38,40 @@ void add_messages(Parser& parser) {
                      "Of a cluster's backup: further repositories that have parts of it, mounted "
                      "or copied here.")
         ->type_name("DIR");
+    messages
+        ->add_flag_callback(
+            "--serve",
+            [&wanted, queue] {
+                wanted.serve = true;
+                queue->required(false);
+            },
+            "For programs: answer questions on standard input, all from one sandbox.")
+        ->needs("--json")
+        ->excludes("--queue", "--from", "--count", "--grep", "--body-dir");
     parser.add_sandbox(*messages);
 }
 
 // It reads no backup, and so has no repository.
 void add_import(Parser& parser) {
     auto& arguments = parser.arguments;
-    auto* import = parser.app.add_subcommand(
+    auto* command = parser.app.add_subcommand(
         "import", "Bring messages, as `messages` prints them, into a queue of a running node.");
-    import->callback([&arguments] { arguments.command = Arguments::Command::import;
-});
-import->add_option("FILE", arguments.messages.file,
-                   "The messages, one a line. Default: standard input.");
-add_queue(parser, *import, "The queue that gets them, as VHOST/NAME (default vhost: //NAME).");
-import
-    ->add_option("--into", arguments.transfer.into,
-                 "The running node (environment: RABBITMQ_NODENAME).")
-    ->type_name("NODE");
-import
-    ->add_option("--body-dir", arguments.messages.body_directory,
-                 "The directory with the bodies that `messages --body-dir` has written.")
-    ->type_name("DIR");
-parser.add_connection(*import);
-import->add_flag("--json", arguments.json,
-                 "One JSON object a line: status, summary, error, and so on.");
-import->footer(help_footer("import"));
-}  // namespace hot_backup
+    command->callback([&arguments] { arguments.command = Arguments::Command::import; });
+    command->add_option("FILE", arguments.messages.file,
+                        "The messages, one a line. Default: standard input.");
+    add_queue(parser, *command, "The queue that gets them, as VHOST/NAME (default vhost: //NAME).");
+    command
+        ->add_option("--into", arguments.transfer.into,
+                     "The running node (environment: RABBITMQ_NODENAME).")
+        ->type_name("NODE");
+    command
+        ->add_option("--body-dir", arguments.messages.body_directory,
+                     "The directory with the bodies that `messages --body-dir` has written.")
+        ->type_name("DIR");
+    parser.add_connection(*command);
+    command->add_flag("--json", arguments.json,
+                      "One JSON object a line: status, summary, error, and so on.");
+    command->footer(help_footer("import"));
+}
 
 }  // namespace hot_backup

@@ -3,6 +3,7 @@
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/cli/node_access.hpp"
 #include "sidecar/engine/interrupt.hpp"
+#include "sidecar/engine/stored_snapshot.hpp"
 
 #include <memory>
 
@@ -11,6 +12,13 @@ namespace hot_backup {
 Broker connect_to_target(const Arguments& arguments, const std::string& node) {
     return Broker(std::make_unique<erlang::NodeChannel>(node_access(arguments, node)),
                   throw_if_interrupted);
+}
+
+QueueName find_queue(const WholeBackup& backup, const std::string& name) {
+    const auto& metadata = backup.with_metadata();
+    StoredSnapshot stored(*metadata.repository, metadata.backup);
+    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
+    return choose_queue(snapshot, name, QueueHome::backup);
 }
 
 TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers) {

@@ -13,6 +13,9 @@ namespace hot_backup {
 // A session with a running node. Errors as of NodeChannel and Broker.
 Broker connect_to_target(const Arguments& arguments, const std::string& node);
 
+// The one queue that VHOST/NAME means. Errors as of choose_queue().
+QueueName find_queue(const WholeBackup& backup, const std::string& name);
+
 // Both outlive the result.
 TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers);
 

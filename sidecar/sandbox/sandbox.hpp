@@ -100,6 +100,7 @@ public:
 
     // In the order of the backup's nodes, as those of the sandbox.
     const std::vector<RestoredNode>& restored() const noexcept { return restored_; }
+    const Path& directory() const noexcept { return scratch_.path(); }
     Sandbox& sandbox() noexcept { return *sandbox_; }
     std::chrono::duration<double> restore_time() const noexcept { return restore_time_; }
     std::chrono::duration<double> boot_time() const noexcept { return boot_time_; }

@@ -20,6 +20,7 @@ add_library(hot_backup_transfer STATIC
     message_properties.cpp
     plan.cpp
     queue_keeper.cpp
+    queue_pages.cpp
     queue_reader.cpp
     selection.cpp
     source_contents.cpp

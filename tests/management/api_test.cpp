@@ -161,6 +161,7 @@ TEST_CASE("only administrators get in") {
         {"POST", "/backups/" + id + "/drill"},
         {"POST", "/backups/" + id + "/restore"},
         {"POST", "/backups/" + id + "/restore/plan"},
+        {"POST", "/backups/" + id + "/messages"},
         {"POST", "/backups/" + id + "/download"},
         {"GET", "/backups/" + id + "/download"},
         {"GET", "/backups/" + id + "/download?ticket=" + std::string(36, '0')},

@@ -2,6 +2,7 @@
 // and the answers are as it says.
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/temp_dir.hpp"
+#include "tests/harness/wait.hpp"
 #include "tests/management/schema.hpp"
 #include "tests/management/support.hpp"
 
@@ -164,6 +165,12 @@ TEST_CASE("every operation answers as the document says") {
     CHECK(mismatch(failed, document()["components"]["schemas"]["Job"], document()) == "");
     broker.eval("application:set_env(rabbitmq_hot_backup, retention, [{keep_last, 100}]).");
 
+    const Json look{{"queue", "//orders"}};
+    harness::wait_for("the sandbox", std::chrono::minutes(2), [&] {
+        return client.request("POST", api + "/backups/" + id + "/messages", look.dump()).status !=
+               202;
+    });
+
     Checked api(broker, id, std::to_string(failed["id"].get<int>()));
     const std::string backup = "/backups/{id}";
     const std::string none = "20200101T000000.000Z";
@@ -196,6 +203,9 @@ TEST_CASE("every operation answers as the document says") {
         {"GET", backup + "/files", 200, "?page=1"},
         {"GET", backup + "/files", 400, "?sort=nothing"},
         {"GET", backup + "/configuration", 200},
+        {"POST", backup + "/messages", 200, "", look},
+        {"POST", backup + "/messages", 400, "", Json::object()},
+        {"POST", backup + "/messages", 404, "", {{"queue", "//nothing"}}},
         {"GET", backup + "/log", 200},
         {"GET", backup + "/findings", 200},
         {"GET", backup + "/definitions", 200},

@@ -11,6 +11,7 @@ add_hot_backup_test(transfer.parts
         message_choice_test.cpp
         message_json_test.cpp
         message_properties_test.cpp
+        queue_pages_test.cpp
         selection_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
     LIBRARIES hot_backup_transfer)

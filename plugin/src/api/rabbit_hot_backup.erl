@@ -10,7 +10,7 @@
 %% Doing. rabbit_hot_backup_audit notes the user who asked for it.
 -export([start_backup/1, start_cluster_backup/1, start_verification/2, start_drill/2, start_restore/3]).
 -export([cancel/0, cancel/1, cancel/2]).
--export([protect/3, unprotect/2, delete/2, prune/3, download/2]).
+-export([protect/3, unprotect/2, delete/2, prune/3, download/2, messages/3]).
 
 -export([change_settings/2]).
 
@@ -41,9 +41,10 @@
                        rate_limit => pos_integer(), if_empty => boolean(),
                        to_vhost => binary(), queue_type => binary(), users => boolean(),
                        permissions => boolean(), parameters => boolean(),
-                       everything => boolean()}.
+                       everything => boolean(), messages => binary(), grep => binary()}.
 %% What of a backup comes back, as `restore --into` takes it, whose options have these names:
-%% `queues` as `VHOST/NAME`, patterns allowed; `as` is another name for the one queue.
+%% `queues` as `VHOST/NAME`, patterns allowed; `as` is another name for the one queue; `messages`
+%% is `--message`.
 
 -type job_id() :: rabbit_hot_backup_jobs:id().
 %% A number that rises with every job since the plugin was started.
@@ -133,14 +134,17 @@ start_verification(Backup, Actor) ->
 
 -spec start_drill(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
-%% Boots a backup beside this node and compares what it serves.
+%% Boots a backup beside this node and compares what it serves. It gets the room that a look into
+%% messages has taken.
 start_drill(Backup, Actor) ->
+    ok = rabbit_hot_backup_looks:close(),
     start_task(drill, Backup, Actor, ["verify", Backup, "--boot"]).
 
 -spec start_restore(Backup :: binary(), selection(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
-%% Brings queues of a backup into this node.
+%% Brings queues of a backup into this node. Its sandbox gets that room, too.
 start_restore(Backup, Selection, Actor) ->
+    ok = rabbit_hot_backup_looks:close(),
     start_task(restore, Backup, Actor, restore_arguments(Backup, Selection)).
 
 -spec plan_restore(Backup :: binary(), selection()) ->
@@ -175,6 +179,8 @@ restore_arguments(Backup, Selection) ->
         ++ [["--queue=", Queue] || Queue <- maps:get(queues, Selection, [])]
         ++ [["--vhost=", VHost] || VHost <- maps:get(vhosts, Selection, [])]
         ++ [["--as=", Name] || #{as := Name} <- [Selection]]
+        ++ [["--message=", Numbers] || #{messages := Numbers} <- [Selection]]
+        ++ [["--grep=", Text] || #{grep := Text} <- [Selection], Text =/= <<>>]
         ++ [["--to-vhost=", VHost] || #{to_vhost := VHost} <- [Selection]]
         ++ [["--queue-type=", Type] || #{queue_type := Type} <- [Selection]]
         ++ [Option || {Name, Option} <- [{all, "--all"}, {everything, "--everything"},
@@ -255,6 +261,19 @@ download(Backup, Actor) ->
              end,
     _ = rabbit_hot_backup_audit:record(download, Actor, #{backup => Backup}, Result),
     Opened.
+
+-spec messages(Backup :: binary(), rabbit_hot_backup_looks:question(),
+               rabbit_hot_backup_jobs:actor()) -> rabbit_hot_backup_looks:answer().
+%% A page of the messages that a queue has in a backup.
+messages(Backup, #{queue := Queue} = Question, Actor) ->
+    Answer = case rabbit_hot_backup_program:check_id(Backup) of
+                 ok -> rabbit_hot_backup_looks:look(Backup, Question);
+                 {error, Error} -> {error, Error}
+             end,
+    case Answer of
+        later -> later;
+        _ -> rabbit_hot_backup_audit:record(read, Actor, #{backup => Backup, queue => Queue}, Answer)
+    end.
 
 -spec change_settings(rabbit_hot_backup_parameter:changes(), rabbit_hot_backup_jobs:actor()) ->
           {ok, Settings :: #{atom() => term()}} | {error, error()}.

@@ -12,10 +12,10 @@
 -export_type([action/0, subject/0]).
 
 -type action() :: back_up | verify | drill | restore | cancel | protect | unprotect | delete | prune
-                | download | configure | see.
+                | download | read | configure | see.
 
 -type subject() :: #{backup => binary(), repository => binary(), job => pos_integer(),
-                     reason => binary(), settings => binary(), failure => binary()}.
+                     queue => binary(), reason => binary(), settings => binary(), failure => binary()}.
 %% What it was done to. `reason`: that of a protection. `settings`: with their new values.
 
 -spec record(action(), rabbit_hot_backup_jobs:actor(), subject(), Result) -> Result
@@ -47,7 +47,7 @@ follows_backup(Action) ->
 wish(Action, Subject) ->
     [string:replace(atom_to_list(Action), "_", " "), " "
     | lists:join(", ", [[atom_to_list(Key), " ", text(maps:get(Key, Subject))]
-                        || Key <- [backup, repository, job, reason, settings, failure],
+                        || Key <- [backup, queue, repository, job, reason, settings, failure],
                            maps:is_key(Key, Subject)])].
 
 -spec text(binary() | pos_integer()) -> iodata().
@@ -74,6 +74,7 @@ event(unprotect) -> hot_backup_unprotected;
 event(delete) -> hot_backup_deleted;
 event(prune) -> hot_backup_pruned;
 event(download) -> hot_backup_downloaded;
+event(read) -> hot_backup_messages_read;
 event(configure) -> hot_backup_configured;
 event(see) -> hot_backup_failure_seen.
 

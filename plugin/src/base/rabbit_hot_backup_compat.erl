@@ -20,7 +20,7 @@
 -export([ra_directories/0, stream_offsets/0, stream_replicas/0]).
 -export([dirty_writers/0, retained_messages/0]).
 -export([policy_keys/0, is_locator_refused/0]).
--export([decode_json/1]).
+-export([decode_json/1, encode_json/1]).
 -export([global_parameter/1, set_global_parameter/3]).
 
 -export_type([configuration_file/0, place/0, queue/0]).
@@ -331,6 +331,11 @@ is_locator_refused() ->
 %% Objects become maps with binaries as keys. Fails with an error when it is no JSON.
 decode_json(Json) ->
     rabbit_json:decode(Json).
+
+-spec encode_json(term()) -> iodata().
+%% Maps become objects and `null` the JSON value.
+encode_json(Term) ->
+    rabbit_json:encode(Term).
 
 -spec global_parameter(atom()) -> {ok, term()} | none.
 %% From a table of this node. None while there is no such table, as when the node boots, and in a VM

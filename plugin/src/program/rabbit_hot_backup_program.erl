@@ -7,7 +7,7 @@
 
 -export([check_id/1]).
 -export([run/2, run_all/3, print/2]).
--export([start/1, received/2, error_of/1, exited/1, interrupt/1, leave/2, kill/1]).
+-export([start/1, tell/2, received/2, error_of/1, exited/1, interrupt/1, leave/2, kill/1]).
 -export([start_for_bytes/1, ask/1, receive_bytes/2]).
 
 -export_type([program/0, object/0]).
@@ -213,13 +213,24 @@ received({Port, {data, {eol, Piece}}},
 received({Port, {exit_status, Code}}, #program{port = Port, watch = Watch}) ->
     ok = rabbit_hot_backup_programs:forget(Watch),
     {exited, Code};
+received({'EXIT', Port, epipe}, #program{port = Port}) ->
+    {broken, rabbit_hot_backup_protocol:error(failed, "the program ended before it was asked")};
 received(_, _) ->
     ignored.
 
 -spec ask(program()) -> ok.
 %% One byte on its standard input, if it still runs.
-ask(#program{port = Port}) ->
-    try erlang:port_command(Port, <<1>>) of
+ask(Program) ->
+    send(Program, <<1>>).
+
+-spec tell(program(), map()) -> ok.
+%% A line of JSON, likewise. One at a time: with more unread the caller would be suspended.
+tell(Program, Object) ->
+    send(Program, [rabbit_hot_backup_compat:encode_json(Object), $\n]).
+
+-spec send(program(), iodata()) -> ok.
+send(#program{port = Port}, Bytes) ->
+    try erlang:port_command(Port, Bytes) of
         true -> ok
     catch
         error:badarg -> ok

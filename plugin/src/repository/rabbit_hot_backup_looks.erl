@@ -1,0 +1,175 @@
+%% Looks into the queues of backups, by the program's `messages --serve`.
+%%
+%% The first look into a backup boots it in a sandbox, which then serves further ones. There is one
+%% at a time. It ends when nobody has looked for some minutes, or when another backup is wanted. It
+%% is no job and holds no lock, so no backup waits for it.
+-module(rabbit_hot_backup_looks).
+
+-behaviour(gen_server).
+
+-export([start_link/0, look/2, close/0]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+
+-export_type([question/0, answer/0]).
+
+-type question() :: #{queue := binary(), from => pos_integer(), count => pos_integer(),
+                      grep => binary()}.
+%% `queue` is `VHOST/NAME`.
+
+-type answer() :: {ok, Page :: rabbit_hot_backup_program:object()} | later
+                | {error, rabbit_hot_backup_protocol:error()}.
+%% `later`: it is being worked on, and the same question will get the answer.
+
+-type place() :: {Repository :: binary(), Backup :: binary()}.
+-type wish() :: {place(), question()}.
+
+%% In milliseconds: how long a look waits, how long a sandbox stays without one, for how long after
+%% its last look it may finish an answer before another backup gets its turn, and how long it may
+%% clean up.
+-define(WAIT, 3000).
+-define(IDLE, 5 * 60000).
+-define(TURN, 10000).
+-define(CLEAN_UP, 10000).
+
+-record(sandbox, {program :: rabbit_hot_backup_program:program(),
+                  place :: place(),
+                  asked = none :: question() | none,
+                  %% Runs from the last look.
+                  idle :: reference()}).
+
+-record(state, {sandbox = none :: #sandbox{} | none,
+                waiting = [] :: [{Timer :: reference(), gen_server:from(), wish()}],
+                %% The last answer that came between two looks.
+                unclaimed = none :: {wish(), answer()} | none}).
+
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
+start_link() ->
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
+
+-spec look(Backup :: binary(), question()) -> answer().
+look(Backup, Question) ->
+    Place = {rabbit_hot_backup_settings:repository(), Backup},
+    gen_server:call(?MODULE, {look, {Place, Question}}, infinity).
+
+-spec close() -> ok.
+%% Gives back the sandbox's memory and disk space now.
+close() ->
+    gen_server:call(?MODULE, close, infinity).
+
+%% ------------------------------------------------------------------
+
+-spec init([]) -> {ok, #state{}}.
+init([]) ->
+    process_flag(trap_exit, true),
+    {ok, #state{}}.
+
+-spec handle_call({look, wish()} | close, gen_server:from(), #state{}) ->
+          {reply, answer() | ok, #state{}} | {noreply, #state{}}.
+handle_call({look, Wish}, _, #state{unclaimed = {Wish, Answer}} = State) ->
+    {reply, Answer, State#state{unclaimed = none}};
+handle_call({look, {Place, _} = Wish}, From, #state{sandbox = Sandbox, waiting = Waiting} = State) ->
+    Timer = erlang:start_timer(?WAIT, self(), waited),
+    {noreply, advance(State#state{sandbox = used(Place, Sandbox),
+                                  waiting = Waiting ++ [{Timer, From, Wish}]})};
+handle_call(close, _, State) ->
+    {reply, ok, stop(State)}.
+
+-spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
+handle_cast(_, State) ->
+    {noreply, State}.
+
+-spec handle_info(term(), #state{}) -> {noreply, #state{}}.
+handle_info({timeout, Timer, waited}, #state{waiting = Waiting} = State) ->
+    _ = [gen_server:reply(From, later) || {Its, From, _} <- Waiting, Its =:= Timer],
+    {noreply, State#state{waiting = lists:keydelete(Timer, 1, Waiting)}};
+handle_info({timeout, Timer, idle}, #state{sandbox = #sandbox{idle = Timer}} = State) ->
+    {noreply, stop(State#state{unclaimed = none})};
+handle_info(Message, #state{sandbox = #sandbox{program = Program}} = State) ->
+    {noreply, advance(heard(rabbit_hot_backup_program:received(Message, Program), State))};
+handle_info(_, State) ->
+    {noreply, State}.
+
+-spec terminate(term(), #state{}) -> #state{}.
+terminate(_, State) ->
+    stop(State).
+
+%% ------------------------------------------------------------------
+
+-spec used(place(), Sandbox) -> Sandbox when Sandbox :: #sandbox{} | none.
+used(Place, #sandbox{place = Place, idle = Idle} = Sandbox) ->
+    _ = erlang:cancel_timer(Idle),
+    Sandbox#sandbox{idle = erlang:start_timer(?IDLE, self(), idle)};
+used(_, Sandbox) ->
+    Sandbox.
+
+-spec advance(#state{}) -> #state{}.
+%% Takes the next step for the look that has waited longest.
+advance(#state{waiting = []} = State) ->
+    State;
+advance(#state{sandbox = Sandbox, waiting = [{_, _, {Place, Question} = Wish} | _]} = State) ->
+    case Sandbox of
+        none ->
+            advance(start(Wish, State));
+        #sandbox{place = Place, asked = none, program = Program} ->
+            ok = rabbit_hot_backup_program:tell(Program, Question),
+            State#state{sandbox = Sandbox#sandbox{asked = Question}};
+        #sandbox{place = Place} ->
+            State;
+        #sandbox{asked = Asked, idle = Idle} ->
+            case erlang:read_timer(Idle) of
+                Left when Asked =/= none, is_integer(Left), ?IDLE - Left < ?TURN -> State;
+                _ -> advance(stop(State))
+            end
+    end.
+
+-spec start(wish(), #state{}) -> #state{}.
+start({{Repository, Backup} = Place, _} = Wish, State) ->
+    case rabbit_hot_backup_program:start(["messages", Backup, "--serve", "--repository", Repository]) of
+        {ok, Program} ->
+            State#state{sandbox = #sandbox{program = Program, place = Place,
+                                           idle = erlang:start_timer(?IDLE, self(), idle)}};
+        {error, Error} ->
+            reply(Wish, {error, Error}, State)
+    end.
+
+-spec stop(#state{}) -> #state{}.
+stop(#state{sandbox = none} = State) ->
+    State;
+stop(#state{sandbox = #sandbox{program = Program}} = State) ->
+    ok = rabbit_hot_backup_program:interrupt(Program),
+    ok = rabbit_hot_backup_program:leave(Program, ?CLEAN_UP),
+    State#state{sandbox = none}.
+
+-spec heard(tuple() | ignored, #state{}) -> #state{}.
+heard({printed, #{<<"message_type">> := Type} = Object, Program}, Before) ->
+    State = heard({more, Program}, Before),
+    case Type of
+        <<"page">> -> answered({ok, maps:remove(<<"message_type">>, Object)}, State);
+        <<"refusal">> -> answered({error, rabbit_hot_backup_program:error_of(Object)}, State);
+        <<"error">> -> heard({broken, rabbit_hot_backup_program:error_of(Object)}, State);
+        _ -> State
+    end;
+heard({more, Program}, #state{sandbox = Sandbox} = State) ->
+    State#state{sandbox = Sandbox#sandbox{program = Program}};
+heard({broken, Error}, State) ->
+    stop(answered({error, Error}, State));
+heard({exited, Code}, State) ->
+    (answered({error, rabbit_hot_backup_program:exited(Code)}, State))#state{sandbox = none};
+heard(ignored, State) ->
+    State.
+
+-spec answered(answer(), #state{}) -> #state{}.
+answered(_, #state{sandbox = #sandbox{asked = none}} = State) ->
+    State;
+answered(Answer, #state{sandbox = #sandbox{place = Place, asked = Question} = Sandbox} = State) ->
+    reply({Place, Question}, Answer, State#state{sandbox = Sandbox#sandbox{asked = none}}).
+
+-spec reply(wish(), answer(), #state{}) -> #state{}.
+reply(Wish, Answer, #state{waiting = Waiting} = State) ->
+    case lists:partition(fun({_, _, Its}) -> Its =:= Wish end, Waiting) of
+        {[], _} ->
+            State#state{unclaimed = {Wish, Answer}};
+        {Served, Others} ->
+            _ = [gen_server:reply(From, Answer) || {_, From, _} <- Served],
+            State#state{waiting = Others}
+    end.
