@@ -89,6 +89,7 @@ add_executable(rabbitmq-hot-backup
     cli/output.cpp
     cli/output_file.cpp
     cli/protect_command.cpp
+    cli/proven_renaming.cpp
     cli/prune_command.cpp
     cli/quantity.cpp
     cli/recovery_forecast.cpp

@@ -20,10 +20,11 @@ base=$(git merge-base HEAD '@{upstream}' 2> /dev/null || git merge-base HEAD mai
         sidecar/cli/*) echo 'cli|integration\.backup' ;;
         sidecar/debian/*) echo install ;;
         plugin/src/schedule/* | plugin/src/monitoring/*) echo 'plugin|schedule' ;;
+        plugin/src/rename/*) echo 'plugin|sandbox\.renaming' ;;
         plugin/src/* | plugin/native/*) echo 'plugin|integration\.(backup|cluster)$' ;;
         plugin/management/*) echo 'plugin|management\.(api|openapi)' ;;
         plugin/cli/*) echo 'plugin\.xref|management\.commands' ;;
-        plugin/page/*) echo 'ui\.(packages|compiler|page)' ;;
+        plugin/page/*) echo 'ui\.(packages|compiler|page|messages)' ;;
         plugin/*) echo 'plugin|install\.layout' ;;
         tests/ui/*) echo 'ui\.(packages|compiler|page|trouble)' ;;
         tests/harness/* | tests/CMakeLists.txt) echo 'harness|integration\.backup' ;;

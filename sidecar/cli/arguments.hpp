@@ -193,6 +193,7 @@ struct Arguments {
 
     // restore
     std::string target_dir;
+    std::string as_node;  // empty: it keeps its name
     bool force = false;
     bool salvage = false;
     std::optional<std::string> owner;

@@ -2,6 +2,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/neighbour_check.hpp"
+#include "sidecar/cli/proven_renaming.hpp"
 #include "sidecar/cli/restored_node.hpp"
 #include "sidecar/cli/start_steps.hpp"
 #include "sidecar/engine/interrupt.hpp"
@@ -22,6 +23,9 @@ Restored restore(const Repository& repository, const std::string& id, const std:
     options.force = arguments.force;
     options.salvage = arguments.salvage;
     options.owner = arguments.owner ? arguments.owner : service_owner(target);
+    if (!arguments.as_node.empty() && arguments.as_node != repository.node_of(id)) {
+        options.renaming = proven_renaming(repository, id, arguments, output);
+    }
     RestoreCallbacks callbacks;
     callbacks.interrupt = throw_if_interrupted;
     callbacks.progress = [&](std::uint64_t done, std::uint64_t total) {
@@ -75,6 +79,9 @@ ExitCode restore_one(const Repository& repository, const std::string& id,
     const auto node = repository.read_manifest(id).summary().node;
     const auto neighbours = check_neighbours(repository, cluster,
                                              {{node, id, arguments.target_dir}}, arguments, output);
+    if (!arguments.as_node.empty() && !neighbours.empty()) {
+        throw no_renaming_in_cluster();
+    }
     const auto restored = restore(repository, id, cluster, arguments.target_dir, arguments, output);
     print(restored, output);
     auto json = to_json(restored);
@@ -213,6 +220,9 @@ ExitCode restore_command(const Arguments& arguments, Output& output) {
                         "Leave out --part.");
         }
         return restore_one(repository, id, {}, arguments, output);
+    }
+    if (!arguments.as_node.empty()) {
+        throw no_renaming_in_cluster();
     }
     if (!arguments.cluster.part.empty()) {
         return restore_one(repository, part_of(repository, id, arguments.cluster.part), id,

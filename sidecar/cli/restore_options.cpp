@@ -150,7 +150,11 @@ void add_restore(Parser& parser) {
     restore->add_flag("--beside-cluster", parser.arguments.cluster.beside,
                       "Restore also where other nodes of the cluster run. Started beside them, "
                       "a node as it was brings back old messages and loses new ones.");
+    auto* as_node = restore->add_option("--as-node", parser.arguments.as_node,
+                                        "Another name for a node without a cluster, such as "
+                                        "rabbit@NEW. A restore drill under that name comes first.");
     add_restore_into(parser, *restore);
+    as_node->type_name("NODE")->excludes("--into", "--salvage", "--part", "--beside-cluster");
 }
 
 }  // namespace hot_backup

@@ -29,14 +29,6 @@ bool is_tried(const std::string& text) {
            });
 }
 
-// Nobody has to be warned of a release that has tested ones before and after it.
-bool is_among_tried(const std::string& text) {
-    const auto version = RabbitmqVersion::of(text);
-    const auto& [first, last] = std::pair(tried_series.front(), tried_series.back());
-    return version && *version >= RabbitmqVersion{first.major, first.minor, 0} &&
-           *version < RabbitmqVersion{last.major, last.minor + 1, 0};
-}
-
 // Throws for a record that is not as expected; what it says is not wanted here.
 void read_record(Category category, const erlang::Term& record) {
     switch (category) {
@@ -76,6 +68,13 @@ void read_record(Category category, const erlang::Term& record) {
 }
 
 }  // namespace
+
+bool is_among_tried(const std::string& rabbitmq_version) {
+    const auto version = RabbitmqVersion::of(rabbitmq_version);
+    const auto& [first, last] = std::pair(tried_series.front(), tried_series.back());
+    return version && *version >= RabbitmqVersion{first.major, first.minor, 0} &&
+           *version < RabbitmqVersion{last.major, last.minor + 1, 0};
+}
 
 SelfCheck::SelfCheck(const NodeDescription& node)
     : rabbitmq_version_(node.identity.rabbitmq_version), tried_(is_tried(rabbitmq_version_)) {

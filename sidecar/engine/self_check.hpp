@@ -13,6 +13,9 @@
 
 namespace hot_backup {
 
+// Whether the release is tested, or has tested ones before and after it.
+bool is_among_tried(const std::string& rabbitmq_version);
+
 class SelfCheck {
 public:
     // Of a release that the tests run on (docs/versions.md) nothing is checked. Error failed: the

@@ -38,6 +38,7 @@ public:
         write_origin();
         make_links();
         finish_directories();
+        rename_node();
         if (options_.durable) {
             staging_.sync();
         }
@@ -214,9 +215,19 @@ private:
         }
     }
 
+    void rename_node() const {
+        if (!options_.renaming) {
+            return;
+        }
+        options_.renaming->rewrite(staging_.data());
+        for (const auto& entry : std::filesystem::recursive_directory_iterator(staging_.data())) {
+            ownership_.give(entry.path());
+        }
+    }
+
     void describe() {
         const Summary& summary = layout_.summary();
-        result_.node = summary.node;
+        result_.node = options_.renaming ? options_.renaming->node : summary.node;
         result_.rabbitmq_version = summary.rabbitmq_version;
         result_.data_directory = target_.name();
         result_.original_data_directory = summary.data_dir;

@@ -25,6 +25,11 @@ namespace hot_backup {
 // `rabbitmqctl reset` removes it with everything else.
 inline constexpr std::string_view origin_file = "hot_backup_restored";
 
+struct Renaming {
+    std::string node;                                         // the new name
+    std::function<void(const Path& data_directory)> rewrite;  // puts it into the files
+};
+
 struct RestoreOptions {
     Path target = {};      // the data directory to make
     bool force = false;    // what is there already is moved aside, never deleted
@@ -33,6 +38,7 @@ struct RestoreOptions {
     // around it; else the caller.
     std::optional<std::string> owner = {};
     bool durable = true;  // false: for a directory that is thrown away, nothing is synced
+    std::optional<Renaming> renaming = {};
 };
 
 // A file that is not, or not as a whole, in the restored directory (only with `salvage`).

@@ -11,6 +11,7 @@ add_library(hot_backup_sandbox STATIC
     queue_differences.cpp
     queue_startup.cpp
     rabbitmq_installation.cpp
+    renaming.cpp
     restore_drill.cpp
     revived_node.cpp
     sandbox.cpp

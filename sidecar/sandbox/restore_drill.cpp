@@ -70,6 +70,8 @@ DrillReport hold_drill(const WholeBackup& backup, const SandboxOptions& options,
         read_counts(backup, in_backup, expected);
         drill.queues = find_queue_differences(expected, served, count);
     });
+    drill.shrunk =
+        std::filesystem::exists(booted.restored().front().data_directory.string() + "-shrunk");
     drill.not_proven -= drill.queues.out_of_reach;
     drill.check_time = Clock::now() - begin;
     drill.restore_time = booted.restore_time();

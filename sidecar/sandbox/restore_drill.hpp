@@ -35,6 +35,7 @@ struct DrillReport {
     std::chrono::duration<double> check_time{};
     std::uint64_t findings = 0;    // differences without an excuse
     std::uint64_t not_proven = 0;  // with one, but for what is out of reach
+    bool shrunk = false;  // the one node booted only after Khepri had forgotten its other members
 };
 
 // Differences are reported as they are found, and the drill goes on. Error: it could not be held;

@@ -298,7 +298,7 @@ BootedBackup::BootedBackup(const WholeBackup& backup, const SandboxOptions& opti
         throw_unless_nameable(node.summary.node);
     }
     const auto begin = Clock::now();
-    restore(backup, callbacks);
+    restore(backup, options.renaming, callbacks);
     restore_time_ = Clock::now() - begin;
     if (callbacks.restored) {
         callbacks.restored(restored_);
@@ -308,7 +308,8 @@ BootedBackup::BootedBackup(const WholeBackup& backup, const SandboxOptions& opti
     boot_time_ = Clock::now() - boot_begin;
 }
 
-void BootedBackup::restore(const WholeBackup& backup, const BootCallbacks& callbacks) {
+void BootedBackup::restore(const WholeBackup& backup, const std::optional<Renaming>& renaming,
+                           const BootCallbacks& callbacks) {
     for (std::size_t number = 0; number < backup.nodes.size(); ++number) {
         const auto& node = backup.nodes[number];
         const auto directory = directory_of(scratch_, number);
@@ -316,6 +317,7 @@ void BootedBackup::restore(const WholeBackup& backup, const BootCallbacks& callb
         RestoreOptions options;
         options.target = directory / "node";
         options.durable = false;
+        options.renaming = renaming;
         RestoreCallbacks of_node;
         of_node.interrupt = callbacks.interrupt;
         if (callbacks.progress) {

@@ -31,6 +31,7 @@ struct SandboxOptions {
     Path preloaded;       // own_preloaded_library()
     Path scratch_parent;  // the scratch directory is made in it
     std::chrono::seconds boot_timeout{600};
+    std::optional<Renaming> renaming = {};  // of the one node of a BootedBackup
 };
 
 // What decides how the restored nodes come up.
@@ -111,7 +112,8 @@ public:
     }
 
 private:
-    void restore(const WholeBackup& backup, const BootCallbacks& callbacks);
+    void restore(const WholeBackup& backup, const std::optional<Renaming>& renaming,
+                 const BootCallbacks& callbacks);
     void boot(const WholeBackup& backup, const SandboxOptions& options,
               const std::function<void()>& interrupt);
 

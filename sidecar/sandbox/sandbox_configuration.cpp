@@ -200,6 +200,12 @@ Environment sandbox_environment(const SandboxPlan& plan) {
     if (plan.restored.feature_flags) {
         environment.emplace("RABBITMQ_FEATURE_FLAGS_FILE", plan.restored.feature_flags->string());
     }
+    environment.merge(inherited_environment());
+    return environment;
+}
+
+Environment inherited_environment() {
+    Environment environment;
     pass_on("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", environment);
     pass_on("LD_LIBRARY_PATH", nullptr, environment);
     return environment;

@@ -61,9 +61,10 @@ struct SandboxPlan {
 // Writes the files below `plan.directory`.
 void write_configuration(const SandboxPlan& plan);
 
-// For the broker and, as far as it looks at it, the epmd of its host. Of this process's own
-// environment it has only where programs and libraries are found.
+// For the broker and, as far as it looks at it, the epmd of its host.
 Environment sandbox_environment(const SandboxPlan& plan);
+// All that it has of this process's own environment: where programs and libraries are found.
+Environment inherited_environment();
 
 // Where the broker logs.
 Path log_directory(const SandboxPlan& plan);

@@ -10,7 +10,7 @@
 folders() ->
     ["src", "cli", "management", "src/schedule", "src/monitoring", "src/api", "src/cluster",
      "src/jobs", "src/repository", "src/delivery", "src/metadata", "src/session", "src/stop",
-     "src/program", "src/base"].
+     "src/program", "src/rename", "src/base"].
 
 main([Plugin, Ebin]) ->
     Files = filelib:wildcard("{src,cli,management}/**/*.erl", Plugin),

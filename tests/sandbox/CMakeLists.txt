@@ -32,6 +32,11 @@ add_hot_backup_test(sandbox.damaged_files
     TIMEOUT 7200
     SOURCES damaged_files_test.cpp
     LIBRARIES sandbox_support)
+add_hot_backup_test(sandbox.renaming
+    LABEL integration
+    TIMEOUT 600
+    SOURCES renaming_test.cpp
+    LIBRARIES sandbox_support)
 add_hot_backup_test(sandbox.cluster
     LABEL integration
     TIMEOUT 600

@@ -59,7 +59,11 @@ go_on_alone() ->
         true -> ok;
         [] -> timer:sleep(200), go_on_alone();  % not started yet, or there is none
         [_] -> ok;
-        _ -> _ = rabbit_khepri:force_shrink_member_to_current_member(), ok
+        _ ->
+            %% For sidecar/sandbox/restore_drill.cpp.
+            ok = file:write_file(os:getenv("RABBITMQ_MNESIA_DIR") ++ "-shrunk", ""),
+            _ = rabbit_khepri:force_shrink_member_to_current_member(),
+            ok
     end.
 
 -spec members_of_store() -> [term()].

@@ -1,0 +1,42 @@
+#include "sidecar/sandbox/renaming.hpp"
+
+#include "sidecar/restore/target_file.hpp"
+
+#include <thread>
+
+namespace hot_backup {
+
+Renaming renaming(const std::string& from, const std::string& to, const SandboxOptions& options,
+                  const std::function<void()>& interrupt) {
+    const auto rewrite = [=](const Path& directory) {
+        const ScratchDirectory scratch(options.scratch_parent, 0);
+        const Path output = scratch.path() / "output";
+        auto environment = inherited_environment();
+        environment.insert(
+            {{"HOME", scratch.path()}, {"LANG", "C.UTF-8"}, {"ERL_LIBS", options.plugins}});
+        ChildProcess vm({options.rabbitmq.erl,
+                         {"-noinput", "-s", "rabbit_hot_backup_loader", "open", "-s",
+                          "rabbit_hot_backup_rename", "main", "-extra", directory, from, to},
+                         environment,
+                         scratch.path(),
+                         output,
+                         scratch.lock()});
+        while (vm.running()) {
+            interrupt();
+            std::this_thread::sleep_for(std::chrono::milliseconds(20));
+        }
+        if (const auto said = read_target(output); said != "renamed") {
+            // Its own words begin with a file.
+            throw Error(ErrorCode::failed,
+                        "cannot rename " + from + ": " +
+                            (said.starts_with('/')
+                                 ? said
+                                 : "Erlang ended early, see " + scratch.leave(said).string()),
+                        "Nothing was restored. Without --as-node the node keeps its name, also on "
+                        "another host.");
+        }
+    };
+    return {to, rewrite};
+}
+
+}  // namespace hot_backup
