@@ -23,6 +23,5 @@ add_executable(bench
     main.cpp)
 target_link_libraries(bench
     PRIVATE bench_support engine_test_support repository_test_support transfer_support CLI11::CLI11)
-target_compile_definitions(bench PRIVATE CHANGES_PROBE="${CMAKE_CURRENT_SOURCE_DIR}/changes_probe.erl")
 set_target_properties(bench PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 add_dependencies(bench rabbitmq-hot-backup hot_backup_plugin)

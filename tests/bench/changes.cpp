@@ -8,6 +8,7 @@
 #include "tests/bench/statistics.hpp"
 #include "tests/harness/broker.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/tools/topology.hpp"
 
 #include <CLI/CLI.hpp>
@@ -110,7 +111,8 @@ int run(const Options& options) {
                 options.size.bindings, store.c_str());
     std::fflush(stdout);
     const auto topology = tools::make_topology(broker, options.size);
-    broker.eval("{ok, M, B} = compile:file(\"" CHANGES_PROBE
+    broker.eval("{ok, M, B} = compile:file(\"" +
+                harness::source_path("tests/bench/changes_probe.erl") +
                 "\", [binary, return_errors]), {module, M} = code:load_binary(M, \"\", B), "
                 "changes_probe:start().");
     Times times;

@@ -21,8 +21,6 @@ add_library(capture_test_support STATIC
     user_namespace.cpp)
 target_link_libraries(capture_test_support
     PUBLIC hot_backup_capture mutator_parts test_harness repository_test_support)
-target_compile_definitions(capture_test_support PRIVATE
-    HOT_BACKUP_CAPTURE_MUTATOR="$<TARGET_FILE:capture_mutator>")
 add_dependencies(capture_test_support capture_mutator)
 
 foreach(name IN ITEMS earlier_files file_rules live_copy live_copy_errors live_copy_events raft_log)

@@ -1,6 +1,7 @@
 #include "tests/capture/mutator_process.hpp"
 
 #include "erlang_port/error.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <chrono>
@@ -37,7 +38,8 @@ MutatorProcess::MutatorProcess(const std::filesystem::path& parent, std::uint64_
                                std::uint64_t tiny_files)
     : place_(make_place(parent, seed)),
       control_(place_ / "control"),
-      process_((control_->pause.store(mutator::idle), HOT_BACKUP_CAPTURE_MUTATOR),
+      process_((control_->pause.store(mutator::idle),
+                harness::built_path("tests/capture/capture_mutator")),
                {place_.string(), (place_ / "control").string(), std::to_string(seed),
                 std::to_string(tiny_files)}) {
     harness::wait_for("the mutator's first tree", patience, [&] {

@@ -51,5 +51,4 @@ foreach(name IN ITEMS archive at cluster copy diff key list marks prune relative
         SOURCES ${name}_test.cpp samples.cpp
         LIBRARIES hot_backup_engine snapshot_builder repository_test_support)
 endforeach()
-target_compile_definitions(cli_unit PRIVATE RELEASED_REPOSITORIES="${CMAKE_CURRENT_SOURCE_DIR}/released")
 add_dependencies(cli_unit rabbitmq-hot-backup)

@@ -10,6 +10,7 @@
 #include "sidecar/repository/verify.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>
@@ -34,7 +35,8 @@ const std::string second_part = "20261218T015330.456Z";
 class Released {
 public:
     explicit Released(const std::string& name = "1edb369") {
-        const fs::path archive = fs::path(RELEASED_REPOSITORIES) / (name + ".tar.xz");
+        const fs::path archive =
+            fs::path(harness::source_path("tests/cli/released")) / (name + ".tar.xz");
         const auto unpacked =
             harness::run("cmake", {"-E", "tar", "xf", archive}, {.directory = files_.path()});
         INFO(unpacked.error_output);
@@ -186,8 +188,8 @@ TEST_CASE("a released repository verifies") {
 
 TEST_CASE("definitions of a released backup are what they were") {
     const Released repository;
-    const auto expected =
-        json::parse(read_file(fs::path(RELEASED_REPOSITORIES) / "1edb369.definitions.json"));
+    const auto expected = json::parse(read_file(
+        fs::path(harness::source_path("tests/cli/released")) / "1edb369.definitions.json"));
     for (const auto& id : {node_backup, cluster_backup}) {
         repository.run({"definitions", id, "--output", repository / "definitions.json"});
         CHECK(json::parse(read_file(repository / "definitions.json")) == expected);

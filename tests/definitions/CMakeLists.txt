@@ -11,5 +11,3 @@ endforeach()
 add_hot_backup_test(definitions.broker LABEL integration
     SOURCES broker_definitions_test.cpp
     LIBRARIES snapshot_builder)
-target_compile_definitions(definitions_integration PRIVATE
-    DEFINITIONS_PROBE="${CMAKE_CURRENT_SOURCE_DIR}/definitions_probe.erl")

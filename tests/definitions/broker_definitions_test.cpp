@@ -3,6 +3,7 @@
 #include "sidecar/definitions/definitions.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 #include "tests/harness/broker.hpp"
+#include "tests/harness/paths.hpp"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
@@ -24,7 +25,8 @@ namespace {
 
 // Makes the probe's module known to the node.
 void load_probe(const Broker& broker) {
-    broker.eval("{ok, M, B} = compile:file(\"" DEFINITIONS_PROBE
+    broker.eval("{ok, M, B} = compile:file(\"" +
+                source_path("tests/definitions/definitions_probe.erl") +
                 "\", [binary, return_errors]), {module, M} = code:load_binary(M, \"\", B).");
 }
 

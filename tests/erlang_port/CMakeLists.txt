@@ -1,7 +1,6 @@
 # One suite for each source file of erlang_port, so that a failure names what broke.
 add_library(erlang_port_recorded STATIC recorded.cpp)
-target_compile_definitions(erlang_port_recorded PRIVATE TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
-target_link_libraries(erlang_port_recorded PUBLIC hot_backup_flags)
+target_link_libraries(erlang_port_recorded PUBLIC test_paths)
 
 function(add_erlang_port_test name)
     cmake_parse_arguments(PARSE_ARGV 1 unit "OPTIMIZED" "" "")
@@ -35,7 +34,6 @@ add_custom_command(
     DEPENDS ${fake_plugin_source})
 target_sources(erlang_port_unit PRIVATE
     ${fake_plugin_dir}/rabbit_hot_backup_session.beam)
-target_compile_definitions(erlang_port_unit PRIVATE FAKE_PLUGIN_DIR="${fake_plugin_dir}")
 
 if(HOT_BACKUP_FUZZ)
     # Compiled once more, with the instrumentation that leads the fuzzer to new paths.

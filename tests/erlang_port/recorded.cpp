@@ -1,4 +1,5 @@
 #include "tests/erlang_port/recorded.hpp"
+#include "tests/harness/paths.hpp"
 
 #include <charconv>
 #include <fstream>
@@ -30,15 +31,15 @@ std::string to_hex(std::string_view bytes) {
 }
 
 std::filesystem::path terms_file() {
-    return std::filesystem::path(TESTS_DIR) / "erlang_port" / "terms.txt";
+    return std::filesystem::path(harness::source_path("tests")) / "erlang_port" / "terms.txt";
 }
 
 std::filesystem::path messages_file() {
-    return std::filesystem::path(TESTS_DIR) / "protocol" / "messages.txt";
+    return std::filesystem::path(harness::source_path("tests")) / "protocol" / "messages.txt";
 }
 
 std::filesystem::path recorder() {
-    return std::filesystem::path(TESTS_DIR) / "protocol" / "record.escript";
+    return std::filesystem::path(harness::source_path("tests")) / "protocol" / "record.escript";
 }
 
 std::vector<Example> load(const std::filesystem::path& file) {

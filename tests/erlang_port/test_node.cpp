@@ -2,6 +2,7 @@
 
 #include "erlang_port/epmd.hpp"
 #include "erlang_port/error.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/port.hpp"
 #include "tests/harness/wait.hpp"
 
@@ -56,7 +57,8 @@ Node::Node(Options options) : long_names_(options.long_names) {
     std::vector<std::string> arguments{"-noinput", long_names_ ? "-name" : "-sname", name_,
                                        "-setcookie", cookie};
     if (options.fake_plugin) {
-        arguments.insert(arguments.end(), {"-pa", FAKE_PLUGIN_DIR});
+        arguments.insert(arguments.end(),
+                         {"-pa", harness::built_path("tests/erlang_port/fake_plugin")});
     }
     arguments.insert(arguments.end(), options.arguments.begin(), options.arguments.end());
     // A home of its own, so that no cookie file is read or made.

@@ -10,8 +10,6 @@ add_library(exactness_support STATIC
     load.cpp
     ${PROJECT_SOURCE_DIR}/tests/integration/broker_definitions.cpp)
 target_link_libraries(exactness_support PUBLIC exactness_verdict test_tools integration_support)
-target_compile_definitions(exactness_support PRIVATE
-    DEFINITIONS_PROBE="${PROJECT_SOURCE_DIR}/tests/definitions/definitions_probe.erl")
 
 add_hot_backup_test(exactness.verdict LABEL unit SOURCES verdict_test.cpp LIBRARIES exactness_verdict)
 add_hot_backup_test(exactness.controls

@@ -4,6 +4,11 @@ find_package(nlohmann_json 3.11 REQUIRED)
 find_path(RABBITMQ_C_INCLUDE amqp.h REQUIRED)
 find_library(RABBITMQ_C_LIBRARY rabbitmq REQUIRED)
 
+add_library(test_paths STATIC paths.cpp)
+target_link_libraries(test_paths PUBLIC hot_backup_flags)
+target_compile_definitions(test_paths PRIVATE
+    SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}" BUILD_DIRECTORY="${PROJECT_BINARY_DIR}")
+
 add_library(test_harness STATIC
     amqp_client.cpp
     broker.cpp
@@ -18,12 +23,9 @@ add_library(test_harness STATIC
     s3_server.cpp
     temp_dir.cpp)
 target_link_libraries(test_harness
-    PUBLIC erlang_port hot_backup_flags nlohmann_json::nlohmann_json
+    PUBLIC erlang_port test_paths nlohmann_json::nlohmann_json
     PRIVATE Boost::filesystem ${RABBITMQ_C_LIBRARY} Threads::Threads)
 target_include_directories(test_harness SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
-target_compile_definitions(test_harness PRIVATE
-    HOT_BACKUP_EXECUTABLE="$<TARGET_FILE:rabbitmq-hot-backup>"
-    HOT_BACKUP_PLUGINS_DIR="${HOT_BACKUP_PLUGINS_DIR}")
 
 add_hot_backup_test(harness.process LABEL unit SOURCES process_test.cpp port_test.cpp)
 add_hot_backup_test(harness.broker LABEL integration SOURCES broker_test.cpp amqp_client_test.cpp)

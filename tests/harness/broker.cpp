@@ -2,6 +2,7 @@
 
 #include "erlang_port/error.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <unistd.h>
@@ -96,7 +97,7 @@ void drop_foreign_variables(Environment& environment) {
 // does.
 void boot_quickly(const std::filesystem::path& directory, BrokerOptions& options) {
     const std::string module = "rabbit_hot_backup_quick_boot";
-    for (const auto& file : std::filesystem::recursive_directory_iterator(HOT_BACKUP_PLUGINS_DIR)) {
+    for (const auto& file : std::filesystem::recursive_directory_iterator(built_path("plugins"))) {
         if (file.path().stem() == module) {
             std::filesystem::create_directory(directory);
             std::filesystem::copy(file, directory);
@@ -223,8 +224,8 @@ Environment Broker::node_environment() const {
         {"RABBITMQ_CTL_ERL_ARGS", loopback},
     });
     if (options_.hot_backup) {
-        environment.emplace("RABBITMQ_PLUGINS_DIR", std::string(HOT_BACKUP_PLUGINS_DIR) + ":" +
-                                                        (home_ / "plugins").string());
+        environment.emplace("RABBITMQ_PLUGINS_DIR",
+                            built_path("plugins") + ":" + (home_ / "plugins").string());
     }
     drop_foreign_variables(environment);
     return environment;

@@ -1,6 +1,7 @@
 #include "tests/harness/cli.hpp"
 
 #include "erlang_port/error.hpp"
+#include "tests/harness/paths.hpp"
 
 #include <algorithm>
 #include <sstream>
@@ -9,7 +10,7 @@
 namespace harness {
 
 const std::filesystem::path& cli_path() {
-    static const std::filesystem::path path = HOT_BACKUP_EXECUTABLE;
+    static const std::filesystem::path path = built_path("sidecar/rabbitmq-hot-backup");
     return path;
 }
 

@@ -24,7 +24,7 @@ namespace {
 constexpr int receive_buffer = 64 << 10;
 constexpr timeval patience{.tv_sec = 120, .tv_usec = 0};
 
-[[noreturn]] void fail(const std::string& what) {
+[[noreturn]] void fail_request(const std::string& what) {
     throw Error(ErrorCode::failed, "HTTP: " + what + ": " + std::strerror(errno));
 }
 
@@ -38,7 +38,7 @@ int connect_to(std::uint16_t port) {
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     if (::connect(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
         ::close(descriptor);
-        fail("cannot connect");
+        fail_request("cannot connect");
     }
     return descriptor;
 }
@@ -47,7 +47,7 @@ void send_all(int descriptor, std::string_view bytes) {
     while (!bytes.empty()) {
         const auto sent = ::send(descriptor, bytes.data(), bytes.size(), MSG_NOSIGNAL);
         if (sent < 0) {
-            fail("cannot send");
+            fail_request("cannot send");
         }
         bytes.remove_prefix(static_cast<std::size_t>(sent));
     }
@@ -57,7 +57,7 @@ std::string receive(int descriptor, std::size_t most) {
     std::string bytes(most, '\0');
     const auto got = ::recv(descriptor, bytes.data(), bytes.size(), 0);
     if (got < 0 && errno != ECONNRESET) {
-        fail("cannot receive");
+        fail_request("cannot receive");
     }
     bytes.resize(static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
     return bytes;

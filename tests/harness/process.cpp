@@ -178,6 +178,10 @@ void Process::reap() {
     result_->error_output = error_output();
     result_->peak_rss_kib = usage.ru_maxrss;
     result_->wall = wall;
+    for (const timeval& time : {usage.ru_utime, usage.ru_stime}) {
+        result_->processor +=
+            std::chrono::seconds(time.tv_sec) + std::chrono::microseconds(time.tv_usec);
+    }
 }
 
 const Result& Process::wait(std::chrono::milliseconds timeout) {

@@ -40,6 +40,7 @@ struct Result {
     // truth for programs smaller than their test.
     long peak_rss_kib = 0;
     std::chrono::duration<double> wall{};
+    std::chrono::duration<double> processor{};
 };
 
 class Process {

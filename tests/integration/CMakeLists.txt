@@ -1,8 +1,6 @@
 # The finished product on real brokers. Each suite starts its own brokers: what shares one is together.
 add_library(integration_support STATIC support.cpp service_watch.cpp)
 target_link_libraries(integration_support PUBLIC test_tools catch_main hot_backup_engine)
-target_compile_definitions(integration_support
-    PRIVATE INTEGRATION_PROBE="${CMAKE_CURRENT_SOURCE_DIR}/integration_probe.erl")
 
 function(add_integration_test name)
     add_hot_backup_test(integration.${name}
@@ -14,28 +12,19 @@ endfunction()
 
 add_integration_test(backup
     backup_test.cpp broker_definitions.cpp own_repository_test.cpp port_backup_test.cpp)
-target_compile_definitions(integration_integration PRIVATE
-    HOT_BACKUP_PLUGINS_DIR="${HOT_BACKUP_PLUGINS_DIR}"
-    DEFINITIONS_PROBE="${PROJECT_SOURCE_DIR}/tests/definitions/definitions_probe.erl")
 add_hot_backup_test(integration.metadata_store
     LABEL integration
     TIMEOUT 900
     SOURCES metadata_store_test.cpp broker_definitions.cpp
     LIBRARIES integration_support)
-target_compile_definitions(integration_integration PRIVATE
-    METADATA_PROBE="${CMAKE_CURRENT_SOURCE_DIR}/metadata_probe.erl")
 add_integration_test(consistency consistency_test.cpp)
 add_integration_test(cluster cluster_test.cpp ram_node_test.cpp)
 add_integration_test(cluster_tls cluster_tls_test.cpp)
 add_integration_test(late_writes late_writes_test.cpp)
-target_compile_definitions(integration_integration
-    PRIVATE LATE_WRITES_PROBE="${CMAKE_CURRENT_SOURCE_DIR}/late_writes_probe.erl")
 
 # Clusters in a network of their own: as root.
 add_library(network_cluster STATIC network_cluster.cpp)
 target_link_libraries(network_cluster PUBLIC integration_support)
-target_compile_definitions(network_cluster
-    PRIVATE CLUSTER_PROBE="${CMAKE_CURRENT_SOURCE_DIR}/cluster_probe.erl")
 add_executable(part_engine part_engine.cpp)
 target_link_libraries(part_engine PRIVATE hot_backup_engine test_harness)
 foreach(name cluster_network cluster_deaths cluster_members)
@@ -47,8 +36,6 @@ foreach(name cluster_network cluster_deaths cluster_members)
     # Each has four brokers that must not take each other for lost.
     set_tests_properties(integration.${name} PROPERTIES RESOURCE_LOCK network_cluster)
 endforeach()
-target_compile_definitions(integration_integration
-    PRIVATE PART_ENGINE="$<TARGET_FILE:part_engine>")
 add_dependencies(integration_integration part_engine)
 
 add_integration_test(session session_failure_test.cpp hostile_test.cpp)
@@ -61,6 +48,4 @@ add_integration_test(broker_end broker_death_test.cpp exhaustion_test.cpp lifecy
 add_executable(faulty_engine faulty_engine.cpp)
 target_link_libraries(faulty_engine PRIVATE hot_backup_engine test_harness)
 add_integration_test(stop_failure stop_failure_test.cpp)
-target_compile_definitions(integration_integration
-    PRIVATE FAULTY_ENGINE="$<TARGET_FILE:faulty_engine>")
 add_dependencies(integration_integration faulty_engine)

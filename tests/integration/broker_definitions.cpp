@@ -1,5 +1,6 @@
 #include "tests/integration/broker_definitions.hpp"
 
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/integration/support.hpp"
 
@@ -49,7 +50,7 @@ std::string only_in(const std::multiset<json>& some, const std::multiset<json>& 
 }  // namespace
 
 json exported_definitions(const harness::Broker& broker) {
-    load_module(broker, DEFINITIONS_PROBE);
+    load_module(broker, harness::source_path("tests/definitions/definitions_probe.erl"));
     const harness::TempDir files;
     const auto file = files / "export.json";
     broker.eval("ok = definitions_probe:export(\"" + file.string() + "\").",

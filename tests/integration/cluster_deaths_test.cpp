@@ -2,6 +2,7 @@
 // each step. Whatever it is: no other node stands still for longer than a stop may take, nothing of
 // the backup stays in the nodes, there is one error or a whole backup, and the next one succeeds.
 #include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/network_cluster.hpp"
 #include "tests/integration/support.hpp"
@@ -21,7 +22,7 @@ using namespace std::chrono_literals;
 namespace {
 
 NetworkCluster& shared() {
-    static NetworkCluster cluster({.engine = PART_ENGINE});
+    static NetworkCluster cluster({.engine = built_path("tests/integration/part_engine")});
     return cluster;
 }
 

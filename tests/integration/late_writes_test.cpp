@@ -1,6 +1,7 @@
 // State that RabbitMQ keeps in memory and writes later: a backup has it.
 #include "sidecar/repository/timestamp.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/integration/support.hpp"
 
@@ -78,7 +79,7 @@ void print_times(const char* when, const std::vector<double>& times) {
 TEST_CASE("retained messages of MQTT are in a backup, also when they change all the time") {
     const Port port;
     const Broker broker(with_mqtt(port));
-    load_module(broker, LATE_WRITES_PROBE);
+    load_module(broker, source_path("tests/integration/late_writes_probe.erl"));
     const auto number = erlang::integer(port.number());
     late_writes(broker, "keep_retaining", {number});
     for (int n = 0; n < topics; ++n) {
@@ -97,7 +98,7 @@ TEST_CASE("retained messages of MQTT are in a backup, also when they change all 
     options.data = files / "base";
     options.node = broker.node();
     const Broker booted(options);
-    load_module(booted, LATE_WRITES_PROBE);
+    load_module(booted, source_path("tests/integration/late_writes_probe.erl"));
     for (int n = 0; n < topics; ++n) {
         INFO(topic(n));
         CHECK(late_writes(booted, "retained",
@@ -114,7 +115,7 @@ TEST_CASE("messages that a plugin keeps in Mnesia without a sync are in a backup
         // There they are beside the metadata, and in no checkpoint.
         broker.eval("ok = rabbit_feature_flags:enable(khepri_db).", std::chrono::minutes(2));
     }
-    load_module(broker, LATE_WRITES_PROBE);
+    load_module(broker, source_path("tests/integration/late_writes_probe.erl"));
     late_writes(broker, "start_delaying");
     const TempDir files;
     const auto made = create_backup(broker, files / "repository");
@@ -134,7 +135,7 @@ TEST_CASE("messages that a plugin keeps in Mnesia without a sync are in a backup
 
     restore(broker, files / "repository", files / "base");
     const Broker booted({.hot_backup = false, .data = files / "base", .node = broker.node()});
-    load_module(booted, LATE_WRITES_PROBE);
+    load_module(booted, source_path("tests/integration/late_writes_probe.erl"));
     const auto delayed = late_writes(booted, "delayed");
     const auto last = delayed.element(1)->as_unsigned().value();
     CHECK(delayed.element(0)->as_unsigned() == last);
@@ -147,7 +148,7 @@ TEST_CASE("messages that a plugin keeps in Mnesia without a sync are in a backup
 TEST_CASE("how long the retained messages of MQTT take to be written", "[.measure]") {
     const Port port;
     const Broker broker(with_mqtt(port));
-    load_module(broker, LATE_WRITES_PROBE);
+    load_module(broker, source_path("tests/integration/late_writes_probe.erl"));
     AmqpClient client(broker.amqp_port());
     client.declare_queue("measured");
     const auto number = erlang::integer(port.number());

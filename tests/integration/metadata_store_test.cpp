@@ -1,5 +1,6 @@
 // Metadata that changes all the time, in each store that the broker can have it in: a backup shows
 // the very state that its own files come to, and nobody waits long for it.
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/broker_definitions.hpp"
@@ -49,7 +50,7 @@ Broker& broker_with(const std::string& store) {
             broker->eval("ok = rabbit_feature_flags:enable(khepri_db).", 2min);
         }
         REQUIRE(metadata_store(*broker) == store);
-        load_module(*broker, METADATA_PROBE);
+        load_module(*broker, source_path("tests/integration/metadata_probe.erl"));
     }
     return *broker;
 }
@@ -139,9 +140,10 @@ TEST_CASE("definitions of a backup equal the broker's own, whatever its store") 
     for (const auto& store : stores()) {
         INFO(store);
         Broker& broker = broker_with(store);
-        broker.eval("M = definitions_probe, {ok, M, B} = compile:file(\"" DEFINITIONS_PROBE
-                    "\", [binary, return_errors]), {module, M} = code:load_binary(M, \"\", B), "
-                    "M:declare().",
+        broker.eval("M = definitions_probe, {ok, M, B} = compile:file(\"" +
+                        source_path("tests/definitions/definitions_probe.erl") +
+                        "\", [binary, return_errors]), {module, M} = code:load_binary(M, \"\", B), "
+                        "M:declare().",
                     2min);
         const TempDir files;
         const auto created = create_backup(broker, files / "repository");

@@ -1,6 +1,7 @@
 #include "tests/integration/network_cluster.hpp"
 
 #include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 
@@ -32,7 +33,7 @@ BrokerOptions with_partitions(BrokerOptions options) {
 erlang::Term cluster_probe(const Broker& broker, const std::string& function,
                            std::vector<erlang::Term> arguments = {}) {
     if (broker.call("code", "is_loaded", {erlang::atom("cluster_probe")}).is_atom("false")) {
-        load_module(broker, CLUSTER_PROBE);
+        load_module(broker, source_path("tests/integration/cluster_probe.erl"));
     }
     return broker.call("cluster_probe", function, std::move(arguments));
 }

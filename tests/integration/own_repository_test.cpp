@@ -1,4 +1,5 @@
 // A backup disk that is not mounted: no way to a backup makes a new repository in its place.
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/integration/support.hpp"
 
@@ -43,7 +44,7 @@ TEST_CASE("a repository whose disk is not mounted is missed, whoever asks for th
     // ERL_LIBS.
     const auto begun = broker.tool(
         "rabbitmqctl", {"hot_backup", "--new-repository", "--repository", repository.string()},
-        {{"ERL_LIBS", HOT_BACKUP_PLUGINS_DIR}});
+        {{"ERL_LIBS", built_path("plugins")}});
     INFO(begun.output << begun.error_output);
     REQUIRE(begun.exit_code == 0);
     REQUIRE(create_backup(broker, repository).exit_code == 0);

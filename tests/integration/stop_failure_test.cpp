@@ -1,5 +1,6 @@
 // An engine that fails within the stop. The node must go on by itself, at `max_pause` at the
 // latest, and nothing may be left of the backup.
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/service_watch.hpp"
@@ -67,7 +68,8 @@ TEST_CASE("a C node that fails within the stop does not keep the node") {
         fault.set(name);
         PauseWatch pauses(broker);
         std::optional<StallTimeout> soon(std::in_place, broker);
-        Process engine(FAULTY_ENGINE, {"attach", broker.node(), broker.cookie()}, {environment});
+        Process engine(built_path("tests/integration/faulty_engine"),
+                       {"attach", broker.node(), broker.cookie()}, {environment});
         wait_for("the engine's end or stillness", 30s, [&] {
             return !engine.running() ||
                    (name == "stop" && !has_checkpoint(broker) && !history(broker).empty());
@@ -89,7 +91,8 @@ TEST_CASE("a port program that fails within the stop does not keep the node") {
     Fault fault;
     fault.set("refuse");
     Broker broker({.environment = {{"HOT_BACKUP_TEST_FAULT", fault.path().string()}}});
-    broker.eval("application:set_env(rabbitmq_hot_backup, executable, \"" FAULTY_ENGINE "\").");
+    broker.eval("application:set_env(rabbitmq_hot_backup, executable, \"" +
+                built_path("tests/integration/faulty_engine") + "\").");
     kill(broker.port_programs().at(0), SIGKILL);
     wait_for("the faulty engine", 30s, [&] {
         const auto programs = descendants(broker.pid());
@@ -131,7 +134,8 @@ TEST_CASE("the holder killed within the stop does not keep the node") {
     long_pause("5000");
     probe(broker, "kill_holder_when_held");
     PauseWatch pauses(broker);
-    Process engine(FAULTY_ENGINE, {"attach", broker.node(), broker.cookie()}, {environment});
+    Process engine(built_path("tests/integration/faulty_engine"),
+                   {"attach", broker.node(), broker.cookie()}, {environment});
     engine.wait(30s);
     INFO(engine.error_output());
     long_pause("250");

@@ -2,6 +2,7 @@
 
 #include "erlang_port/error.hpp"
 #include "sidecar/repository/repository.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
@@ -63,7 +64,7 @@ void load_module(const Broker& broker, const std::filesystem::path& source) {
 Term probe(const Broker& broker, const std::string& function, std::vector<Term> arguments) {
     const Term loaded = broker.call("code", "is_loaded", {erlang::atom("integration_probe")});
     if (loaded.is_atom("false")) {
-        load_module(broker, INTEGRATION_PROBE);
+        load_module(broker, source_path("tests/integration/integration_probe.erl"));
     }
     return broker.call("integration_probe", function, std::move(arguments), 2min);
 }

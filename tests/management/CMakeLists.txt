@@ -14,12 +14,8 @@ add_management_test(api api_test.cpp)
 add_management_test(cluster cluster_test.cpp)
 add_management_test(download download_test.cpp)
 add_management_test(openapi openapi_test.cpp schema.cpp)
-target_compile_definitions(management_integration
-    PRIVATE OPENAPI_DOCUMENT="${PROJECT_SOURCE_DIR}/docs/openapi.json")
 add_management_test(settings settings_test.cpp)
 add_management_test(commands commands_test.cpp)
-target_compile_definitions(management_integration
-    PRIVATE HOT_BACKUP_PLUGINS_DIR="${HOT_BACKUP_PLUGINS_DIR}")
 add_management_test(new_repository new_repository_test.cpp)
 add_management_test(optional optional_test.cpp)
 add_management_test(large large_test.cpp)

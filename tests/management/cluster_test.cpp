@@ -3,6 +3,7 @@
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/management/support.hpp"
@@ -134,8 +135,8 @@ TEST_CASE("rabbitmqctl backs up the cluster") {
     const auto back_up = [&](std::vector<std::string> arguments) {
         arguments.insert(arguments.begin(), "hot_backup");
         // RabbitMQ before 3.10.12 finds commands of a plugin in a directory only so.
-        const auto done =
-            cluster.at(0).tool("rabbitmqctl", arguments, {{"ERL_LIBS", HOT_BACKUP_PLUGINS_DIR}});
+        const auto done = cluster.at(0).tool("rabbitmqctl", arguments,
+                                             {{"ERL_LIBS", harness::built_path("plugins")}});
         INFO(done.output << done.error_output);
         CHECK(done.exit_code == 0);
         return done.output;
@@ -146,7 +147,7 @@ TEST_CASE("rabbitmqctl backs up the cluster") {
     CHECK(said.find(newest.at("backup").get<std::string>()) != std::string::npos);
     CHECK(back_up({"--this-node"}).find(" is done") != std::string::npos);
     const auto list = cluster.at(0).tool("rabbitmqctl", {"list_hot_backups"},
-                                         {{"ERL_LIBS", HOT_BACKUP_PLUGINS_DIR}});
+                                         {{"ERL_LIBS", harness::built_path("plugins")}});
     CHECK(list.exit_code == 0);
     CHECK(list.output.find(newest.at("backup").get<std::string>()) != std::string::npos);
 }

@@ -1,4 +1,5 @@
 // The commands of rabbitmqctl, as an operator runs them.
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/management/support.hpp"
 
@@ -17,7 +18,7 @@ harness::Broker& broker() {
 
 // RabbitMQ before 3.10.12 finds commands of a plugin in a directory of its own only with ERL_LIBS.
 harness::Result ctl(const std::vector<std::string>& arguments) {
-    return broker().tool("rabbitmqctl", arguments, {{"ERL_LIBS", HOT_BACKUP_PLUGINS_DIR}},
+    return broker().tool("rabbitmqctl", arguments, {{"ERL_LIBS", harness::built_path("plugins")}},
                          std::chrono::minutes(3));
 }
 

@@ -1,6 +1,7 @@
 // docs/openapi.json against the running API: every route is in it, every operation in it answers,
 // and the answers are as it says.
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/management/schema.hpp"
@@ -19,7 +20,8 @@ namespace {
 using namespace management_tests;
 
 const Json& document() {
-    static const auto parsed = Json::parse(harness::read_file(OPENAPI_DOCUMENT));
+    static const auto parsed =
+        Json::parse(harness::read_file(harness::source_path("docs/openapi.json")));
     return parsed;
 }
 

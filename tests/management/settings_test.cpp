@@ -1,6 +1,7 @@
 // Settings that change while the node runs, over the HTTP API and with rabbitmqctl, on all nodes of
 // a cluster; and failures that stay until somebody has seen them.
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/management/support.hpp"
 
@@ -242,7 +243,7 @@ TEST_CASE("what is set on one node of a cluster holds on the others") {
     harness::Cluster cluster(2);
     const auto ctl = [&](std::size_t node, const std::vector<std::string>& arguments) {
         return cluster.at(node).tool("rabbitmqctl", arguments,
-                                     {{"ERL_LIBS", HOT_BACKUP_PLUGINS_DIR}});
+                                     {{"ERL_LIBS", harness::built_path("plugins")}});
     };
     const auto set = ctl(0, {"set_hot_backup", "schedule", "30 2 * * *"});
     INFO(set.output << set.error_output);

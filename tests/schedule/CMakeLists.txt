@@ -16,5 +16,3 @@ add_schedule_test(runs runs_test.cpp)
 add_schedule_test(copies copies_test.cpp)
 add_schedule_test(cluster cluster_test.cpp)
 add_schedule_test(metrics metrics_test.cpp exposition.cpp)
-target_compile_definitions(schedule_integration
-    PRIVATE DOCUMENTATION="${PROJECT_SOURCE_DIR}/docs")

@@ -1,5 +1,6 @@
 // What Prometheus gets of a real node, before and after real backups.
 #include "tests/harness/http_client.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/port.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
@@ -168,7 +169,7 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
     monitored.expect("last_check_ok", R"({kind="verify"})", 1);
     const auto families = monitored.scrape();
 
-    const std::filesystem::path docs = DOCUMENTATION;
+    const std::filesystem::path docs = source_path("docs");
     const auto is_known = [&](std::string name) {
         for (const std::string suffix : {"_bucket", "_count", "_sum"}) {
             if (name.ends_with(suffix) && !families.contains(name)) {

@@ -2,6 +2,7 @@
 
 #include "erlang_port/error.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
 
 #include <sstream>
 
@@ -41,7 +42,7 @@ harness::Result obey(harness::Broker& node, const std::string& order) {
 std::vector<std::vector<std::string>> commands_below(const std::string& document,
                                                      const std::string& heading,
                                                      const Names& names) {
-    std::istringstream text(harness::read_file(std::string(DOCUMENTS) + "/" + document));
+    std::istringstream text(harness::read_file(harness::source_path("docs") + "/" + document));
     std::vector<std::vector<std::string>> blocks;
     bool below = false;
     bool within = false;

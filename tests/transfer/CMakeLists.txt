@@ -39,8 +39,6 @@ add_hot_backup_test(transfer.delayed
     TIMEOUT 600
     SOURCES delayed_test.cpp
     LIBRARIES transfer_support)
-target_compile_definitions(transfer_integration
-    PRIVATE DELAYING_PLUGIN="${CMAKE_CURRENT_SOURCE_DIR}/rabbit_delayed_message.erl")
 # From one RabbitMQ into another: tests/matrix/across.sh runs it, which knows where they are.
 add_executable(transfer.across across_test.cpp)
 target_link_libraries(transfer.across PRIVATE hot_backup_flags catch_main transfer_support)

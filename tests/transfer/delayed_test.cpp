@@ -1,6 +1,7 @@
 // Messages that wait in an exchange until they are due.
 #include "sidecar/transfer/message_properties.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -34,7 +35,8 @@ void start_delaying(const Broker& broker) {
         broker.eval("true = code:add_pathz(\"" + std::string(real_plugin) +
                     "/ebin\"), ok = rabbit:start_apps([rabbitmq_delayed_message_exchange]).");
     } else {
-        broker.eval("{ok, M, B} = compile:file(\"" DELAYING_PLUGIN
+        broker.eval("{ok, M, B} = compile:file(\"" +
+                    harness::source_path("tests/transfer/rabbit_delayed_message.erl") +
                     "\", [binary, return_errors]), {module, M} = code:load_binary(M, \"\", B), "
                     "ok = M:start().");
     }
