@@ -3,6 +3,7 @@ find_package(CLI11 2.1 REQUIRED)
 
 add_library(bench_support STATIC load.cpp memory_watch.cpp publisher.cpp steps.cpp)
 target_link_libraries(bench_support PUBLIC test_tools)
+target_compile_options(bench_support PRIVATE -O2)
 
 add_executable(bench
     backups.cpp
@@ -15,6 +16,7 @@ add_executable(bench
     increments.cpp
     indexes.cpp
     metadata.cpp
+    minutes.cpp
     pause.cpp
     plan.cpp
     restore.cpp

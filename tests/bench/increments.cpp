@@ -1,5 +1,6 @@
 // Measures what a backup costs that is built upon the one before: with nothing changed in between,
-// and with a little. Each step is told with time, what was read and stored, and peak memory.
+// and with a little. Each step is told with time, what was read and stored, and peak memory,
+// and so is restic on the same directory.
 #include "sidecar/repository/repository.hpp"
 #include "tests/bench/load.hpp"
 #include "tests/bench/steps.hpp"
@@ -8,6 +9,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include <csignal>
 #include <cstdio>
 #include <string>
 
@@ -24,7 +26,7 @@ struct Options {
 
 class Series {
 public:
-    explicit Series(const harness::Broker& broker) : broker_(broker) {}
+    explicit Series(const harness::Broker& broker) : broker_(broker) { restic({"init"}); }
 
     void back_up(const std::string& what, const std::vector<std::string>& arguments = {}) {
         const auto result = harness::create_backup(broker_, directory_, arguments);
@@ -48,7 +50,27 @@ public:
         std::fflush(stdout);
     }
 
+    // The node stands still meanwhile, as it would have to.
+    void back_up_by_restic() const {
+        ::kill(broker_.pid(), SIGSTOP);
+        const auto result = restic({"backup", "--quiet", "--json", broker_.data_directory()});
+        ::kill(broker_.pid(), SIGCONT);
+        const auto summary = nlohmann::json::parse(result.output.substr(result.output.rfind('{')));
+        std::printf("  restic: %.2f s, %.3f MB added, peak memory %.0f MiB\n", result.wall.count(),
+                    summary.at("data_added").get<double>() / 1e6,
+                    static_cast<double>(result.peak_rss_kib) / 1024);
+    }
+
 private:
+    harness::Result restic(const std::vector<std::string>& arguments) const {
+        const harness::Environment environment{{"RESTIC_REPOSITORY", files_ / "restic"},
+                                               {"RESTIC_CACHE_DIR", files_ / "cache"},
+                                               {"RESTIC_PASSWORD", "benchmark"}};
+        auto result = harness::run("restic", arguments, {environment}, std::chrono::hours(1));
+        bench::check(result, "restic");
+        return result;
+    }
+
     const harness::Broker& broker_;
     const harness::TempDir files_;
     const std::filesystem::path directory_ = files_ / "repository";
@@ -65,8 +87,10 @@ void run(const Options& options) {
     }
     Series series(broker);
     series.back_up("the first");
+    series.back_up_by_restic();
     for (int round = 0; round < options.rounds; ++round) {
         series.back_up("nothing changed");
+        series.back_up_by_restic();
     }
     for (int round = 0; round < options.rounds; ++round) {
         for (const std::string type : {"classic", "quorum", "stream"}) {
@@ -74,6 +98,7 @@ void run(const Options& options) {
                         options.new_megabytes * 1'000'000 / 60'000, 20'000);
         }
         series.back_up(std::to_string(options.new_megabytes) + " MB new");
+        series.back_up_by_restic();
     }
     series.back_up("--full", {"--full"});
 }

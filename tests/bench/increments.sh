@@ -3,7 +3,7 @@
 set -eu
 export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/../.."
-sh tests/packages.sh
+sh tests/packages.sh restic
 cmake --preset release > /dev/null
 cmake --build --preset release --target bench -j "$(nproc)"
 exec build/release/tests/bench/bench increments "$@"

@@ -2,8 +2,10 @@
 
 #include "erlang_port/error.hpp"
 #include "tests/bench/publisher.hpp"
+#include "tests/bench/statistics.hpp"
 #include "tests/harness/amqp_client.hpp"
 
+#include <cstdio>
 #include <thread>
 
 namespace bench {
@@ -35,6 +37,7 @@ struct Load::Client {
         auto next = Clock::now();
         while (!stop.stop_requested()) {
             if (!publisher.is_full() && Clock::now() >= next) {
+                publisher.randomize_body();
                 publisher.send("", queue);
                 next = std::max(next + interval, Clock::now() - 1s);
             }
@@ -92,6 +95,21 @@ std::vector<Confirmed> Load::finish() {
     return all;
 }
 
+void print_latency(const std::vector<Confirmed>& confirmed, const std::vector<Period>& periods) {
+    std::vector<double> within;
+    std::vector<double> outside;
+    for (const Confirmed& message : confirmed) {
+        const auto sent = message.at - std::chrono::duration<double>(message.latency);
+        const bool overlaps = std::ranges::any_of(periods, [&](const Period& period) {
+            return sent <= period.end && message.at >= period.begin;
+        });
+        (overlaps ? within : outside).push_back(message.latency * 1000);
+    }
+    std::printf(
+        "confirms, median and 99 %%: %.1f and %.1f ms meanwhile, %.1f and %.1f ms otherwise\n",
+        median(within), percentile(within, 0.99), median(outside), percentile(outside, 0.99));
+}
+
 void fill(const harness::Broker& broker, const std::string& queue, const std::string& queue_type,
           std::size_t count, std::size_t body_size) {
     declare(broker.amqp_port(), queue, queue_type);
@@ -100,6 +118,7 @@ void fill(const harness::Broker& broker, const std::string& queue, const std::st
         while (publisher.is_full()) {
             publisher.take_confirms(100ms, nullptr);
         }
+        publisher.randomize_body();
         publisher.send("", queue);
     }
     publisher.wait();

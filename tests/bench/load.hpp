@@ -35,8 +35,17 @@ private:
     std::vector<std::unique_ptr<Client>> clients_;
 };
 
-// Puts `count` persistent messages of `body_size` bytes into a queue, and returns when all are
-// confirmed.
+// When something else ran beside the load.
+struct Period {
+    std::chrono::system_clock::time_point begin;
+    std::chrono::system_clock::time_point end;
+};
+
+// Prints how long confirms took within these periods, and outside of them.
+void print_latency(const std::vector<Confirmed>& confirmed, const std::vector<Period>& periods);
+
+// Puts `count` persistent messages of `body_size` random bytes into a queue, and returns when all
+// are confirmed.
 void fill(const harness::Broker& broker, const std::string& queue, const std::string& queue_type,
           std::size_t count, std::size_t body_size);
 

@@ -2,9 +2,19 @@
 
 #include "erlang_port/error.hpp"
 
+#include <cstring>
+
 namespace bench {
 
 using namespace std::chrono_literals;
+
+void Publisher::randomize_body() {
+    for (std::size_t at = 0; at + sizeof(std::uint64_t) <= body_.size();
+         at += sizeof(std::uint64_t)) {
+        const std::uint64_t bytes = random_();
+        std::memcpy(&body_[at], &bytes, sizeof bytes);
+    }
+}
 
 void Publisher::send(const std::string& exchange, const std::string& key) {
     const auto number = client_.send(exchange, key, body_);

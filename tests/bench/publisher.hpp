@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <random>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,6 +29,8 @@ public:
     bool is_full() const noexcept { return sent_.size() >= window; }
     // Of the messages from now on.
     void set_body(std::string body) { body_ = std::move(body); }
+    // Another body of the same size, which neither compresses nor is like any before.
+    void randomize_body();
     void send(const std::string& exchange, const std::string& key);
     // Takes the confirms that come within that time.
     void take_confirms(std::chrono::milliseconds time, std::vector<Confirmed>* into = nullptr);
@@ -42,6 +45,7 @@ private:
 
     harness::AmqpClient client_;
     std::string body_;
+    std::mt19937_64 random_{std::random_device()()};
     std::uint64_t first_ = 1;                            // the number of the first in sent_
     std::deque<std::optional<Clock::time_point>> sent_;  // none: confirmed
 };

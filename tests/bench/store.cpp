@@ -9,8 +9,12 @@
 
 #include <CLI/CLI.hpp>
 
+#include <unistd.h>
+
+#include <csignal>
 #include <cstdio>
 #include <string>
+#include <thread>
 
 namespace store_bench {
 
@@ -18,6 +22,7 @@ namespace {
 
 struct Options {
     std::size_t megabytes = 1000;
+    int rounds = 3;
     std::size_t backups = 1000;
 };
 
@@ -25,9 +30,10 @@ class Steps {
 public:
     explicit Steps(harness::Environment environment) : environment_(std::move(environment)) {}
 
-    void run(const std::string& what, const std::vector<std::string>& arguments) const {
+    void run(const std::string& what, const std::vector<std::string>& arguments,
+             const std::filesystem::path& program = harness::cli_path()) const {
         const auto result =
-            harness::run_cli(arguments, {environment_, {}, {}}, std::chrono::minutes(30));
+            harness::run(program, arguments, {environment_, {}, {}}, std::chrono::minutes(30));
         bench::check(result, what);
         std::printf("%s: %.2f s, peak memory %.0f MiB\n", what.c_str(), result.wall.count(),
                     static_cast<double>(result.peak_rss_kib) / 1024);
@@ -48,11 +54,35 @@ void measure_node(const Options& options, const harness::S3Server& server) {
     const Steps steps(environment);
     const harness::TempDir files;
     const std::string place = "s3://backups/node";
-    // The messages of the benchmark would hardly take any space otherwise.
-    auto create = harness::create_arguments(broker, place);
-    create.insert(create.end(), {"--compression", "none"});
-    steps.run("create", create);
-    steps.run("create, nothing changed", create);
+    const auto create = [&](const std::string& what, const std::string& repository,
+                            const std::vector<std::string>& more) {
+        auto arguments = harness::create_arguments(broker, repository);
+        arguments.insert(arguments.end(), more.begin(), more.end());
+        ::sync();
+        steps.run(what, arguments);
+    };
+    steps.run("key", {"key", "create", "-r", place + "-encrypted", "--key-file", files / "key"});
+    ::kill(broker.pid(), SIGSTOP);
+    steps.run("tar", {"-cf", files / "node.tar", "-C", broker.data_directory(), "."}, "tar");
+    ::kill(broker.pid(), SIGCONT);
+    for (int round = 0; round < options.rounds; ++round) {
+        create("create", place, {"--full"});
+        create("create, encrypted", place + "-encrypted", {"--full", "--key-file", files / "key"});
+        ::sync();
+        steps.run("aws s3 cp",
+                  {"--endpoint-url", server.endpoint(), "s3", "cp", "--quiet", files / "node.tar",
+                   "s3://backups/node.tar"},
+                  "/usr/bin/aws");
+    }
+    create("create, nothing changed", place, {});
+
+    bench::Load load(broker, {.bytes_per_second = 5e6});
+    std::this_thread::sleep_for(std::chrono::seconds(10));  // confirms without a backup
+    const auto begin = std::chrono::system_clock::now();
+    create("create beside publishers", place, {"--full"});
+    const auto end = std::chrono::system_clock::now();
+    bench::print_latency(load.finish(), {{begin, end}});
+
     steps.run("verify", {"verify", "-r", place});
     steps.run("restore", {"restore", "-r", place, "--target-dir", files / "node"});
 }
@@ -80,6 +110,7 @@ int command(int argc, char** argv) {
     CLI::App app("Measures a repository in a store of objects");
     app.add_option("--megabytes", options.megabytes)->capture_default_str();
     app.add_option("--backups", options.backups)->capture_default_str();
+    app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
     if (harness::S3Server::is_installed()) {
         const harness::S3Server server;

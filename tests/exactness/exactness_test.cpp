@@ -1,5 +1,6 @@
 // The proof: backups of one broker under load, each built upon the one before, booted and compared
 // with what the clients know.
+#include "sidecar/repository/needed_extents.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "tests/exactness/examination.hpp"
 #include "tests/harness/cli.hpp"
@@ -10,6 +11,8 @@
 #include <cstdlib>
 #include <iomanip>
 #include <iostream>
+#include <random>
+#include <set>
 
 namespace exactness_cases {
 
@@ -95,6 +98,21 @@ std::uint64_t highest(const fs::path& directory, const std::string& ending) {
     return number;
 }
 
+// What the packs take of the disk, to what the backups need of them.
+double space_taken(const hot_backup::Repository& repository) {
+    std::set<std::pair<std::string, std::uint64_t>> seen;
+    std::uint64_t needed = 0;
+    for (const auto& id : repository.list()) {
+        auto manifest = repository.read_manifest(id);
+        hot_backup::read_extents(manifest, [&](const hot_backup::Extent& extent) {
+            needed +=
+                seen.emplace(extent.pack.text(), extent.offset).second ? extent.stored_size() : 0;
+        });
+    }
+    return static_cast<double>(repository.file_system().used(repository.packs())) /
+           static_cast<double>(needed);
+}
+
 }  // namespace
 
 TEST_CASE("backups under load hold what was confirmed, and nothing else") {
@@ -144,6 +162,49 @@ TEST_CASE("backups under load hold what was confirmed, and nothing else") {
             CHECK(harness::run_cli({"verify", backup, "--repository", directory}).exit_code == 0);
         }
         before_that = backup;
+    }
+}
+
+TEST_CASE("what random deletions leave of a chain under load is exact", "[chain]") {
+    const bool soak = std::getenv("HOT_BACKUP_SOAK") != nullptr;
+    const std::size_t kept = soak ? 5 : 1;
+    const harness::Broker broker(small_files());
+    Load load(broker);
+    const TempDir files;
+    const fs::path directory = files / "repository";
+    std::mt19937 random(19);
+    std::vector<std::string> backups;
+    const auto delete_down_to = [&](std::size_t count) {
+        for (std::ranges::shuffle(backups, random); backups.size() > count; backups.pop_back()) {
+            REQUIRE(harness::run_cli({"delete", backups.back(), "-r", directory}).exit_code == 0);
+        }
+    };
+    load.resume();
+    load.run_for(confirms_before);
+    for (std::size_t made = 0; made < (soak ? 200 : 8); ++made) {
+        const CliResult created = harness::create_backup(broker, directory);
+        INFO(created.output << created.error_output);
+        REQUIRE(created.exit_code == 0);
+        backups.push_back(created.line("summary").at("backup"));
+        delete_down_to(kept + made / 2);
+        load.run_for(100);
+    }
+    load.pause();
+    REQUIRE(harness::run_cli({"verify", "--all", "-r", directory}).exit_code == 0);
+    const auto repository =
+        hot_backup::Repository::open(hot_backup::posix_file_system(), directory);
+    std::cout << "space to need: " << space_taken(repository);
+    delete_down_to(kept);
+    std::cout << ", after most are deleted " << space_taken(repository) << std::endl;
+    for (const auto& backup : backups) {
+        const auto summary = repository.read_manifest(backup).summary();
+        const TempDir scratch;
+        const auto examination = examine(restore(directory, backup, summary.node, scratch.path()),
+                                         broker, load, standstill_of(summary));
+        INFO(backup << ": " << examination.problems());
+        CHECK(examination.boot_failure.empty());
+        CHECK(examination.exact());
+        CHECK(examination.verdict.checks > 2000);
     }
 }
 
