@@ -189,6 +189,7 @@ struct Arguments {
 
     // verify; the sandbox also restore --into
     bool boot = false;
+    bool only_new = false;
     SandboxArguments sandbox;
 
     // restore

@@ -99,6 +99,11 @@ void add_verify(Parser& parser) {
                                 "from it and compare what that serves.")
                      ->excludes(all);
     verify
+        ->add_flag("--new", parser.arguments.only_new,
+                   "Leave out what it shares with the backup before, if that was found intact in "
+                   "this hour.")
+        ->excludes(boot);
+    verify
         ->add_option("--with", parser.arguments.cluster.with,
                      "Of a cluster's backup: further repositories that have parts of it, "
                      "mounted or copied here. A part that is nowhere is damage then.")

@@ -2,19 +2,42 @@
 
 #include "sidecar/repository/codec.hpp"
 #include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/marks.hpp"
 
 #include <cerrno>
 #include <map>
+#include <ranges>
 #include <set>
 
 namespace hot_backup {
 namespace {
 
+// The node's backup before this one, if it was found intact since then; else empty. It names all
+// that this one has of its packs and earlier ones (docs/format.md, invariant 4).
+std::string intact_before(const Repository& repository, const std::string& backup_id,
+                          Timestamp since) {
+    if (repository.version() > usual_repository_version) {
+        return {};
+    }
+    const auto node = repository.node_of(backup_id);
+    const auto ids = repository.list_manifests();
+    for (const auto& id : std::views::reverse(ids)) {
+        if (id < backup_id && repository.node_of(id) == node) {
+            const auto check =
+                read_marks(repository, repository.cluster_of(id).value_or(id)).verified;
+            return check && check->findings == 0 && check->when >= since && check->when <= now()
+                       ? id
+                       : "";
+        }
+    }
+    return {};
+}
+
 class Verification {
 public:
     Verification(const Repository& repository, const std::string& backup_id,
-                 const VerifyCallbacks& callbacks)
-        : repository_(repository), callbacks_(callbacks) {
+                 const VerifyCallbacks& callbacks, std::string believed)
+        : repository_(repository), callbacks_(callbacks), believed_(std::move(believed)) {
         report_.backup_id = backup_id;
     }
 
@@ -112,6 +135,10 @@ private:
             if (callbacks_.interrupt) {
                 callbacks_.interrupt();
             }
+            if (is_believed(extent.pack)) {
+                done_ += extent.stored_size();
+                continue;
+            }
             const std::string problem = check_extent(extent);
             report_.bytes += problem.empty() ? extent.stored_size() : 0;
             if (!problem.empty() && ++finding.extents == 1) {
@@ -128,6 +155,19 @@ private:
         if (finding.extents > 0) {
             add(std::move(finding));
         }
+    }
+
+    // A pack that is gone is noticed all the same.
+    bool is_believed(const std::string& pack) {
+        if (backup_of_pack(pack) > believed_) {
+            return false;
+        }
+        const auto [known, is_new] = is_there_.try_emplace(pack);
+        if (is_new) {
+            known->second =
+                repository_.file_system().status(repository_.pack_path(pack)).has_value();
+        }
+        return known->second;
     }
 
     // What is wrong with it; empty when nothing is.
@@ -160,6 +200,8 @@ private:
 
     const Repository& repository_;
     const VerifyCallbacks& callbacks_;
+    const std::string believed_;  // packs up to this ID are not read
+    std::map<std::string, bool> is_there_;
     VerifyReport report_;
     std::uint64_t done_ = 0;
     std::uint64_t total_ = 0;
@@ -171,8 +213,10 @@ private:
 }  // namespace
 
 VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
-                           const VerifyCallbacks& callbacks) {
-    return Verification(repository, backup_id, callbacks).run();
+                           const VerifyCallbacks& callbacks, BelievedSince since) {
+    return Verification(repository, backup_id, callbacks,
+                        since ? intact_before(repository, backup_id, *since) : "")
+        .run();
 }
 
 }  // namespace hot_backup

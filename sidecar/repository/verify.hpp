@@ -37,10 +37,14 @@ struct VerifyCallbacks {
     std::function<void()> interrupt;
 };
 
+// A verification that was no earlier than this is believed: when it found the node's backup before
+// intact, what that one shares is not read again. Nothing: all is read.
+using BelievedSince = std::optional<Timestamp>;
+
 // Damage is a finding, and the verification goes on to the end. Throws Error where it cannot tell:
 // no such backup (not_found, also when it is deleted meanwhile), one of a newer version, no
 // permission to read. Memory: one extent and one file's line.
 VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
-                           const VerifyCallbacks& callbacks = {});
+                           const VerifyCallbacks& callbacks = {}, BelievedSince since = {});
 
 }  // namespace hot_backup

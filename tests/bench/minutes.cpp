@@ -27,7 +27,7 @@ void measure(double megabytes_per_second, int rounds) {
         std::this_thread::sleep_until(due);
         const auto created = harness::create_backup(broker, files / "r");
         bench::check(created, "the backup");
-        const auto verified = harness::run_cli({"verify", "latest", "-r", files / "r"});
+        const auto verified = harness::run_cli({"verify", "latest", "--new", "-r", files / "r"});
         bench::check(verified, "the verification");
         backups.push_back({due, Clock::now()});
         const auto summary = created.line("summary");

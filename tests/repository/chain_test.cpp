@@ -1,6 +1,7 @@
 // Backups that build upon each other: whichever are deleted, in whichever order, the others are as
 // they were, and nothing stays that nobody needs.
 #include "sidecar/repository/archive.hpp"
+#include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/removal.hpp"
 #include "tests/repository/changing_node.hpp"
 #include "tests/repository/faulty_file_system.hpp"
@@ -175,6 +176,36 @@ TEST_CASE("space comes back with holes and without, and a power cut meanwhile ha
             break;
         }
     }
+}
+
+TEST_CASE("what a backup shares is left unread only after a recent, good verification") {
+    std::mt19937 random(4);
+    MemoryFileSystem disk;
+    const Repository repository = Repository::open_or_create(disk, "/r");
+    ChangingNode node("rabbit@a", random);
+    std::vector<std::string> ids;
+    for (unsigned n = 0; n < 3; ++n) {
+        node.put("data/new" + std::to_string(n), sample_bytes(100'000, n));
+        ids.push_back(node.back_up(repository, sample_time() + std::chrono::minutes(n), false));
+    }
+    const auto verify = [&] { return verify_backup(repository, ids[2], {}, sample_time()); };
+    const auto mark = [&](const std::string& id, Timestamp when, std::uint64_t findings) {
+        record_check(repository, id, CheckKind::verified, {when, findings, 1, 1, "0.1.0", ""});
+    };
+    const auto all = verify_backup(repository, ids[2]).bytes;
+    mark(ids[0], sample_time(), 0);
+    CHECK(verify().bytes == all);
+    mark(ids[1], sample_time(), 1);
+    CHECK(verify().bytes == all);
+    mark(ids[1], sample_time() - std::chrono::seconds(1), 0);
+    CHECK(verify().bytes == all);
+    mark(ids[1], sample_time(), 0);
+    CHECK(verify().bytes == 100'000);
+    CHECK(verify_backup(repository, ids[2]).bytes == all);
+    repository.remove(Lock(disk, "/r", "delete"), ids[1]);
+    CHECK(verify().bytes == 200'000);
+    disk.remove(repository.pack_path(ids[0] + ".0001"));
+    CHECK_FALSE(verify().whole());
 }
 
 }  // namespace chain_cases

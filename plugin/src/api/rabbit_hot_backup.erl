@@ -128,9 +128,11 @@ start_cluster_backup(Given) ->
 
 -spec start_verification(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
-%% Compares every byte of a backup with its checksum.
+%% Compares every byte of a backup with its checksum. The schedule, which may ask each minute, has what
+%% backups share read once an hour.
 start_verification(Backup, Actor) ->
-    start_task(verify, Backup, Actor, ["verify", Backup]).
+    start_task(verify, Backup, Actor,
+               ["verify", Backup] ++ ["--new" || Actor =:= rabbit_hot_backup_jobs:scheduler()]).
 
 -spec start_drill(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
