@@ -8,6 +8,13 @@ add_compile_definitions(CATCH_CONFIG_FAST_COMPILE)
 set(CMAKE_UNITY_BUILD ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
 
+# For the few whose loops go over every byte. With sanitizers it would cost more than it wins.
+function(optimize target)
+    if(NOT HOT_BACKUP_SANITIZE)
+        target_compile_options(${target} PRIVATE -O2)
+    endif()
+endfunction()
+
 add_library(catch_main STATIC harness/catch_main.cpp)
 target_link_libraries(catch_main PUBLIC Catch2::Catch2)
 
@@ -40,7 +47,7 @@ function(add_hot_backup_test name)
             set_target_properties(${executable} PROPERTIES EXCLUDE_FROM_ALL TRUE)
             add_dependencies(unit_tests ${executable})
         elseif(test_LABEL STREQUAL "optimized")
-            target_compile_options(${executable} PRIVATE -O2)
+            optimize(${executable})
         elseif(test_LABEL STREQUAL "integration")
             add_dependencies(${executable} rabbitmq-hot-backup hot_backup_plugin)
         endif()

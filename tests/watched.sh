@@ -8,6 +8,8 @@ shift
 began=$(date +%s)
 timeout --kill-after=10 "$limit" "$@"
 code=$?
+echo "time of the processor, user and system, of this shell and of the test:"
+times
 [ "$code" -ne 0 ] || exit 0
 
 seconds=$(($(date +%s) - began))

@@ -3,7 +3,7 @@ find_package(CLI11 2.1 REQUIRED)
 
 add_library(bench_support STATIC load.cpp memory_watch.cpp publisher.cpp steps.cpp)
 target_link_libraries(bench_support PUBLIC test_tools)
-target_compile_options(bench_support PRIVATE -O2)
+optimize(bench_support)
 
 add_executable(bench
     backups.cpp

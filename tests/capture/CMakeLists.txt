@@ -6,6 +6,7 @@ add_library(mutator_parts STATIC
     mutator/others.cpp
     mutator/raft.cpp)
 target_link_libraries(mutator_parts PUBLIC hot_backup_flags Threads::Threads)
+optimize(mutator_parts)
 
 add_executable(capture_mutator mutator/main.cpp)
 target_link_libraries(capture_mutator PRIVATE mutator_parts)
@@ -21,6 +22,7 @@ add_library(capture_test_support STATIC
     user_namespace.cpp)
 target_link_libraries(capture_test_support
     PUBLIC hot_backup_capture mutator_parts test_harness repository_test_support)
+optimize(capture_test_support)
 add_dependencies(capture_test_support capture_mutator)
 
 foreach(name IN ITEMS earlier_files file_rules live_copy live_copy_errors live_copy_events raft_log)

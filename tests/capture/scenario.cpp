@@ -14,7 +14,7 @@ using namespace hot_backup;
 namespace {
 
 constexpr int cuts_limit = 10;
-constexpr std::chrono::seconds patience{30};
+constexpr std::chrono::seconds cut_patience{30};
 
 void quiet(const PassProgress&) {}
 
@@ -88,7 +88,7 @@ private:
 
     void capture(LiveCopy& copy) {
         for (int cuts = 0; cuts < cuts_limit; ++cuts) {
-            const Cut cut = copy.cut(LiveCopy::Clock::now() + patience);
+            const Cut cut = copy.cut(LiveCopy::Clock::now() + cut_patience);
             if (cut.outcome == Cut::Outcome::captured) {
                 return;
             }

@@ -1,6 +1,7 @@
 # The proof that images are exact: clients that keep book, images booted beside the node that they are of, and a verdict.
 add_library(exactness_verdict STATIC ledger.cpp message.cpp verdict.cpp)
 target_link_libraries(exactness_verdict PUBLIC hot_backup_flags hot_backup_repository)
+optimize(exactness_verdict)
 
 add_library(exactness_support STATIC
     clients.cpp

@@ -5,6 +5,7 @@
 #include <amqp.h>
 #include <amqp_framing.h>
 #include <amqp_tcp_socket.h>
+#include <poll.h>
 
 #include <sys/time.h>
 #include <deque>
@@ -195,6 +196,14 @@ Delivery read_delivery(amqp_connection_state_t state, const amqp_basic_deliver_t
 // Nothing when the time is over; without a limit it waits for ever.
 std::optional<Event> read_event(amqp_connection_state_t state, const timeval* limit) {
     amqp_maybe_release_buffers(state);
+    // librabbitmq spins through the last millisecond of each wait.
+    if (limit != nullptr && amqp_frames_enqueued(state) == 0 && amqp_data_in_buffer(state) == 0) {
+        pollfd socket{amqp_get_sockfd(state), POLLIN, 0};
+        const timespec time{limit->tv_sec, limit->tv_usec * 1000};
+        if (::ppoll(&socket, 1, &time, nullptr) == 0) {
+            return std::nullopt;
+        }
+    }
     amqp_frame_t frame{};
     const int status = amqp_simple_wait_frame_noblock(state, &frame, limit);
     if (status == AMQP_STATUS_TIMEOUT) {

@@ -207,7 +207,7 @@ TEST_CASE("every operation answers as the document says") {
         {"GET", backup + "/configuration", 200},
         {"POST", backup + "/messages", 200, "", look},
         {"POST", backup + "/messages", 400, "", Json::object()},
-        {"POST", backup + "/messages", 404, "", {{"queue", "//nothing"}}},
+        {"POST", backup + "/messages", 404, "", look, none},
         {"GET", backup + "/log", 200},
         {"GET", backup + "/findings", 200},
         {"GET", backup + "/definitions", 200},

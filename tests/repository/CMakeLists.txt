@@ -5,6 +5,7 @@ add_library(repository_test_support STATIC
     memory_file_system.cpp
     sample.cpp)
 target_link_libraries(repository_test_support PUBLIC hot_backup_repository)
+optimize(repository_test_support)
 
 foreach(name IN ITEMS
         archive basics cluster cluster_manifest codec crypto damage disk_full earlier encryption fault file_system format lease lock manifest marks repository retention store)

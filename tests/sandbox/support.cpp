@@ -79,7 +79,7 @@ void declare(AmqpClient& client) {
 }
 
 // Ready and not acknowledged, as the node's statistics have it.
-std::uint64_t counted(const Broker& broker, const std::string& queue) {
+std::uint64_t counted(const harness::Broker& broker, const std::string& queue) {
     const auto row = broker.call("ets", "lookup",
                                  {erlang::atom("queue_coarse_metrics"),
                                   erlang::tuple({erlang::atom("resource"), erlang::binary("/"),
@@ -119,7 +119,7 @@ void fill(AmqpClient& client, const std::string& queue, int count, const Publish
     }
 }
 
-Load load_node(Broker& broker, int lifetime_seconds) {
+Load load_node(harness::Broker& broker, int lifetime_seconds) {
     const TempDir files;
     write_file(files / "definitions.json", definitions);
     broker.rabbitmqctl({"import_definitions", files / "definitions.json"});
@@ -160,7 +160,7 @@ Load load_node(Broker& broker, int lifetime_seconds) {
     return load;
 }
 
-void wait_until_quiet(const Broker& broker, const Load& load) {
+void wait_until_quiet(const harness::Broker& broker, const Load& load) {
     wait_for("the statistics", 60s, [&] {
         return std::ranges::all_of(load.messages, [&](const auto& queue) {
             return counted(broker, queue.first) ==

@@ -150,13 +150,14 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
     }
     const Environment credentials = options.environment;
     const Broker broker(std::move(options));
-    schedule_tests::set(broker, "repository", '"' + place + '"');
+    const std::string its_own = "s3://backups/by/itself";
+    schedule_tests::set(broker, "repository", '"' + its_own + '"');
     for (int i = 0; i < 3; ++i) {
         REQUIRE(schedule_tests::run_now(broker) == "done");
     }
     const Operator user(broker, server);
-    CHECK(user.list().size() == 2);
-    user.run({"verify", "--all", "-r", place});
+    CHECK(user.list(its_own).size() == 2);
+    user.run({"verify", "--all", "-r", its_own});
     wait_for("the copies", 60s, [&] { return user.list("s3://backups/copies").size() == 3; });
     schedule_tests::expect_last_failure(broker, "none");
 
@@ -168,7 +169,7 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
         {environment, {}, {}}, 5min);
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
-    CHECK(created.line("summary").at("repository") == place);
+    CHECK(created.line("summary").at("repository") == its_own);
 }
 
 TEST_CASE("a cluster's backups under object lock outlive whoever has the key") {

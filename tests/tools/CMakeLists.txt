@@ -3,6 +3,7 @@ find_package(CLI11 2.1 REQUIRED)
 
 add_library(test_tools STATIC document.cpp image.cpp ra_log.cpp stream_log.cpp topology.cpp traffic.cpp)
 target_link_libraries(test_tools PUBLIC test_harness hot_backup_restore Threads::Threads)
+optimize(test_tools)
 
 add_executable(throwaway_broker throwaway_broker.cpp)
 target_link_libraries(throwaway_broker PRIVATE test_tools CLI11::CLI11)

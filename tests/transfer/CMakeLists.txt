@@ -1,6 +1,8 @@
 # Queues of a backup into a live broker.
 add_library(transfer_support STATIC messages.cpp two_brokers.cpp)
 target_link_libraries(transfer_support PUBLIC hot_backup_transfer test_harness Catch2::Catch2)
+# The benchmark uses the file that needs no Catch2.
+set_target_properties(transfer_support PROPERTIES UNITY_BUILD OFF)
 
 add_hot_backup_test(transfer.parts
     LABEL unit

@@ -17,7 +17,7 @@ before(async () => {
     await broker.addQueue('/', 'odd', 0, 'quorum');
     for (const [payload, payload_encoding] of [[markup, 'string'], ['AP8B', 'base64']]) {
         await broker.api('POST', '/exchanges/%2F/amq.default/publish', {
-            properties: {headers: {[markup]: 7}}, routing_key: 'odd', payload, payload_encoding
+            properties: {headers: {[markup]: 'x'}}, routing_key: 'odd', payload, payload_encoding
         });
     }
     backup = await broker.backUp();
@@ -50,14 +50,14 @@ test('whatever a message holds is shown as text', async () => {
     await admin.openBackup(backup);
     await admin.page.locator('.hb-queues a[href$="/messages/%2F/odd"]').click();
     await admin.see('base64: AP8B');
-    await admin.see(`${markup}: 7`);
+    await admin.see(`${markup}: "x"`);
     assert.equal(await admin.page.locator('#main img').count(), 0);
     assert_no_complaints(admin);
 });
 
 test('one sandbox serves further looks, outlives a typo, and keeps no backup waiting', async t => {
     const [sandbox] = sandboxes();
-    await assert.rejects(look(backup, {queue: '//ordres'}), /404.*ordres/);
+    await assert.rejects(look(backup, {queue: '//ordres'}), /400.*ordres/);
     await assert.rejects(look(backup, {queue: '//orders', count: 101}), /400.*1 to 100/);
     await broker.backUp();
     const begin = Date.now();

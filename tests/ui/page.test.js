@@ -271,7 +271,7 @@ test('names are shown as they are and never become markup', async () => {
     for (const name of hostile_queues) {
         const row = admin.page.locator('.hb-queues tbody tr')
             .nth(shown.indexOf(name));
-        await row.locator('a').click();
+        await row.locator('a:text-is("Restore...")').click();
         await admin.page.waitForSelector('#hb-restore-form');
         const chosen = admin.page.locator('.hb-only-chosen b bdi');
         assert.deepEqual(await chosen.evaluateAll(names => names.map(each => each.textContent)),

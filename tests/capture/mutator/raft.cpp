@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::uint64_t wal_limit = 30000;
 constexpr std::size_t servers_limit = 5;
-constexpr std::size_t segments_limit = 2;
+constexpr std::size_t raft_segments_limit = 2;
 constexpr std::uint64_t segment_header = 8;
 constexpr std::uint64_t segment_record = 32;
 
@@ -115,12 +115,12 @@ void RaftServer::replace_segment() {
 }
 
 void RaftServer::remove_segments() {
-    while (closed_.size() > segments_limit) {
+    while (closed_.size() > raft_segments_limit) {
         remove_file(segment(closed_.front()));
         closed_.pop_front();
         scene_.did(Behaviour::raft_segment_delete);
     }
-    while (links_.size() > segments_limit) {
+    while (links_.size() > raft_segments_limit) {
         remove_file(links_.front());
         links_.pop_front();
         scene_.did(Behaviour::symlink_delete);
