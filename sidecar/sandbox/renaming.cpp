@@ -25,13 +25,12 @@ Renaming renaming(const std::string& from, const std::string& to, const SandboxO
             interrupt();
             std::this_thread::sleep_for(std::chrono::milliseconds(20));
         }
-        if (const auto said = read_target(output); said != "renamed") {
-            // Its own words begin with a file.
-            throw Error(ErrorCode::failed,
-                        "cannot rename " + from + ": " +
-                            (said.starts_with('/')
-                                 ? said
-                                 : "Erlang ended early, see " + scratch.leave(said).string()),
+        const auto outcome =
+            is_there(scratch.path() / "outcome")
+                ? read_target(scratch.path() / "outcome")
+                : "Erlang ended early, see " + scratch.leave(read_target(output)).string();
+        if (outcome != "renamed") {
+            throw Error(ErrorCode::failed, "cannot rename " + from + ": " + outcome,
                         "Nothing was restored. Without --as-node the node keeps its name, also on "
                         "another host.");
         }

@@ -6,20 +6,21 @@
 %% Messages, names of queues and the like are binaries, and stay as they are.
 -module(rabbit_hot_backup_rename).
 
--export([main/0, directory/3]).
+-export([main/0]).
 
 -define(RAFT, "{quorum,quorum_wal,coordination}").
 
 -spec main() -> no_return().
-%% The arguments are the data directory, the old and the new name. Prints `renamed` or why not.
+%% The arguments are the data directory, the old and the new name. The file `outcome` gets `renamed`,
+%% or why not.
 main() ->
     [Directory, Old, New] = init:get_plain_arguments(),
-    ok = logger:set_primary_config(level, none),
-    try directory(Directory, list_to_atom(Old), list_to_atom(New)) of
-        ok -> io:put_chars("renamed")
-    catch
-        throw:{File, Reason} -> io:format("~ts: ~ts", [File, Reason])
-    end,
+    Outcome = try directory(Directory, list_to_atom(Old), list_to_atom(New)) of
+                  ok -> "renamed"
+              catch
+                  throw:{File, Reason} -> [string:prefix(File, Directory ++ "/"), ": ", Reason]
+              end,
+    ok = file:write_file("outcome", unicode:characters_to_binary(Outcome)),
     halt().
 
 -spec directory(file:filename(), Old :: node(), New :: node()) -> ok.
