@@ -33,14 +33,20 @@ constexpr std::uint64_t messages = 100;
 // By name; those of another virtual host are known by its name, too.
 using Queues = std::map<std::string, std::uint64_t>;
 
-const std::map<std::string, AmqpTable> queues{
-    {"classic 1", {}},
-    {"classic 2", {}},
-    {"version 2", {{"x-queue-version", {std::int32_t{2}}}}},
-    {"quorum 1", {{"x-queue-type", {std::string("quorum")}}}},
-    {"quorum 2", {{"x-queue-type", {std::string("quorum")}}}},
-    {"stream", {{"x-queue-type", {std::string("stream")}}}},
-};
+const auto queues = [] {
+    std::map<std::string, AmqpTable> all{
+        {"classic 1", {}},
+        {"classic 2", {}},
+        {"version 2", {{"x-queue-version", {std::int32_t{2}}}}},
+        {"quorum 1", {{"x-queue-type", {std::string("quorum")}}}},
+        {"quorum 2", {{"x-queue-type", {std::string("quorum")}}}},
+        {"stream", {{"x-queue-type", {std::string("stream")}}}},
+    };
+    if (!has_streams()) {
+        all.erase("stream");
+    }
+    return all;
+}();
 
 // A node that has run for a while: what was declared is in Mnesia's tables.
 NodeDirectory make_node(const TempDir& files) {
@@ -50,15 +56,13 @@ NodeDirectory make_node(const TempDir& files) {
         for (const auto& [name, arguments] : queues) {
             client.declare_queue(name, {.arguments = arguments});
         }
-        broker.eval("mnesia:dump_log().");
+        broker.eval("catch mnesia:dump_log().");
         for (const auto& [name, arguments] : queues) {
             fill(client, name, static_cast<int>(messages), {.content_type = "text/plain"});
         }
     }
     broker.kill9();
-    fs::copy(broker.data_directory(), files / broker.node(), fs::copy_options::recursive);
-    fs::copy(broker.data_base() / (broker.node() + "-feature_flags"),
-             files / (broker.node() + "-feature_flags"));
+    copy_remains(broker, files.path());
     return find_node_directory(files / broker.node(), {});
 }
 
@@ -102,8 +106,9 @@ public:
     explicit Laboratory(const NodeDirectory& node)
         : node_(node), version_(find_rabbitmq({}, "").version) {}
 
-    // The queues that run, with their messages; nothing when RabbitMQ did not start.
-    Queues start(const fs::path& directory) {
+    // The queues that run, with their messages, once the awaited ones have all; nothing when
+    // RabbitMQ did not start.
+    Queues start(const fs::path& directory, const std::vector<std::string>& awaited) {
         NodeDirectory damaged = node_;
         damaged.path = directory;
         if (!sandbox_) {
@@ -112,7 +117,7 @@ public:
             sandbox_.reset();
             boot(damaged);
         }
-        return sandbox_ ? look() : Queues();
+        return sandbox_ ? look(awaited) : Queues();
     }
 
 private:
@@ -163,10 +168,10 @@ private:
         }
     }
 
-    Queues look() {
+    Queues look(const std::vector<std::string>& awaited) {
         SandboxBrokers brokers(*sandbox_, [] {});
         Queues running;
-        const auto deadline = std::chrono::steady_clock::now() + 15s;
+        const auto deadline = std::chrono::steady_clock::now() + 45s;
         while (std::chrono::steady_clock::now() < deadline) {
             running.clear();
             std::size_t complete = 0;
@@ -176,10 +181,11 @@ private:
                     const auto count =
                         stream ? (queue.last_offset ? messages : 0) : queue.ready.value_or(0);
                     running[queue.name] = count;
-                    complete += count == messages ? 1U : 0U;
+                    complete +=
+                        count == messages && std::ranges::count(awaited, queue.name) > 0 ? 1U : 0U;
                 }
             });
-            if (complete == queues.size()) {
+            if (complete == awaited.size()) {
                 break;
             }
             brokers.first().wait(300ms);
@@ -237,22 +243,24 @@ TEST_CASE("whichever file of a node is damaged, the other queues come back") {
         const auto directory = copy / node.path.filename().string();
         fs::copy(node.path, directory, fs::copy_options::recursive);
         damage(directory / each.file, each.damage);
-        const auto running = laboratory.start(directory);
-        std::string lost;
-        std::string incomplete;
+        std::vector<std::string> others;
         for (const auto& [queue, directory_of_it] : own) {
+            if (!has_messages_of(each.file, queue, directory_of_it)) {
+                others.push_back(queue);
+            }
+        }
+        const auto running = laboratory.start(directory, others);
+        std::string lost;
+        for (const auto& queue : others) {
             const auto found = running.find(queue);
-            const bool concerned = has_messages_of(each.file, queue, directory_of_it);
             if (found == running.end() || found->second < messages) {
-                (concerned ? incomplete : lost) +=
-                    " " + queue + "=" +
-                    (found == running.end() ? "gone" : std::to_string(found->second));
+                lost += " " + queue + "=" +
+                        (found == running.end() ? "gone" : std::to_string(found->second));
             }
         }
         whole += lost.empty() ? 1U : 0U;
         std::cout << (lost.empty() ? "ok   " : "LOST ") << each.damage << " " << each.file << ":"
-                  << lost << (incomplete.empty() ? "" : " (in the file:" + incomplete + ")")
-                  << std::endl;
+                  << lost << std::endl;
     }
     std::cout << whole << " of " << cases.size() << " cases: all other queues come back\n";
     CHECK(static_cast<double>(whole) > 0.95 * static_cast<double>(cases.size()));

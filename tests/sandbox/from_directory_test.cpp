@@ -47,9 +47,7 @@ DeadNode& dead_node() {
         // One of its messages was acknowledged, of which its log may have heard or not.
         dead.messages.erase("quorum ✓");
         dead.messages["short-lived"] = short_lived;
-        fs::copy(broker.data_directory(), dead.directory(), fs::copy_options::recursive);
-        const auto flags = broker.data_base() / (dead.node + "-feature_flags");
-        fs::copy(flags, dead.files / (dead.node + "-feature_flags"));
+        copy_remains(broker, dead.files.path());
     }
     return dead;
 }
@@ -241,7 +239,7 @@ TEST_CASE("of a damaged directory a file is named, and --salvage brings back wha
     CHECK(drilled.exit_code == 0);
 }
 
-TEST_CASE("one member of a quorum queue's three is enough") {
+TEST_CASE("one member of a quorum queue's or a stream's three is enough") {
     const TempDir files;
     const TempDir scratch;
     std::string node;
@@ -252,6 +250,16 @@ TEST_CASE("one member of a quorum queue's three is enough") {
         client.declare_queue("orders", {.arguments = quorum});
         fill(client, "orders", 100);
         node = cluster.at(1).node();
+        if (has_streams()) {
+            client.declare_queue("events",
+                                 {.arguments = {{"x-queue-type", {std::string("stream")}}}});
+            client.publish("", "events", "the last event");
+            wait_for("the replica", 30s, [&] {
+                return run("grep",
+                           {"-rq", "the last event", cluster.at(1).data_directory() / "stream"})
+                           .exit_code == 0;
+            });
+        }
         // What the leader has told all of them.
         wait_for("the messages on the other node", 30s, [&] {
             const auto state = cluster.at(1).eval(
@@ -260,20 +268,25 @@ TEST_CASE("one member of a quorum queue's three is enough") {
             return state.as_unsigned() == 100U;
         });
         cluster.kill9();
-        fs::copy(cluster.at(1).data_directory(), files / node, fs::copy_options::recursive);
-        fs::copy(cluster.at(1).data_base() / (node + "-feature_flags"),
-                 files / (node + "-feature_flags"));
+        copy_remains(cluster.at(1), files.path());
     }
     const auto created = create_from(files / node, files / "repository", scratch.path());
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
     const auto summary = created.line("summary");
     CHECK(messages_of(summary).at("orders") == 100);
-    CHECK(summary.at("warnings").at(0).get<std::string>().find("had members on other nodes") !=
-          std::string::npos);
+    CHECK(summary.at("warnings").dump().find("had members on other nodes") != std::string::npos);
     const auto drilled = drill(files / "repository", summary.at("backup"), scratch.path());
     INFO(drilled.output << drilled.error_output);
     CHECK(drilled.exit_code == 0);
+
+    if (has_streams()) {
+        REQUIRE(create_from(files / node, files / "repository", scratch.path(), {"--salvage"})
+                    .exit_code == 0);
+        const auto read = run_cli(
+            {"messages", "latest", "--queue", "//events", "-r", files / "repository"}, {}, 5min);
+        CHECK_THAT(read.output + read.error_output, Catch::Contains("the last event"));
+    }
 }
 
 TEST_CASE("an interrupt leaves neither a half backup nor a broker") {

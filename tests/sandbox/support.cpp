@@ -295,4 +295,12 @@ std::vector<pid_t> processes_of(const fs::path& directory) {
     return found;
 }
 
+void copy_remains(const harness::Broker& broker, const std::filesystem::path& into) {
+    for (const auto& name : {broker.node(), broker.node() + "-feature_flags"}) {
+        if (std::filesystem::exists(broker.data_base() / name)) {
+            REQUIRE(run("cp", {"-a", broker.data_base() / name, into}).exit_code == 0);
+        }
+    }
+}
+
 }  // namespace sandbox_test

@@ -76,6 +76,9 @@ harness::CliResult drill(const std::filesystem::path& repository, const std::str
                          const std::filesystem::path& scratch,
                          const std::vector<std::string>& more = {});
 
+// The data directory of a node that was killed, and what lies beside it, into a directory.
+void copy_remains(const harness::Broker& broker, const std::filesystem::path& into);
+
 // The names in a directory.
 std::vector<std::string> names_in(const std::filesystem::path& directory);
 // The processes that run in `directory` or below it, or are told of it.

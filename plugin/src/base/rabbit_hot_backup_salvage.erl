@@ -3,7 +3,7 @@
 %% RabbitMQ gets a new metadata store, for Mnesia stops at a damaged file or begins anew without a
 %% word. Into that come all records that the old files still have, and then what only the files of
 %% queues and virtual hosts know: whatever became of the metadata, a queue whose files are there is
-%% there. With Khepri the metadata is in the log of a Raft server, and this is left to Ra.
+%% there. With Khepri the metadata is in the log of a Raft server, which Ra reads as far as it can.
 -module(rabbit_hot_backup_salvage).
 
 -export([prepare/1, recover_metadata/0, look_at_queues/0]).
@@ -32,8 +32,11 @@ prepare(Directory) ->
     end.
 
 -spec begin_anew(file:filename(), Khepri :: boolean()) -> ok.
-begin_anew(_, true) ->
-    ok;
+begin_anew(Directory, true) ->
+    %% The coordinator of streams shares its Raft system with the metadata.
+    Raft = filename:join([Directory, "coordination", os:getenv("RABBITMQ_NODENAME")]),
+    _ = [forget_server(Raft, rabbit_stream_coordinator) || filelib:is_dir(Raft)],
+    first_epochs(Directory);
 begin_anew(Directory, false) ->
     In = fun(Name) -> filename:join(Directory, Name) end,
     ok = filelib:ensure_dir(filename:join(In(?OLD), "any")),
@@ -44,8 +47,20 @@ begin_anew(Directory, false) ->
                      "force_load"]],
     %% Only the coordinator of streams has its log there.
     _ = file:del_dir_r(In("coordination")),
-    lists:foreach(fun first_epoch/1, [In(File) || File <- filelib:wildcard("stream/*/*.index",
-                                                                          Directory)]).
+    first_epochs(Directory).
+
+-spec forget_server(file:filename(), Name :: atom()) -> ok.
+%% Ra passes over what its log has of a server without a name.
+forget_server(Raft, Name) ->
+    {ok, Names} = dets:open_file(?MODULE, [{file, filename:join(Raft, "names.dets")}]),
+    _ = [file:del_dir_r(filename:join(Raft, UId)) || {_, UId} <- dets:lookup(Names, Name)],
+    ok = dets:delete(Names, Name),
+    dets:close(Names).
+
+-spec first_epochs(file:filename()) -> ok.
+first_epochs(Directory) ->
+    lists:foreach(fun(File) -> first_epoch(filename:join(Directory, File)) end,
+                  filelib:wildcard("stream/*/*.index", Directory)).
 
 -spec first_epoch(file:filename()) -> ok.
 %% A coordinator that begins anew counts the leaders of a stream from one on, and none may lead whose
@@ -109,21 +124,18 @@ write_term(File, Term) ->
 recover_metadata() ->
     Directory = os:getenv("RABBITMQ_MNESIA_DIR"),
     Old = filename:join(Directory, ?OLD),
-    case filelib:is_dir(Old) of
-        true ->
-            ok = import(Old),
-            ok = file:del_dir_r(Old),
-            Classic = classic_queues(Directory),
-            Quorum = quorum_queues(Directory),
-            Unknown = {unknown(Classic), unknown(Quorum)},
-            Queues = Classic ++ Quorum,
-            ok = add_vhosts(lists:usort([VHost || {{resource, VHost, _, _}, _} <- Queues])),
-            ok = lists:foreach(fun add_queue/1, Queues ++ streams(Directory)),
-            _ = spawn(fun lead_streams/0),
-            report(Directory, Unknown);
-        false ->
-            report(Directory, {[], []})
-    end.
+    _ = [ok = import(Old) || filelib:is_dir(Old)],
+    _ = file:del_dir_r(Old),
+    Classic = classic_queues(Directory),
+    Quorum = quorum_queues(Directory),
+    Unknown = {unknown(Classic), unknown(Quorum)},
+    Queues = Classic ++ Quorum,
+    ok = add_vhosts(lists:usort([VHost || {{resource, VHost, _, _}, _} <- Queues])),
+    ok = lists:foreach(fun add_queue/1, missing(Queues ++ streams(Directory))),
+    [ok = store_queue(alone(Queue))
+     || Queue <- rabbit_hot_backup_queue_compat:durable(), is_stream(Queue)],
+    _ = spawn(fun lead_streams/0),
+    report(Directory, Unknown).
 
 -spec look_at_queues() -> ok.
 %% The same where nothing is to be salvaged.
@@ -134,11 +146,12 @@ look_at_queues() ->
 -spec unknown([found()]) -> [rabbit_hot_backup_compat:queue()].
 %% Those that are not in the metadata. RabbitMQ removes the files of such a classic queue.
 unknown(Queues) ->
-    case lists:member(rabbit_durable_queue, mnesia:system_info(tables)) of
-        true -> [{VHost, Name} || {{resource, VHost, _, Name} = Resource, _} <- Queues,
-                                  mnesia:dirty_read(rabbit_durable_queue, Resource) =:= []];
-        false -> []
-    end.
+    [{VHost, Name} || {{resource, VHost, _, Name}, _} <- missing(Queues)].
+
+-spec missing([found()]) -> [found()].
+missing(Queues) ->
+    Known = [amqqueue:get_name(Queue) || Queue <- rabbit_hot_backup_queue_compat:durable()],
+    maps:to_list(maps:without(Known, maps:from_list(Queues))).
 
 -spec report(file:filename(), Unknown :: {Classic, Quorum}) -> ok
               when Classic :: [rabbit_hot_backup_compat:queue()],
@@ -271,8 +284,9 @@ quorum_queue({resource, VHost, queue, _} = Resource, Server, Members) ->
 %% place in the name of a file, and the time at which it was declared.
 streams(Directory) ->
     Known = [maps:get(name, amqqueue:get_type_state(Queue), none)
-             || Queue <- all(rabbit_durable_queue), is_map(amqqueue:get_type_state(Queue))],
-    VHosts = [element(2, VHost) || VHost <- all(rabbit_vhost)],
+             || Queue <- rabbit_hot_backup_queue_compat:durable(),
+                is_map(amqqueue:get_type_state(Queue))],
+    VHosts = rabbit_vhost:list_names(),
     [{Resource, fun() -> stream(Resource, Stream) end}
      || Stream <- filelib:wildcard("*", filename:join(Directory, "stream")),
         not lists:member(Stream, Known),
@@ -302,8 +316,8 @@ stream({resource, VHost, queue, _} = Resource, Stream) ->
 lead_streams() ->
     case rabbit_hot_backup_compat:is_booted() of
         true ->
-            _ = [rabbit_stream_coordinator:new_stream(alone(Queue), node())
-                 || Queue <- all(rabbit_durable_queue), is_stream(Queue)],
+            _ = [rabbit_stream_coordinator:new_stream(Queue, node())
+                 || Queue <- rabbit_hot_backup_queue_compat:durable(), is_stream(Queue)],
             ok;
         false ->
             timer:sleep(100),
@@ -322,28 +336,26 @@ alone(Queue) ->
 
 -spec add_queue(found()) -> ok.
 add_queue({Resource, New}) ->
-    case mnesia:dirty_read(rabbit_durable_queue, Resource) of
-        [] ->
-            rabbit_hot_backup_compat:log(warning, "salvaged by its files: ~ts",
-                                         [rabbit_misc:rs(Resource)]),
-            mnesia:dirty_write(rabbit_durable_queue, New());
-        [_] ->
-            ok
+    rabbit_hot_backup_compat:log(warning, "salvaged by its files: ~ts", [rabbit_misc:rs(Resource)]),
+    store_queue(New()).
+
+-spec store_queue(amqqueue:amqqueue()) -> ok.
+store_queue(Queue) ->
+    case rabbit_hot_backup_compat:metadata_store() of
+        mnesia -> mnesia:dirty_write(rabbit_durable_queue, Queue);
+        khepri -> rabbit_db_queue:set(Queue)
     end.
 
 -spec add_vhosts([binary()]) -> ok.
 %% With the exchanges that each has from the beginning.
 add_vhosts(Names) ->
-    lists:foreach(
-      fun(Name) ->
-              case mnesia:dirty_read(rabbit_vhost, Name) of
-                  [] -> mnesia:dirty_write(rabbit_vhost, vhost:new(Name, [], #{description => <<>>,
-                                                                              tags => []}));
-                  [_] -> ok
-              end
-      end, Names),
+    Metadata = #{description => <<>>, tags => []},
+    _ = [case rabbit_hot_backup_compat:metadata_store() of
+             mnesia -> mnesia:dirty_write(rabbit_vhost, vhost:new(Name, [], Metadata));
+             khepri -> rabbit_db_vhost:create_or_get(Name, [], Metadata)
+         end || Name <- Names -- rabbit_vhost:list_names()],
     _ = [rabbit_exchange:declare(Exchange, Type, true, false, Internal, [], <<"rmq-internal">>)
-     || VHost <- [element(2, VHost) || VHost <- all(rabbit_vhost)],
+     || VHost <- rabbit_vhost:list_names(),
         {Name, Type, Internal} <- [{<<>>, direct, false}, {<<"amq.direct">>, direct, false},
                                    {<<"amq.topic">>, topic, false},
                                    {<<"amq.match">>, headers, false},
@@ -351,9 +363,12 @@ add_vhosts(Names) ->
                                    {<<"amq.fanout">>, fanout, false},
                                    {<<"amq.rabbitmq.trace">>, topic, true}],
         Exchange <- [rabbit_misc:r(VHost, exchange, Name)],
-        mnesia:dirty_read(rabbit_durable_exchange, Exchange) =:= []],
+        not has_exchange(Exchange)],
     ok.
 
--spec all(atom()) -> [tuple()].
-all(Table) ->
-    mnesia:dirty_match_object(Table, mnesia:table_info(Table, wild_pattern)).
+-spec has_exchange(rabbit_types:r(exchange)) -> boolean().
+has_exchange(Exchange) ->
+    case rabbit_hot_backup_compat:metadata_store() of
+        mnesia -> mnesia:dirty_read(rabbit_durable_exchange, Exchange) =/= [];
+        khepri -> rabbit_exchange:lookup(Exchange) =/= {error, not_found}
+    end.
