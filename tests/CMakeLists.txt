@@ -4,7 +4,6 @@ find_package(Catch2 2.13 REQUIRED)
 
 # Code of tests takes longer to optimize than to run.
 add_compile_options(-Og)
-add_compile_definitions(CATCH_CONFIG_FAST_COMPILE)
 set(CMAKE_UNITY_BUILD ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
 

@@ -76,7 +76,7 @@ run_tests() {
     # The list is meant to be split into words.
     # shellcheck disable=SC2086
     cmake --build --preset "$preset" -j "$processors" --target $targets
-    ctest --test-dir "build/$preset" --output-on-failure --no-tests=error -j "$processors" "$@" || {
+    ctest --test-dir "build/$preset" --output-on-failure --no-tests=error "$@" || {
         code=$?
         sh tests/failures.sh "build/$preset"
         return "$code"
@@ -86,5 +86,6 @@ run_tests() {
 if [ -z "$filter" ] || [ "$changed" = yes ]; then
     sh tests/lint.sh
 fi
-run_tests debug unit_tests -L '^unit$'
-[ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$'
+run_tests debug unit_tests -L '^unit$' -j "$processors"
+# Tests with brokers wait half of their time.
+[ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$' -j $((processors * 3 / 2))

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Runs a test within a time limit. When it fails, says how busy the machine was meanwhile, and so whether to look at the product
-# or at a time limit first: sh tests/watched.sh SECONDS COMMAND [ARGUMENT...]
+# or at a time limit first. What it took of the processor is in ctest's log.
+# usage: sh tests/watched.sh SECONDS COMMAND [ARGUMENT...]
 set -u
 
 limit=$1
@@ -19,7 +20,7 @@ read -r minute five_minutes _ < /proc/loadavg
 [ "$seconds" -lt 120 ] && load=$minute || load=$five_minutes
 awk -v seconds="$seconds" -v load="$load" -v processors="$processors" 'BEGIN {
     printf "failed after %d s; load %s on %d processors: ", seconds, load, processors
-    if (load > 3 * processors)
+    if (load > 6 * processors)
         printf "each process had a small part of one. Time limits are to blame first: run it alone\n"
     else
         printf "no more than usual for tests. The product or the test is to blame, not the machine\n"

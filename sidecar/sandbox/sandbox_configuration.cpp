@@ -160,6 +160,7 @@ Environment sandbox_environment(const SandboxPlan& plan) {
         {"HOT_BACKUP_CLOCK", std::to_string((plan.instant - lead).time_since_epoch().count())},
         // For every Erlang VM: RabbitMQ starts a second one for a moment.
         {"ERL_EPMD_PORT", std::to_string(host.epmd)},
+        {"ERL_AFLAGS", "+sbwt none +sbwtdcpu none +sbwtdio none"},  // waits without spinning
         {"ERL_INETRC", in("inetrc")},
         {"ERL_FLAGS", std::string("-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}") +
                           (plan.alone ? " -kernel dist_auto_connect never" : "")},

@@ -48,3 +48,7 @@ add_hot_backup_test(capture.interleavings
     TIMEOUT 900
     SOURCES interleavings.cpp interleavings_test.cpp interleavings_rules_test.cpp
     LIBRARIES capture_test_support)
+if(NOT HOT_BACKUP_SANITIZE)
+    # The mutator runs at a low priority, and needs a core that others leave.
+    set_tests_properties(capture.mutator PROPERTIES PROCESSORS 2)
+endif()

@@ -101,7 +101,7 @@ void boot_quickly(const std::filesystem::path& directory, BrokerOptions& options
         if (file.path().stem() == module) {
             std::filesystem::create_directory(directory);
             std::filesystem::copy(file, directory);
-            options.erlang_arguments += " -pz " + directory.string();
+            options.environment.emplace("RABBITMQ_SERVER_START_ARGS", "-pz " + directory.string());
             options.environment.emplace("RABBITMQ_BOOT_MODULE", module);
             return;
         }
@@ -221,6 +221,8 @@ Environment Broker::node_environment() const {
         // Any free port: the default is a range of eleven for all commands of the machine.
         {"RABBITMQ_CTL_DIST_PORT_MIN", "0"},
         {"RABBITMQ_CTL_DIST_PORT_MAX", "0"},
+        {"ERL_AFLAGS",
+         "+sbwt none +sbwtdcpu none +sbwtdio none"},  // commands wait without spinning
         {"RABBITMQ_CTL_ERL_ARGS", loopback},
     });
     if (options_.hot_backup) {

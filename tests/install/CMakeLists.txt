@@ -8,7 +8,7 @@ add_watched_test(install.package integration 600
 
 # What README.md and docs/*.md say to type, typed: in the build directory that they name.
 if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
-    add_watched_test(install.documents integration 900
+    add_watched_test(install.documents integration 1500
         sh ${CMAKE_CURRENT_SOURCE_DIR}/documents.sh ${PROJECT_SOURCE_DIR})
     add_watched_test(install.container integration 600
         sh ${CMAKE_CURRENT_SOURCE_DIR}/container.sh ${PROJECT_SOURCE_DIR})

@@ -67,6 +67,7 @@ await() {  # DESCRIPTION COMMAND...
 start_node() {
     inside env PATH=/usr/bin:/bin /opt/rabbitmq/sbin/rabbitmq-server > /run/node.log 2>&1 < /dev/null &
     node=$!
+    await "the node does not start" grep -q "Starting broker" /run/node.log
     await "the node does not start" inside rabbitmqctl await_startup --timeout 10
 }
 stop_node() {

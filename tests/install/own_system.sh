@@ -32,4 +32,6 @@ mount -t tmpfs tmpfs "$work/root/tmp"
 mount -t tmpfs tmpfs "$work/root/run"
 printf '127.0.0.1 localhost own-system\n' > "$work/root/etc/hosts"
 cp "$work"/given/* "$work/root/tmp/"
+# Its Erlang shares the cores with other tests: it neither spins nor is bound to one.
+export ERL_AFLAGS="+sbwt none +sbwtdcpu none +sbwtdio none" RABBITMQ_SCHEDULER_BIND_TYPE=u
 exec chroot "$work/root" /bin/sh /tmp/in_root.sh "$@"

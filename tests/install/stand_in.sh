@@ -13,8 +13,11 @@ case $* in
         # One that runs stays.
         rabbitmqctl await_startup --timeout 1 > /dev/null 2>&1 && exit 0
         cd /var/lib/rabbitmq || exit
+        : > /tmp/node.log
         setsid setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups env -i PATH="$PATH" LC_ALL=C.UTF-8 HOME=/var/lib/rabbitmq \
+            RABBITMQ_SCHEDULER_BIND_TYPE=u \
             /usr/lib/rabbitmq/bin/rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
+        timeout 120 sh -c 'until grep -q "Starting broker" /tmp/node.log; do sleep 0.2; done'
         for _ in $(seq 30); do
             if rabbitmqctl await_startup --timeout 10 > /tmp/await 2>&1; then exit 0; fi
         done

@@ -67,6 +67,7 @@ public:
 
 private:
     static void await(const Broker& node) {
+        wait_for("the AMQP listener", 120s, [&] { return accepts_connections(node.amqp_port()); });
         Result last;
         const auto deadline = std::chrono::steady_clock::now() + 90s;
         do {

@@ -145,18 +145,27 @@ TEST_CASE("space comes back with holes and without, and a power cut meanwhile ha
     const bool holes = GENERATE(true, false);
     for (std::uint64_t call = 1;; ++call) {
         CAPTURE(holes, call);
-        std::mt19937 random(3);
         MemoryFileSystem disk;
         if (!holes) {
             disk.refuse_holes();
         }
         const Repository repository = Repository::open_or_create(disk, "/r");
-        ChangingNode node("rabbit@a", random);
-        node.put("data/consumed", sample_bytes(400'000, 1));
-        const auto first = node.back_up(repository, sample_time(), false);
-        node.put("data/consumed", "");
-        const auto second =
-            node.back_up(repository, sample_time() + std::chrono::minutes(1), false);
+        const auto back_up = [&](const Files& files) {
+            const Lock lock(disk, "/r", "create");
+            BackupWriter::Options options;
+            options.earlier = EarlierBackup::newest_of(repository, sample_summary().node);
+            BackupWriter writer(repository, lock, sample_time(), options);
+            for (const auto& [path, content] : files) {
+                auto file = writer.add_file(path, "data");
+                file.append(content);
+                file.close();
+            }
+            writer.publish(sample_summary());
+            return writer.id();
+        };
+        const Files left{{"data/waiting", sample_bytes(1000, 2)}};
+        const auto first = back_up({{"data/consumed", sample_bytes(10'000, 1)}, *left.begin()});
+        const auto second = back_up(left);
         FaultyFileSystem faulty(disk, {.at = call, .error = EIO, .lasting = true});
         std::uint64_t freed = 0;
         try {
@@ -165,14 +174,15 @@ TEST_CASE("space comes back with holes and without, and a power cut meanwhile ha
         } catch (const Error&) {
             REQUIRE(faulty.struck());
         }
-        random.seed(call);
+        std::mt19937 random(call);
         disk.cut_power(random);
         for (const auto& id : repository.list()) {
             REQUIRE(verify_backup(repository, id).whole());
         }
-        REQUIRE((read_backup(repository, second) == node.files()));
+        REQUIRE((read_backup(repository, second) == left));
         if (!faulty.struck()) {
-            CHECK(freed > 390'000);
+            CHECK(freed > 9900);
+            CHECK(repository.open_pack(first + ".0001").is_cut_down() == !holes);
             break;
         }
     }
@@ -185,7 +195,7 @@ TEST_CASE("what a backup shares is left unread only after a recent, good verific
     ChangingNode node("rabbit@a", random);
     std::vector<std::string> ids;
     for (unsigned n = 0; n < 3; ++n) {
-        node.put("data/new" + std::to_string(n), sample_bytes(100'000, n));
+        node.put("data/new" + std::to_string(n), sample_bytes(1000, n));
         ids.push_back(node.back_up(repository, sample_time() + std::chrono::minutes(n), false));
     }
     const auto verify = [&] { return verify_backup(repository, ids[2], {}, sample_time()); };
@@ -200,10 +210,10 @@ TEST_CASE("what a backup shares is left unread only after a recent, good verific
     mark(ids[1], sample_time() - std::chrono::seconds(1), 0);
     CHECK(verify().bytes == all);
     mark(ids[1], sample_time(), 0);
-    CHECK(verify().bytes == 100'000);
+    CHECK(verify().bytes == 1000);
     CHECK(verify_backup(repository, ids[2]).bytes == all);
     repository.remove(Lock(disk, "/r", "delete"), ids[1]);
-    CHECK(verify().bytes == 200'000);
+    CHECK(verify().bytes == 2000);
     disk.remove(repository.pack_path(ids[0] + ".0001"));
     CHECK_FALSE(verify().whole());
 }
