@@ -144,8 +144,8 @@ void write_configuration(const SandboxPlan& plan) {
     write_file(directory / "enabled_plugins", "[rabbitmq_hot_backup].\n");
     if (plan.force_boot) {
         // What `rabbitmqctl force_boot` leaves (rabbit_mnesia, force_load_filename/0). With Khepri
-        // nobody looks at it.
-        write_file(plan.restored.data_directory / "force_load", "");
+        // nobody looks at it, or removes it. So a node may have one already.
+        posix_file_system().open_or_create(plan.restored.data_directory / "force_load");
     }
 }
 

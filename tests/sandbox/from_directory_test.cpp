@@ -48,6 +48,8 @@ DeadNode& dead_node() {
         dead.messages.erase("quorum ✓");
         dead.messages["short-lived"] = short_lived;
         copy_remains(broker, dead.files.path());
+        // Its operator has tried `rabbitmqctl force_boot`.
+        write_file(dead.directory() / "force_load", "");
     }
     return dead;
 }
