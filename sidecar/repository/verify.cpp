@@ -25,9 +25,12 @@ std::string intact_before(const Repository& repository, const std::string& backu
         if (id < backup_id && repository.node_of(id) == node) {
             const auto check =
                 read_marks(repository, repository.cluster_of(id).value_or(id)).verified;
-            return check && check->findings == 0 && check->when >= since && check->when <= now()
-                       ? id
-                       : "";
+            if (!check || check->findings > 0 || check->when > now()) {
+                return {};
+            }
+            // One that began earlier may have believed what is too old by now.
+            const auto begun = check->when - std::chrono::milliseconds(check->duration_us / 1000);
+            return begun >= since ? id : "";
         }
     }
     return {};
