@@ -29,6 +29,5 @@ add_hot_backup_test(exactness.cluster
     TIMEOUT 5400
     SOURCES cluster_test.cpp
     LIBRARIES exactness_support)
-# Their clients publish as fast as the brokers take it.
-set_tests_properties(exactness.controls exactness.cuts PROPERTIES PROCESSORS 2)
-set_tests_properties(exactness.cluster PROPERTIES RUN_SERIAL TRUE)
+# Their clients publish as fast as the brokers take it: a sandbox beside them, at its low priority, would hardly run.
+set_tests_properties(exactness.controls exactness.cuts exactness.cluster PROPERTIES RUN_SERIAL TRUE)
