@@ -7,7 +7,8 @@ set -u
 limit=$1
 shift
 began=$(date +%s)
-timeout --kill-after=10 "$limit" "$@"
+# Sandboxes have niceness 10. Beside other tests at 0 they would get a tenth of a core.
+nice -n 8 timeout --kill-after=10 "$limit" "$@"
 code=$?
 echo "time of the processor, user and system, of this shell and of the test:"
 times

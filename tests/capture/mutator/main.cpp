@@ -53,7 +53,7 @@ std::thread start(Control& control, std::function<void()> step) {
 // The copy goes first: rounds get shorter, and all of them still have enough to do.
 void lower_priority() {
     constexpr int niceness = 10;
-    ::setpriority(PRIO_PROCESS, 0, niceness);
+    ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + niceness);
 }
 
 int run(const Path& place, const Path& control_file, std::uint64_t seed, std::uint64_t tiny_files) {
