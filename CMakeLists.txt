@@ -30,8 +30,9 @@ enable_language(CXX)
 # ccache, where it is installed: what was compiled once on this machine is not compiled again, in whichever checkout.
 find_program(CCACHE_EXECUTABLE ccache)
 if(CCACHE_EXECUTABLE)
-    # Paths relative to the checkout, or another checkout would never hit.
-    set(launcher ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} ${CCACHE_EXECUTABLE})
+    # Paths relative to the checkout, or another checkout would never hit. One locale, which is a part of the key: tests/run.sh has
+    # another than a build by hand.
+    set(launcher ${CMAKE_COMMAND} -E env --unset=LC_ALL LANG=C.UTF-8 CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} ${CCACHE_EXECUTABLE})
     set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
     set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
     add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
