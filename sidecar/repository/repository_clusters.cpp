@@ -139,16 +139,18 @@ void Repository::publish_cluster(const Lock& lock, std::string_view cluster_id,
     if (!is_backup_id(cluster_id)) {
         throw not_published(cluster_id, "that is not the ID of a backup", mistake_hint);
     }
-    for (const ClusterPart& part : manifest.parts) {
-        if (part.repository == id_ && !has_part(part)) {
-            throw not_published(
-                cluster_id,
-                "the part of " + part.node + ", " + part.backup + ", is not in repository " +
-                    directory_.string() + " as it was made",
-                "See whether somebody deletes from this repository; then make the backup again.");
-        }
-    }
     lock.exclusively([&] {
+        // Within the lock: before, a store may answer by a list that lacks the newest part.
+        for (const ClusterPart& part : manifest.parts) {
+            if (part.repository == id_ && !has_part(part)) {
+                throw not_published(cluster_id,
+                                    "the part of " + part.node + ", " + part.backup +
+                                        ", is not in repository " + directory_.string() +
+                                        " as it was made",
+                                    "See whether somebody deletes from this repository; then make "
+                                    "the backup again.");
+            }
+        }
         lock.throw_unless_held();
         write_cluster(lock, cluster_id, text);
     });

@@ -4,6 +4,7 @@
 #include "sidecar/repository/removal.hpp"
 #include "sidecar/storage/object_file_system.hpp"
 #include "tests/repository/changing_node.hpp"
+#include "tests/repository/cluster_sample.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/storage/memory_store.hpp"
 
@@ -143,6 +144,22 @@ TEST_CASE("those who write parts of one backup work in a store at the same time"
     refuse_stranger();
     second.reset();
     CHECK_NOTHROW(Lock(stranger.files, root, "delete"));
+}
+
+TEST_CASE("a cluster's backup is published with a part that came a moment ago") {
+    const auto contents = std::make_shared<Contents>();
+    Process one(contents);
+    Process two(contents);
+    const auto repository = one.open();
+    const Lock lock(one.files, root, "create", this_process(), sample_cluster_id);
+    const auto own = write_part(repository, "rabbit@a", true, sample_cluster_id, &lock);
+    contents->pass(5s);
+    REQUIRE(repository.list_manifests().size() == 1);
+    const Lock its_lock(two.files, root, "create", this_process(), sample_cluster_id);
+    const auto other = write_part(two.open(), "rabbit@b", false, sample_cluster_id, &its_lock);
+    repository.publish_cluster(lock, sample_cluster_id,
+                               to_text(sample_cluster({own, other}), sample_cluster_id));
+    CHECK(repository.has_cluster(sample_cluster_id));
 }
 
 TEST_CASE("a writer that dies at any step leaves no half backup, and the next one cleans up") {
