@@ -28,8 +28,6 @@ await() {  # DESCRIPTION COMMAND...
 start_node() {
     as_rabbitmq rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
     node=$!
-    # Asked all the while, rabbitmqctl would take as much of the processor as the boot.
-    await "the node does not start" grep -q "Starting broker" /tmp/node.log
     await "the node does not start" rabbitmqctl await_startup --timeout 10
 }
 stop_node() {
