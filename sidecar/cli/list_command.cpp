@@ -233,6 +233,9 @@ OrderedJson space_of(const Path& path) {
 }
 
 void report_space(const Path& path, Output& output) {
+    if (!output.json()) {
+        return;
+    }
     auto json = space_of(path);
     // What all backups together take.
     json["used_bytes"] = storage_of(path).used(path / "packs");

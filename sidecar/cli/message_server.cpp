@@ -20,8 +20,7 @@ struct PageQuestion {
 };
 
 PageQuestion read_question(const WholeBackup& backup, const std::string& line) try {
-    const Json json = parse_object(line);
-    const Fields fields(json);
+    const Fields fields = parse_object(line);
     PageWish wish;
     wish.from = fields.has("from") ? fields.number("from") : wish.from;
     wish.count = fields.has("count") ? fields.number("count") : wish.count;

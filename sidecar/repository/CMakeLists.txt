@@ -44,6 +44,7 @@ add_library(hot_backup_repository STATIC
     healing.cpp
     identifier.cpp
     json_fields.cpp
+    json_value.cpp
     lock.cpp
     lock_file.cpp
     manifest.cpp

@@ -67,7 +67,7 @@ std::vector<LogEvent> read_later_log(const Repository& repository, std::string_v
     std::vector<LogEvent> events;
     try {
         for (const auto& line : read_mark(repository, backup_id, log_mark)) {
-            events.push_back(read_log_event(Fields(line)));
+            events.push_back(read_log_event(line));
         }
     } catch (const Error&) {
         return {};

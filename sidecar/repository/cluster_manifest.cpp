@@ -87,9 +87,9 @@ OrderedJson to_json(const AffectedQueue& queue) {
 
 // Reading. Everything throws BadField.
 
-const std::string& one_of(const Fields& fields, const char* key,
-                          const std::array<std::string_view, 3>& words) {
-    const std::string& text = fields.text(key);
+std::string one_of(const Fields& fields, const char* key,
+                   const std::array<std::string_view, 3>& words) {
+    std::string text = fields.text(key);
     if (std::find(words.begin(), words.end(), text) == words.end()) {
         throw BadField('"' + std::string(key) + "\" is \"" + text + "\", which has no meaning");
     }
@@ -129,7 +129,7 @@ ClusterSummary read_summary(const Fields& fields) {
     summary.bytes = fields.number("bytes");
     summary.stored_bytes = fields.number("stored_bytes");
     if (fields.has("log")) {
-        for (const Json& event : fields.array("log")) {
+        for (const JsonValue& event : fields.array("log")) {
             summary.log.push_back(read_log_event(Fields(event)));
         }
     }
@@ -161,11 +161,10 @@ ClusterPart read_part(const Fields& fields) {
     return part;
 }
 
-MissingNode read_missing(const Json& json) {
-    const Fields fields(json);
+MissingNode read_missing(const Fields& fields) {
     MissingNode missing;
     missing.node = fields.text("node");
-    if (!fields.has("since") || !json.at("since").is_null()) {
+    if (!fields.is_null("since")) {
         missing.since = fields.time("since");
     }
     missing.allowed_by = fields.text("allowed_by");
@@ -178,11 +177,11 @@ AffectedQueue read_affected(const Fields& fields) {
     queue.name = fields.text("name");
     queue.type = fields.text("type");
     queue.leader = fields.text("leader");
-    for (const Json& member : fields.array("members")) {
-        if (!member.is_string()) {
+    for (const JsonValue& member : fields.array("members")) {
+        if (!member.text()) {
             throw BadField("the name of a member is not a string");
         }
-        queue.members.push_back(member.get<std::string>());
+        queue.members.emplace_back(*member.text());
     }
     queue.present = fields.number("present", queue.members.size());
     queue.effect = one_of(fields, "effect", {"lost", "no_quorum", "degraded"});
@@ -190,8 +189,7 @@ AffectedQueue read_affected(const Fields& fields) {
 }
 
 // A line that holds one object under one of these names; they come in this order.
-void read_line(const Json& json, ClusterManifest& manifest) {
-    const Fields line(json);
+void read_line(const Fields& line, ClusterManifest& manifest) {
     const auto refuse_after = [](bool later_came) {
         if (later_came) {
             throw BadField("its lines are out of order");
@@ -202,8 +200,7 @@ void read_line(const Json& json, ClusterManifest& manifest) {
         manifest.parts.push_back(read_part(line.object("part")));
     } else if (line.has("missing")) {
         refuse_after(!manifest.affected.empty());
-        static_cast<void>(line.object("missing"));
-        manifest.missing.push_back(read_missing(json.at("missing")));
+        manifest.missing.push_back(read_missing(line.object("missing")));
     } else {
         manifest.affected.push_back(read_affected(line.object("affected")));
     }
@@ -287,8 +284,8 @@ void check(const ClusterManifest& manifest, std::string_view cluster_id) {
 
 ClusterManifest read_all(SealedTextReader& text, std::string_view cluster_id) {
     try {
-        const Json first = parse_object(read_format_line(text, format, version));
-        if (Fields(first).text("backup") != cluster_id) {
+        const Fields first = parse_object(read_format_line(text, format, version));
+        if (first.text("backup") != cluster_id) {
             throw BadField("it is the manifest of another cluster backup");
         }
         ClusterManifest manifest;
@@ -296,8 +293,8 @@ ClusterManifest read_all(SealedTextReader& text, std::string_view cluster_id) {
         if (!line) {
             throw BadField("it has no summary");
         }
-        const Json second = parse_object(*line);
-        manifest.summary = read_summary(Fields(second).object("summary"));
+        const Fields second = parse_object(*line);
+        manifest.summary = read_summary(second.object("summary"));
         while (const auto next = text.next_line()) {
             read_line(parse_object(*next), manifest);
         }

@@ -1,7 +1,5 @@
 #include "sidecar/repository/file_line.hpp"
 
-#include "sidecar/repository/json_fields.hpp"
-
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -17,7 +15,7 @@ std::string mode_text(std::uint32_t mode) {
 }
 
 std::uint32_t read_mode(const Fields& fields) {
-    const std::string& text = fields.text("mode");
+    const std::string text = fields.text("mode");
     std::uint32_t mode = 0;
     const char* end = text.data() + text.size();
     const auto [stop, error] = std::from_chars(text.data(), end, mode, 8);
@@ -28,13 +26,15 @@ std::uint32_t read_mode(const Fields& fields) {
 }
 
 FileState read_state(const Fields& fields) {
-    const Json& numbers = fields.array("state");
-    if (numbers.size() != 5 || !std::ranges::all_of(numbers, [](const Json& number) {
-            return number.is_number_unsigned();
-        })) {
-        throw BadField("\"state\" is not five numbers");
-    }
-    return {numbers[0], numbers[1], numbers[2], numbers[3], numbers[4]};
+    const auto numbers = fields.array("state");
+    const auto at = [&](std::size_t index) {
+        const auto number = numbers.size() == 5 ? numbers[index].number() : std::nullopt;
+        if (!number) {
+            throw BadField("\"state\" is not five numbers");
+        }
+        return *number;
+    };
+    return {at(0), at(1), at(2), at(3), at(4)};
 }
 
 }  // namespace
@@ -59,8 +59,7 @@ OrderedJson to_json(const Extent& extent) {
     return json;
 }
 
-Extent parse_extent(const Json& json, PackNames& names) {
-    const Fields fields(json);
+Extent parse_extent(const Fields& fields, PackNames& names) {
     Extent extent;
     extent.pack = names.share(fields.text("pack"));
     extent.offset = fields.number("offset", INT64_MAX - max_stored_size);
@@ -95,8 +94,7 @@ std::string file_line(const FileEntry& entry) {
     return to_line(json);
 }
 
-FileEntry parse_file_line(const Json& line, std::string_view backup_id, PackNames& names) {
-    const Fields fields(line);
+FileEntry parse_file_line(const Fields& fields, std::string_view backup_id, PackNames& names) {
     FileEntry entry;
     entry.path = fields.text("file");
     entry.kind = fields.text("kind");
@@ -110,10 +108,10 @@ FileEntry parse_file_line(const Json& line, std::string_view backup_id, PackName
     if (fields.has("state")) {
         entry.state = read_state(fields);
     }
-    const Json& extents = fields.array("extents");
+    const auto extents = fields.array("extents");
     entry.extents.reserve(extents.size());
-    for (const Json& extent : extents) {
-        entry.extents.push_back(parse_extent(extent, names));
+    for (const JsonValue& extent : extents) {
+        entry.extents.push_back(parse_extent(Fields(extent), names));
     }
     if (const std::string problem = problem_of(entry, backup_id); !problem.empty()) {
         throw BadField(problem);

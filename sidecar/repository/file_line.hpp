@@ -1,8 +1,8 @@
 // One file of a backup as a line of JSON: docs/format.md, "Lines of files".
 #pragma once
 
-#include "sidecar/json.hpp"
 #include "sidecar/repository/file_entry.hpp"
+#include "sidecar/repository/json_fields.hpp"
 
 #include <string>
 #include <string_view>
@@ -22,10 +22,10 @@ private:
 
 OrderedJson to_json(const Extent& extent);
 // Throws BadField, and so does the next.
-Extent parse_extent(const Json& json, PackNames& names);
+Extent parse_extent(const Fields& fields, PackNames& names);
 
 // Without a line feed.
 std::string file_line(const FileEntry& entry);
-FileEntry parse_file_line(const Json& line, std::string_view backup_id, PackNames& names);
+FileEntry parse_file_line(const Fields& fields, std::string_view backup_id, PackNames& names);
 
 }  // namespace hot_backup

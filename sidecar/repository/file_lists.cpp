@@ -72,14 +72,14 @@ private:
     }
 
     ListedFile parse(std::string_view line) {
-        const Json json = parse_object(line);
+        const Fields fields = parse_object(line);
         ListedFile file;
         file.list = number_;
-        if (const Fields fields(json); fields.has("gone")) {
+        if (fields.has("gone")) {
             file.gone = true;
             file.entry.path = fields.text("gone");
         } else {
-            file.entry = parse_file_line(json, backup_id_, names_);
+            file.entry = parse_file_line(fields, backup_id_, names_);
         }
         return file;
     }

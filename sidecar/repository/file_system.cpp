@@ -388,9 +388,10 @@ public:
         if (!status(directory)) {
             return bytes;
         }
+        const Descriptor place(open_descriptor(directory, O_RDONLY | O_DIRECTORY, "list"));
         for (const std::string& name : list(directory)) {
             struct stat status {};
-            if (::stat((directory / name).c_str(), &status) == 0) {
+            if (::fstatat(place.number(), name.c_str(), &status, 0) == 0) {
                 bytes += static_cast<std::uint64_t>(status.st_blocks) * 512;
             }
         }

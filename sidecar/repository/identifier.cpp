@@ -13,13 +13,13 @@ constexpr std::size_t id_size = 20;  // YYYYMMDDTHHMMSS.mmmZ
 
 // YYYYMMDDTHHMMSS.mmmZ as YYYY-MM-DDTHH:MM:SS.mmmZ. `id` has the length of an ID.
 std::optional<Timestamp> time_of(std::string_view id) {
-    std::string text;
-    text.append(id.substr(0, 4)).append("-");
-    text.append(id.substr(4, 2)).append("-");
-    text.append(id.substr(6, 5)).append(":");
-    text.append(id.substr(11, 2)).append(":");
-    text.append(id.substr(13));
-    return parse_timestamp(text);
+    auto text = std::to_array("YYYY-MM-DDTHH:MM:SS.mmmZ");
+    id.copy(&text[0], 4, 0);
+    id.copy(&text[5], 2, 4);
+    id.copy(&text[8], 5, 6);
+    id.copy(&text[14], 2, 11);
+    id.copy(&text[17], 7, 13);
+    return parse_timestamp({text.data(), text.size() - 1});
 }
 
 std::string id_of(Timestamp time) {

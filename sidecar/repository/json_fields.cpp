@@ -9,61 +9,57 @@ namespace {
 
 }  // namespace
 
-Fields::Fields(const Json& object) : object_(object) {
-    if (!object.is_object()) {
+Fields::Fields(JsonValue object) : object_(std::move(object)) {
+    if (!object_.is_object()) {
         throw BadField("something else stands where an object must be");
     }
 }
 
-const Json& Fields::member(const char* key) const {
-    const auto found = object_.find(key);
-    if (found == object_.end()) {
+JsonValue Fields::member(const char* key) const {
+    auto found = object_.member(key);
+    if (!found) {
         bad(key, "is missing");
     }
-    return *found;
+    return std::move(*found);
 }
 
-const std::string& Fields::text(const char* key) const {
-    const Json& value = member(key);
-    if (!value.is_string()) {
+std::string_view Fields::view(const char* key) const {
+    const auto text = member(key).text();
+    if (!text) {
         bad(key, "is not a string");
     }
-    return value.get_ref<const std::string&>();
+    return *text;
 }
 
 std::uint64_t Fields::number(const char* key, std::uint64_t max) const {
-    const Json& value = member(key);
-    if (!value.is_number_unsigned()) {
+    const auto number = member(key).number();
+    if (!number) {
         bad(key, "is not a whole number");
     }
-    const auto number = value.get<std::uint64_t>();
-    if (number > max) {
+    if (*number > max) {
         bad(key, "is too large");
     }
-    return number;
+    return *number;
 }
 
 std::int64_t Fields::offset(const char* key) const {
-    const Json& value = member(key);
-    if (!value.is_number_integer()) {
-        bad(key, "is not a whole number");
+    const auto number = member(key).signed_number();
+    if (!number) {
+        bad(key, member(key).number() ? "is too large" : "is not a whole number");
     }
-    if (value.is_number_unsigned() && value.get<std::uint64_t>() > INT64_MAX) {
-        bad(key, "is too large");
-    }
-    return value.get<std::int64_t>();
+    return *number;
 }
 
 bool Fields::boolean(const char* key) const {
-    const Json& value = member(key);
-    if (!value.is_boolean()) {
+    const auto word = member(key).source();
+    if (word != "true" && word != "false") {
         bad(key, "is neither true nor false");
     }
-    return value.get<bool>();
+    return word == "true";
 }
 
 Timestamp Fields::time(const char* key) const {
-    const auto time = parse_timestamp(text(key));
+    const auto time = parse_timestamp(view(key));
     if (!time) {
         bad(key, "is not a time");
     }
@@ -71,35 +67,39 @@ Timestamp Fields::time(const char* key) const {
 }
 
 Digest Fields::digest(const char* key) const {
-    const auto digest = Digest::from_hex(text(key));
+    const auto digest = Digest::from_hex(view(key));
     if (!digest) {
         bad(key, "is not a digest");
     }
     return *digest;
 }
 
-const Json& Fields::array(const char* key) const {
-    const Json& value = member(key);
+std::vector<JsonValue> Fields::array(const char* key) const {
+    const JsonValue value = member(key);
     if (!value.is_array()) {
         bad(key, "is not an array");
     }
-    return value;
+    return value.items();
 }
 
 Fields Fields::object(const char* key) const {
-    const Json& value = member(key);
+    const JsonValue value = member(key);
     if (!value.is_object()) {
         bad(key, "is not an object");
     }
     return Fields(value);
 }
 
-Json parse_object(std::string_view line) {
-    Json json = Json::parse(line, nullptr, false);
-    if (!json.is_object()) {
+Json Fields::json() const {
+    return Json::parse(object_.source());
+}
+
+Fields parse_object(std::string_view line) {
+    auto value = JsonValue::parse(line);
+    if (!value || !value->is_object()) {
         throw BadField("a line is not a JSON object");
     }
-    return json;
+    return Fields(std::move(*value));
 }
 
 }  // namespace hot_backup

@@ -3,6 +3,7 @@
 
 #include "sidecar/json.hpp"
 #include "sidecar/repository/checksum.hpp"
+#include "sidecar/repository/json_value.hpp"
 #include "sidecar/repository/timestamp.hpp"
 
 #include <cstdint>
@@ -20,13 +21,14 @@ public:
     using std::runtime_error::runtime_error;
 };
 
-// Refers to the object, which outlives it. Every getter throws BadField.
+// Every getter throws BadField.
 class Fields {
 public:
-    explicit Fields(const Json& object);
+    explicit Fields(JsonValue object);
 
-    bool has(const char* key) const { return object_.contains(key); }
-    const std::string& text(const char* key) const;
+    bool has(const char* key) const { return object_.member(key).has_value(); }
+    bool is_null(const char* key) const { return member(key).source() == "null"; }
+    std::string text(const char* key) const { return std::string(view(key)); }
     // From 0 to `max`.
     std::uint64_t number(const char* key, std::uint64_t max = INT64_MAX) const;
     // Below zero, too.
@@ -34,16 +36,19 @@ public:
     bool boolean(const char* key) const;
     Timestamp time(const char* key) const;
     Digest digest(const char* key) const;
-    const Json& array(const char* key) const;
+    std::vector<JsonValue> array(const char* key) const;
     Fields object(const char* key) const;
+    // All of it, for passing it on.
+    Json json() const;
 
 private:
-    const Json& member(const char* key) const;
+    JsonValue member(const char* key) const;
+    std::string_view view(const char* key) const;
 
-    const Json& object_;
+    JsonValue object_;
 };
 
 // The JSON object in `line`. Throws BadField.
-Json parse_object(std::string_view line);
+Fields parse_object(std::string_view line);
 
 }  // namespace hot_backup

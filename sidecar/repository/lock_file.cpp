@@ -18,8 +18,7 @@ std::string read_content(OpenFile& file) {
 // Nothing when the content is not that of a lock.
 std::optional<LockHolder> parse_holder(const std::string& content) {
     try {
-        const Json json = parse_object(content);
-        const Fields fields(json);
+        const Fields fields = parse_object(content);
         const auto text_or_empty = [&](const char* key) {
             return fields.has(key) ? fields.text(key) : std::string();
         };

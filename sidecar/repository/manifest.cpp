@@ -75,10 +75,10 @@ OrderedJson to_json(const Summary& summary) {
 
 // Reading. Everything throws BadField.
 
-std::vector<Extent> parse_extents(const Json& json, PackNames& names) {
+std::vector<Extent> parse_extents(const std::vector<JsonValue>& json, PackNames& names) {
     std::vector<Extent> extents;
-    for (const Json& extent : json) {
-        extents.push_back(parse_extent(extent, names));
+    for (const JsonValue& extent : json) {
+        extents.push_back(parse_extent(Fields(extent), names));
         if (const auto problem = problem_of(extents.back()); !problem.empty()) {
             throw BadField(problem);
         }
@@ -89,7 +89,7 @@ std::vector<Extent> parse_extents(const Json& json, PackNames& names) {
 std::vector<FileList> parse_lists(const Fields& fields) {
     std::vector<FileList> lists;
     PackNames names;
-    for (const Json& json : fields.array("lists")) {
+    for (const JsonValue& json : fields.array("lists")) {
         const Fields list(json);
         lists.push_back({list.number("lines"), parse_extents(list.array("extents"), names),
                          parse_extents(list.array("copy"), names)});
@@ -103,19 +103,19 @@ std::vector<FileList> parse_lists(const Fields& fields) {
 
 std::vector<PackUse> parse_uses(const Fields& fields) {
     std::vector<PackUse> uses;
-    for (const Json& use : fields.array("uses")) {
-        if (!use.is_array() || use.size() != 2 || !use[0].is_string() ||
-            !use[1].is_number_unsigned() || !is_pack_name(use[0].get_ref<const std::string&>())) {
+    for (const JsonValue& use : fields.array("uses")) {
+        const auto pair = use.items();
+        if (pair.size() != 2 || !is_pack_name(pair[0].text().value_or("")) || !pair[1].number()) {
             throw BadField("\"uses\" names something else than packs and bytes");
         }
-        uses.push_back({use[0], use[1]});
+        uses.push_back({std::string(*pair[0].text()), *pair[1].number()});
     }
     return uses;
 }
 
 std::vector<PackSize> read_packs(const Fields& fields, std::string_view backup_id) {
     std::vector<PackSize> packs;
-    for (const Json& json : fields.array("packs")) {
+    for (const JsonValue& json : fields.array("packs")) {
         const Fields pack(json);
         packs.push_back({pack.text("name"), pack.number("bytes")});
         if (!is_pack_name(packs.back().name)) {
@@ -150,7 +150,7 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
     summary.rabbitmq_version = fields.text("rabbitmq_version");
     summary.erlang_version = fields.text("erlang_version");
     summary.plugin_version = fields.text("plugin_version");
-    for (const Json& json : fields.array("plugins")) {
+    for (const JsonValue& json : fields.array("plugins")) {
         const Fields plugin(json);
         summary.plugins.push_back({plugin.text("name"), plugin.text("version")});
     }
@@ -173,7 +173,7 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
     summary.stored_bytes = fields.number("stored_bytes");
     summary.packs = read_packs(fields, backup_id);
     if (fields.has("log")) {
-        for (const Json& event : fields.array("log")) {
+        for (const JsonValue& event : fields.array("log")) {
             summary.log.push_back(read_log_event(Fields(event)));
         }
     }
@@ -199,14 +199,13 @@ std::string summary_text(const Summary& summary) {
 }
 
 Summary parse_summary(std::string_view text, std::string_view backup_id) {
-    const Json json = parse_object(text);
-    return read_summary(Fields(json), backup_id);
+    const Fields json = parse_object(text);
+    return read_summary(json, backup_id);
 }
 
 std::optional<ManifestHead> parse_manifest_head(std::string_view line) {
     try {
-        const Json json = parse_object(line);
-        const Fields fields(json);
+        const Fields fields = parse_object(line);
         if (fields.text("format") != format) {
             return std::nullopt;
         }
@@ -265,13 +264,12 @@ Digest write_manifest(OpenFile& file, std::string_view backup_id, const Summary&
 ManifestReader::ManifestReader(FileSystem& file_system, const Path& path, std::string backup_id)
     : file_system_(&file_system), text_(file_system, path), backup_id_(std::move(backup_id)) {
     try {
-        const Json first = parse_object(read_format_line(text_, format, version_with_lists));
-        const Fields head(first);
+        const Fields head = parse_object(read_format_line(text_, format, version_with_lists));
         if (head.text("backup") != backup_id_) {
             throw BadField("it is the manifest of another backup");
         }
-        const Json second = parse_object(next_line("summary"));
-        summary_ = read_summary(Fields(second).object("summary"), backup_id_);
+        const Fields second = parse_object(next_line("summary"));
+        summary_ = read_summary(second.object("summary"), backup_id_);
         const auto version = head.number("version");
         has_lists_ = version == version_with_lists;
         if (!has_lists_ && summary_.part.has_value() != (version == version_of_part)) {
@@ -298,23 +296,17 @@ std::string ManifestReader::next_line(const char* what) {
 }
 
 void ManifestReader::read_lists() {
-    if (reader_ || !has_lists_) {
+    if (uses_ || !has_lists_) {
         return;
     }
     try {
-        const Json third = parse_object(next_line("lists of files"));
-        lists_ = parse_lists(Fields(third));
-        const Json fourth = parse_object(next_line("list of the packs that it needs"));
-        uses_ = parse_uses(Fields(fourth));
+        const Fields third = parse_object(next_line("lists of files"));
+        lists_ = parse_lists(third);
+        const Fields fourth = parse_object(next_line("list of the packs that it needs"));
+        uses_ = parse_uses(fourth);
     } catch (const BadField& bad) {
         throw text_.damaged(bad.what());
     }
-    const Path packs = path().parent_path().parent_path() / "packs";
-    reader_.emplace(
-        [file_system = file_system_, packs](const std::string& name) {
-            return PackReader(*file_system, packs / (name + ".pack"), name);
-        },
-        lists_, backup_id_);
 }
 
 const std::vector<FileList>& ManifestReader::lists() {
@@ -325,7 +317,7 @@ const std::vector<FileList>& ManifestReader::lists() {
 std::vector<PackUse> ManifestReader::uses() {
     read_lists();
     if (has_lists_) {
-        return uses_;
+        return *uses_;
     }
     std::map<std::string, std::uint64_t> bytes;
     while (const auto entry = next_file()) {
@@ -337,6 +329,14 @@ std::vector<PackUse> ManifestReader::uses() {
 }
 
 std::optional<ListedFile> ManifestReader::read_file() {
+    if (has_lists_ && !reader_) {
+        const Path packs = path().parent_path().parent_path() / "packs";
+        reader_.emplace(
+            [file_system = file_system_, packs](const std::string& name) {
+                return PackReader(*file_system, packs / (name + ".pack"), name);
+            },
+            lists_, backup_id_);
+    }
     if (has_lists_) {
         return reader_->next();
     }

@@ -183,7 +183,7 @@ private:
     Summary summary_;
     bool has_lists_ = false;
     std::vector<FileList> lists_;
-    std::vector<PackUse> uses_;
+    std::optional<std::vector<PackUse>> uses_;
     std::optional<FileListsReader> reader_;
     PackNames names_;
     std::string last_path_;

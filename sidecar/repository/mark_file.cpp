@@ -1,7 +1,5 @@
 #include "sidecar/repository/mark_file.hpp"
 
-#include "sidecar/repository/json_fields.hpp"
-
 #include <thread>
 
 namespace hot_backup {
@@ -82,16 +80,15 @@ void write_mark(const Repository& repository, const MarksLock& /*held*/, std::st
     file_system.sync_directory(repository.marks());
 }
 
-std::vector<Json> read_mark(const Repository& repository, std::string_view backup_id,
-                            std::string_view mark) {
+std::vector<Fields> read_mark(const Repository& repository, std::string_view backup_id,
+                              std::string_view mark) {
     SealedTextReader text(repository.file_system(), mark_path(repository, backup_id, mark));
     try {
-        const Json first = parse_object(read_format_line(text, mark_format, mark_version));
-        const Fields header(first);
+        const Fields header = parse_object(read_format_line(text, mark_format, mark_version));
         if (header.text("backup") != backup_id || header.text("mark") != mark) {
             throw BadField("it is the mark of another backup, or another mark");
         }
-        std::vector<Json> lines;
+        std::vector<Fields> lines;
         while (const auto line = text.next_line()) {
             lines.push_back(parse_object(*line));
         }

@@ -2,7 +2,7 @@
 // backup_log.hpp.
 #pragma once
 
-#include "sidecar/json.hpp"
+#include "sidecar/repository/json_fields.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <chrono>
@@ -40,7 +40,7 @@ void write_mark(const Repository& repository, const MarksLock& lock, std::string
                 std::string_view mark, const std::vector<OrderedJson>& lines);
 // The lines of a mark, at least one. Error not_found: there is none; damaged, failed: it cannot be
 // read.
-std::vector<Json> read_mark(const Repository& repository, std::string_view backup_id,
-                            std::string_view mark);
+std::vector<Fields> read_mark(const Repository& repository, std::string_view backup_id,
+                              std::string_view mark);
 
 }  // namespace hot_backup

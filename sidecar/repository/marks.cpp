@@ -39,7 +39,7 @@ std::optional<Protection> read_protection(const Repository& repository,
                                           std::string_view backup_id) {
     try {
         const auto lines = read_mark(repository, backup_id, protected_mark);
-        const Fields fields(lines.front());
+        const Fields& fields = lines.front();
         return Protection{fields.time("when"), fields.has("reason") ? fields.text("reason") : ""};
     } catch (const SystemError& error) {
         if (error.code() != ErrorCode::not_found) {
@@ -86,7 +86,7 @@ std::optional<Check> read_check(const Repository& repository, std::string_view b
             return std::nullopt;
         }
         const auto lines = read_mark(repository, backup_id, words_of(kind).mark);
-        return check_of(Fields(lines.front()), kind);
+        return check_of(lines.front(), kind);
     } catch (const std::runtime_error&) {
         return std::nullopt;  // it cannot be read
     }
@@ -161,10 +161,13 @@ void record_check(const Repository& repository, std::string_view backup_id, Chec
 std::vector<Json> read_findings(const Repository& repository, std::string_view backup_id,
                                 CheckKind kind) {
     try {
-        auto lines = read_mark(repository, backup_id, words_of(kind).mark);
-        check_of(Fields(lines.front()), kind);
-        lines.erase(lines.begin());
-        return lines;
+        const auto lines = read_mark(repository, backup_id, words_of(kind).mark);
+        check_of(lines.front(), kind);
+        std::vector<Json> findings;
+        for (auto line = lines.begin() + 1; line != lines.end(); ++line) {
+            findings.push_back(line->json());
+        }
+        return findings;
     } catch (const std::runtime_error&) {
         return {};
     }

@@ -69,9 +69,8 @@ struct Description {
 Description read_description(FileSystem& file_system, const Path& directory) {
     SealedTextReader reader(file_system, description_path(directory));
     try {
-        const Json json =
+        const Fields fields =
             parse_object(read_format_line(reader, format, encrypted_repository_version));
-        const Fields fields(json);
         const bool encrypted = fields.number("version") == encrypted_repository_version;
         if (encrypted && fields.text("encryption") != encryption_name) {
             throw BadField("\"encryption\" is none that there is");

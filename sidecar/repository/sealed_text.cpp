@@ -57,6 +57,11 @@ void SealedTextWriter::flush() {
 
 SealedTextReader::SealedTextReader(FileSystem& file_system, const Path& path)
     : path_(path), file_(file_system.open(path)) {
+    // Most are short, and one call reads all of them.
+    if (const auto whole = size(); whole <= buffer_size) {
+        memory_ = read_text(0, whole);
+        file_.reset();
+    }
     check_seal();
 }
 
@@ -155,8 +160,7 @@ std::string_view read_format_line(SealedTextReader& reader, std::string_view for
         throw reader.damaged("it is empty");
     }
     try {
-        const Json json = parse_object(*line);
-        const Fields fields(json);
+        const Fields fields = parse_object(*line);
         if (fields.text("format") != format) {
             throw reader.damaged("it is a \"" + fields.text("format") + "\", not a \"" +
                                  std::string(format) + '"');

@@ -43,13 +43,13 @@ MetadataSummary read_metadata(const Fields& fields) {
     metadata.activation_us = fields.number("activation_us");
     metadata.messages = fields.number("messages");
     metadata.items = fields.number("items");
-    for (const Json& table : fields.array("tables")) {
-        if (!table.is_string()) {
+    for (const JsonValue& table : fields.array("tables")) {
+        if (!table.text()) {
             throw BadField("the name of a table is not a string");
         }
-        metadata.tables.push_back(table.get<std::string>());
+        metadata.tables.emplace_back(*table.text());
     }
-    for (const Json& table : fields.array("skipped")) {
+    for (const JsonValue& table : fields.array("skipped")) {
         const Fields skipped(table);
         metadata.skipped.push_back({skipped.text("table"), skipped.text("reason")});
     }

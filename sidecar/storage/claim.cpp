@@ -42,8 +42,7 @@ std::string describe_owner() {
 // Whether a process of this machine made the claim, and has ended.
 bool has_owner_ended(const std::string& content) {
     try {
-        const Json json = parse_object(content);
-        const Fields fields(json);
+        const Fields fields = parse_object(content);
         const auto space = fields.text("process_space");
         return !space.empty() && space == process_space(this_process()) &&
                process_start_of(static_cast<std::int64_t>(fields.number("pid"))) !=

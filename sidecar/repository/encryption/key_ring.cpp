@@ -32,7 +32,7 @@ std::string to_hex(std::string_view bytes) {
 
 std::string bytes_field(const Fields& fields, const char* key, std::size_t size) {
     constexpr std::string_view digits = "0123456789abcdef";
-    const std::string& text = fields.text(key);
+    const std::string text = fields.text(key);
     if (text.size() != 2 * size ||
         text.find_first_not_of(digits.data(), 0, digits.size()) != std::string::npos) {
         throw BadField("\"" + std::string(key) + "\" has not " + std::to_string(2 * size) +
@@ -82,8 +82,7 @@ PasswordRecipe recipe_of(const Fields& fields) {
     return recipe;
 }
 
-RingKey ring_key_of(const Json& json) {
-    const Fields fields(json);
+RingKey ring_key_of(const Fields& fields) {
     RingKey key;
     key.name = fields.text("key");
     key.created = fields.time("created");
@@ -94,7 +93,7 @@ RingKey ring_key_of(const Json& json) {
     if (fields.has("scrypt")) {
         key.password = recipe_of(fields.object("scrypt"));
     }
-    for (const Json& item : fields.array("masters")) {
+    for (const JsonValue& item : fields.array("masters")) {
         const Fields master(item);
         key.masters.push_back(
             {static_cast<std::uint32_t>(master.number("master", UINT32_MAX)),
@@ -149,8 +148,8 @@ KeyRing KeyRing::read(FileSystem& file_system, const Path& file) {
     SealedTextReader reader(file_system, file);
     KeyRing ring;
     try {
-        const Json head = parse_object(read_format_line(reader, ring_format, ring_version));
-        ring.change_ = Fields(head).number("change");
+        const Fields head = parse_object(read_format_line(reader, ring_format, ring_version));
+        ring.change_ = head.number("change");
         while (const auto line = reader.next_line()) {
             ring.keys_.push_back(ring_key_of(parse_object(*line)));
         }

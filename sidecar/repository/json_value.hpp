@@ -1,0 +1,43 @@
+// A line of JSON, read in place. A backup reads a line for each file of the one before it, and
+// `list` several for each backup: building nlohmann's tree of them would take half of their time.
+//
+// This finds where values begin and end. Whatever is more than plain ASCII or a whole number,
+// nlohmann/json checks and decodes.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+namespace hot_backup {
+
+// Keeps its line alive. Each getter has nothing for a value of another type.
+class JsonValue {
+public:
+    // Nothing when it is no JSON, or nested more than 64 deep.
+    static std::optional<JsonValue> parse(std::string_view line);
+
+    // As it is written.
+    std::string_view source() const;
+    bool is_object() const { return source().front() == '{'; }
+    bool is_array() const { return source().front() == '['; }
+
+    std::optional<std::string_view> text() const;
+    std::optional<std::uint64_t> number() const;
+    std::optional<std::int64_t> signed_number() const;
+    std::vector<JsonValue> items() const;
+    // The last one, where an object has several of that name.
+    std::optional<JsonValue> member(std::string_view key) const;
+
+private:
+    class Line;
+    JsonValue(std::shared_ptr<const Line> line, std::size_t index)
+        : line_(std::move(line)), index_(index) {}
+
+    std::shared_ptr<const Line> line_;
+    std::size_t index_;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,72 @@
+// Lines of JSON, damaged at random: JsonValue reads just what nlohmann/json does.
+#include "sidecar/repository/json_value.hpp"
+#include "sidecar/json.hpp"
+
+#include <catch2/catch.hpp>
+#include <random>
+
+namespace json_value_cases {
+
+using namespace hot_backup;
+
+bool is_same(const JsonValue& ours, const Json& theirs) {
+    const auto items = ours.items();
+    if (theirs.is_array()) {
+        return ours.is_array() &&
+               std::equal(items.begin(), items.end(), theirs.begin(), theirs.end(), is_same);
+    }
+    if (theirs.is_object()) {
+        for (const auto& [key, value] : theirs.items()) {
+            if (!ours.member(key) || !is_same(*ours.member(key), value)) {
+                return false;
+            }
+        }
+        return ours.is_object() && items.empty() && !ours.member("no such key");
+    }
+    if (theirs.is_string()) {
+        return ours.text() == theirs.get<std::string>() && !ours.number();
+    }
+    if (theirs.is_number_unsigned()) {
+        return ours.number() == theirs.get<std::uint64_t>() && !ours.text();
+    }
+    if (theirs.is_number_integer()) {
+        return ours.signed_number() == theirs.get<std::int64_t>() && !ours.number();
+    }
+    return Json::parse(ours.source()) == theirs && !ours.number() && !ours.signed_number();
+}
+
+TEST_CASE("a line is read as nlohmann/json reads it, or refused by both") {
+    const std::vector<std::string> lines{
+        R"({"file":"data/ü\n\"\\\u00e4\ud83d\ude00","a":1,"\u0061":[{},[]]})",
+        R"( [0, -0, 10, -9223372036854775808, 18446744073709551615, 1.5e+30] )",
+        R"({"":null,"b":{"c":true,"d":false},"e":""})"};
+    const std::string signs = "{}[]:,\"\\ \t\n019-+.eEu";
+    std::mt19937 random(1);
+    unsigned accepted = 0;
+    for (unsigned round = 0; round < 30'000; ++round) {
+        std::string line = lines[round % lines.size()];
+        for (auto changes = random() % 4; changes > 0; --changes) {
+            // No zero byte: nlohmann/json takes it for the end.
+            const char sign = random() % 4 == 0 ? static_cast<char>(1 + random() % 255)
+                                                : signs[random() % signs.size()];
+            line.replace(random() % (line.size() + 1),
+                         random() % 20 == 0 ? line.size() : random() % 2, random() % 2, sign);
+        }
+        const auto ours = JsonValue::parse(line);
+        const auto theirs = Json::parse(line, nullptr, false);
+        if (ours ? theirs.is_discarded() || !is_same(*ours, theirs) : !theirs.is_discarded()) {
+            FAIL(line);
+        }
+        accepted += ours ? 1U : 0U;
+    }
+    CHECK(accepted > 10'000);
+    CHECK(accepted < 20'000);
+}
+
+TEST_CASE("endless nesting and zero bytes are refused") {
+    CHECK_FALSE(JsonValue::parse(std::string(100'000, '[') + std::string(100'000, ']')));
+    CHECK_FALSE(JsonValue::parse(std::string_view("{}\0", 3)));
+    CHECK_FALSE(JsonValue::parse(std::string_view("\"\0\"", 3)));
+}
+
+}  // namespace json_value_cases
