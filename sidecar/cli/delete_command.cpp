@@ -1,5 +1,6 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/writer_lock.hpp"
+#include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/storage/storage.hpp"
@@ -12,10 +13,8 @@ namespace {
 
 // Also what is no backup yet, and may never be one: parts in doubt, by the ID of the whole.
 std::string resolve_for_deletion(const Repository& repository, const std::string& text) {
-    const auto doubtful = repository.in_doubt();
-    const bool in_doubt = std::any_of(doubtful.begin(), doubtful.end(), [&](const PartHere& part) {
-        return part.cluster_backup == text;
-    });
+    const bool in_doubt =
+        is_backup_id(text) && !repository.has_backup(text) && !repository.parts_here(text).empty();
     return in_doubt ? text : repository.resolve(text);
 }
 

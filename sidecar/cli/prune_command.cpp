@@ -51,8 +51,13 @@ void read(const Repository& repository, Candidate& candidate) {
         backup.node += (&missing == &manifest.missing.front() ? " without " : ", ") + missing.node;
     }
     backup.instant = manifest.summary.instant;
-    for (const auto& part : repository.parts_here(backup.id)) {
-        candidate.pack_bytes += bytes_of(repository.read_manifest(part).summary().packs);
+    for (const auto& part : manifest.parts) {
+        const bool is_here = part.repository == repository.id()
+                                 ? repository.has_manifest(part.backup)
+                                 : repository.has_part(part);
+        if (is_here) {
+            candidate.pack_bytes += bytes_of(repository.read_manifest(part.backup).summary().packs);
+        }
     }
 }
 

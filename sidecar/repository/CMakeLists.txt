@@ -19,6 +19,7 @@ add_library(hot_backup_repository STATIC
     archive.cpp
     backup_log.cpp
     backup_writer.cpp
+    byte_ranges.cpp
     checksum.cpp
     cluster_manifest.cpp
     cluster_parts.cpp

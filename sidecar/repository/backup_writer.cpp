@@ -1,5 +1,6 @@
 #include "sidecar/repository/backup_writer.hpp"
 
+#include "sidecar/repository/byte_ranges.hpp"
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/json_fields.hpp"
 #include "sidecar/repository/object_lock.hpp"
@@ -21,15 +22,16 @@ std::string choose_id(const Repository& repository, const Lock& lock, Timestamp 
     }
     std::string id;
     lock.exclusively([&] {
-        repository.sweep(lock);
+        // Leases first: who gives one up meanwhile has published its manifest by then.
+        const std::string chosen = lock.last_chosen_by_others();
+        const std::string last = repository.sweep(lock).last_id;
         if (!cluster_backup.empty() && repository.has_backup(cluster_backup)) {
             throw Error(ErrorCode::failed,
                         "repository " + repository.directory().string() +
                             " has a backup with the ID of the cluster backup, " + cluster_backup,
                         "Make the backup again: it gets another ID.");
         }
-        id = next_backup_id(started, std::max({repository.last_id(), cluster_backup,
-                                               lock.last_chosen_by_others()}));
+        id = next_backup_id(started, std::max({last, cluster_backup, chosen}));
         lock.choose(id);
     });
     return id;
@@ -256,6 +258,7 @@ Summary BackupWriter::publish(Summary summary, Timestamp finished,
     lock_.throw_unless_held();
     write_lists(after_sync);
     packs_.finish(after_sync);
+    give_back_unnamed(after_sync);
     summary.finished = finished;
     fill_in(summary);
     write_manifest(summary);
@@ -340,24 +343,52 @@ void BackupWriter::write_lists(const std::function<void()>& after_sync) {
     lists_.push_back(std::move(list));
 }
 
+void BackupWriter::for_each_extent(const std::function<void(const Extent&)>& take) const {
+    for (const FileEntry& entry : files_) {
+        std::ranges::for_each(entry.extents, std::cref(take));
+    }
+    for (const FileList& list : lists_) {
+        std::ranges::for_each(list.extents, std::cref(take));
+        std::ranges::for_each(list.copy, std::cref(take));
+    }
+}
+
+// What a later pass has copied again, or the node has deleted meanwhile.
+void BackupWriter::give_back_unnamed(const std::function<void()>& after_each) const {
+    constexpr std::uint64_t disk_block = 4096;
+    RangesByPack named;
+    for_each_extent([&](const Extent& extent) {
+        if (backup_of_pack(extent.pack.text()) != id_) {
+            return;
+        }
+        auto& ranges = named[extent.pack];
+        if (ranges.empty() || ranges.back().offset + ranges.back().size != extent.offset) {
+            ranges.push_back({extent.offset, 0});
+        }
+        ranges.back().size += extent.stored_size();
+    });
+    for (const PackSize& pack : packs_.packs()) {
+        auto gaps = gaps_between(joined(std::move(named[pack.name])), pack_header_size, pack.bytes);
+        std::erase_if(gaps, [](const ByteRange& gap) { return gap.size < disk_block; });
+        if (!gaps.empty()) {
+            lock_.throw_unless_held();
+            file_system_.give_back(repository_.pack_path(pack.name), gaps);
+            after_each();
+        }
+    }
+}
+
 std::vector<PackUse> BackupWriter::uses() const {
     std::map<std::string, std::uint64_t> bytes;
     std::uint64_t* of_pack = nullptr;
     PackName pack;
-    const auto add = [&](const Extent& extent) {
+    for_each_extent([&](const Extent& extent) {
         if (of_pack == nullptr || extent.pack != pack) {
             pack = extent.pack;
             of_pack = &bytes[pack];
         }
         *of_pack += extent.stored_size();
-    };
-    for (const FileEntry& entry : files_) {
-        std::ranges::for_each(entry.extents, add);
-    }
-    for (const FileList& list : lists_) {
-        std::ranges::for_each(list.extents, add);
-        std::ranges::for_each(list.copy, add);
-    }
+    });
     return uses_of(bytes);
 }
 
@@ -374,7 +405,7 @@ void BackupWriter::read_back() const {
     try {
         ManifestReader manifest(file_system_, temporary_manifest(), id_);
         auto lists = manifest.lists();
-        if (!lists.empty()) {
+        if (!lists.empty() && backup_of_pack(lists.back().extents.front().pack.text()) == id_) {
             lists.erase(lists.begin(), lists.end() - 1);
             FileListsReader files(open_pack, std::move(lists), id_);
             while (files.next()) {

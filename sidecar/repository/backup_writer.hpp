@@ -104,7 +104,7 @@ public:
     // stored out of order, or again and again: add_entry() names the extents that count. May be
     // called by several threads at once, as long as none uses another function and no FileWriter is
     // open: they hash and compress side by side, the pack is written by one at a time. What is
-    // stored and never named stays in the pack, unused.
+    // stored and never named becomes a hole in the pack.
     Extent store(std::string_view bytes);
     // A file of extents that store() returned or an earlier backup has, a directory or a symbolic
     // link. Errors as of add_file(), and when the format does not allow it: problem_of().
@@ -137,6 +137,8 @@ private:
     void check_kind(const Summary& summary) const;
     void fill_in(Summary& summary) const;
     void write_lists(const std::function<void()>& after_sync);
+    void for_each_extent(const std::function<void(const Extent&)>& take) const;
+    void give_back_unnamed(const std::function<void()>& after_each) const;
     std::vector<PackUse> uses() const;
     void write_manifest(const Summary& summary);
     // Only a manifest that this program can read is published.

@@ -33,13 +33,6 @@ std::optional<Sealed> sealed_at(const Repository& repository, const Path& path) 
     return sealed;
 }
 
-std::string whole_text(FileSystem& file_system, const Path& path) {
-    const auto file = file_system.open(path);
-    std::string text(file->status().size, '\0');
-    text.resize(file->read_at(0, text));
-    return text;
-}
-
 // What fails here is the source's: it is read, and nothing else is done.
 template <class Read>
 auto from_source(Read&& read) {
@@ -129,7 +122,7 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
         std::optional<std::string> cluster;
         if (source_.has_cluster(backup_id)) {
             cluster = from_source(
-                [&] { return whole_text(source_.file_system(), source_.cluster_path(backup_id)); });
+                [&] { return read_whole(source_.file_system(), source_.cluster_path(backup_id)); });
         }
         const auto manifests =
             cluster ? choose_parts(backup_id, *cluster) : choose_manifest(backup_id);
@@ -361,7 +354,7 @@ void BackupCopy::copy_marks(const std::string& backup_id) const {
         }
         std::string text;
         try {
-            text = whole_text(source_.file_system(), source_.marks() / name);
+            text = read_whole(source_.file_system(), source_.marks() / name);
         } catch (const Error&) {
             continue;  // removed meanwhile, or unreadable: the backup is worth having without it
         }

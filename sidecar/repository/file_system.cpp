@@ -428,6 +428,13 @@ std::uint64_t FileSystem::used(const Path& directory) {
     return bytes;
 }
 
+std::string read_whole(FileSystem& file_system, const Path& path) {
+    const auto file = file_system.open(path);
+    std::string text(file->status().size, '\0');
+    text.resize(file->read_at(0, text));
+    return text;
+}
+
 bool is_within(std::string_view path, std::string_view directory) {
     return path.starts_with(directory) &&
            (path.size() == directory.size() || path[directory.size()] == '/' || directory == "/");

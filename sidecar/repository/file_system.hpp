@@ -159,6 +159,9 @@ public:
     virtual std::chrono::sys_seconds retained_until(const Path& /*path*/) { return {}; }
 };
 
+// All of a small file.
+std::string read_whole(FileSystem& file_system, const Path& path);
+
 // The real one. It has no state.
 FileSystem& posix_file_system();
 

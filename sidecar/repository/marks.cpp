@@ -187,10 +187,10 @@ std::vector<std::string> list_marks(const Repository& repository, std::string_vi
 void sweep_marks(const Repository& repository, const std::vector<std::string>& backup_ids) {
     std::vector<std::string> stray = list_directory(repository);
     std::erase_if(stray, [&](const std::string& name) {
-        const auto id = name.substr(0, name.find('Z') + 1);
+        const auto id = std::string_view(name).substr(0, name.find('Z') + 1);
         const bool left_over = name.ends_with(unfinished_mark) ||
                                !std::binary_search(backup_ids.begin(), backup_ids.end(), id);
-        return !is_backup_id(id) || !left_over;
+        return !left_over || !is_backup_id(id);
     });
     if (stray.empty()) {
         return;

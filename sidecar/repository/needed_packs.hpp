@@ -5,6 +5,7 @@
 // one on: that one is asked, and no other. Where a node has more than one history, all are.
 #pragma once
 
+#include "sidecar/repository/byte_ranges.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <map>
@@ -18,41 +19,34 @@ class NeededPacks {
 public:
     enum class Answer { no, yes, unknown };  // unknown: a manifest that cannot be read may need it
 
-    explicit NeededPacks(const Repository& repository);
+    // `manifests`: all that there are, the oldest first.
+    NeededPacks(const Repository& repository, std::vector<std::string> manifests);
 
     Answer ask(const std::string& pack);
-    // Those that were asked and need something of it, and how many bytes.
-    std::map<std::string, std::uint64_t> users_of(const std::string& pack);
-    // The backup or part of the node right before or after this ID; empty: none.
-    std::string before(std::string_view id, const std::string& node) const;
-    std::string after(std::string_view id, const std::string& node) const;
-
-    // Those of the node that may need what a backup between these two did: they themselves, and
-    // where the node has more than one history, all others, too.
-    std::vector<std::string> concerned(const std::string& before, const std::string& after,
-                                       const std::string& node) const;
-
-    bool all_readable() const noexcept { return unreadable_ == 0; }
+    // No less than this is needed of it; with one history exactly this.
+    std::uint64_t bytes_of(const std::string& pack);
+    // What is needed of these packs, joined(). Without those of which nobody can tell.
+    RangesByPack ranges_of(const std::vector<std::string>& packs);
 
 private:
-    struct Manifest {
-        std::string id;
-        std::string node;  // empty: it cannot be read
-    };
-    // The first one after this ID of each node, and all that cannot be read; of several histories
-    // all after it.
-    const std::vector<std::string>& next_of_each(std::string_view id);
+    using Ids = std::vector<std::string>;
+    using Uses = std::map<std::string, std::uint64_t>;
+
+    Ids::const_iterator first_after(const std::string& pack) const;
+    // The first manifest after the pack's own of each node, and all that cannot be read; of
+    // several histories all after it.
+    const Ids& next_of_each(const std::string& pack);
     // Null: it cannot be read.
-    const std::map<std::string, std::uint64_t>* uses_of(const std::string& id);
+    const Uses* uses_of(const std::string& id);
 
     const Repository& repository_;
-    std::vector<Manifest> manifests_;  // oldest first
-    std::set<std::string> nodes_;
-    std::size_t unreadable_ = 0;
-    bool one_history_ = true;
-    // What was asked once, by the place in manifests_ and by ID.
-    std::map<std::ptrdiff_t, std::vector<std::string>> next_;
-    std::map<std::string, std::optional<std::map<std::string, std::uint64_t>>> uses_;
+    const Ids manifests_;
+    const bool one_history_;
+    // The rest is read when it is first needed.
+    std::vector<std::string> nodes_;  // of each manifest; empty where it cannot be read
+    std::set<std::string> all_nodes_;
+    std::map<Ids::const_iterator, Ids> next_;
+    std::map<std::string, std::optional<Uses>> uses_;
 };
 
 }  // namespace hot_backup

@@ -62,6 +62,9 @@ struct PartHere {
     bool operator==(const PartHere&) const = default;
 };
 
+// The IDs of parts, oldest first, by the ID of their cluster backup.
+using PartsByCluster = std::map<std::string, std::vector<std::string>>;
+
 class Repository {
 public:
     // Error not_found: nothing there, or an empty directory. Error failed: something else is there,
@@ -105,6 +108,8 @@ public:
     std::string resolve(std::string_view text) const;
     // Whether the backup, of a node or of a cluster, or the part is there, readable or not.
     bool has_backup(std::string_view backup_id) const;
+    // The same without backups of clusters.
+    bool has_manifest(std::string_view backup_id) const;
     // The Error not_found for a backup that is not there.
     Error no_such_backup(std::string_view text) const;
     // The same for one that went away while it was "verified", "read".
@@ -127,6 +132,8 @@ public:
     // The IDs of those parts of a cluster backup that have a manifest here, in doubt or not, oldest
     // first.
     std::vector<std::string> parts_here(std::string_view cluster_id) const;
+    // The same of all cluster backups, at the price of one: both look into every manifest.
+    PartsByCluster parts_by_cluster() const;
     // Whether just this part is here: its manifest has the named length and digest.
     bool has_part(const ClusterPart& part) const;
     // The ID of the cluster backup that the manifest is of a part of. Nothing when it is of a
@@ -148,25 +155,17 @@ public:
     // As it is now.
     unsigned version() const;
 
-    // The highest ID that a backup, a part or a pack here has; empty when there is none.
-    std::string last_id() const;
-
     struct Swept {
-        std::uint64_t packs = 0;  // removed
-        std::uint64_t bytes = 0;  // their length
-        std::uint64_t kept =
-            0;  // packs kept only because a manifest that cannot be read may name them
+        std::uint64_t packs = 0;   // removed
+        std::uint64_t bytes = 0;   // their length
+        std::uint64_t kept = 0;    // only because a manifest that cannot be read may name them
+        std::string last_id = {};  // the highest of a backup, a part or a pack that is left
     };
     // Removes what unfinished backups left: temporary files, and packs and marks of no backup.
     // Parts in doubt stay, and what others of the lock's group write. Error locked, here and below:
     // the lock was lost, and what is left stays.
     Swept sweep(const Lock& lock) const;
-    // Takes the manifest of a backup away, readable or not: it is no backup any more, and sweep()
-    // removes the rest. Of a cluster backup also the manifests of its parts here, in doubt or not.
-    // False, and nothing is done, when it is protected. Error not_found: there is no such backup;
-    // failed: it is a part of a cluster backup that is there.
-    bool withdraw(const Lock& lock, std::string_view backup_id) const;
-    // Deletes a backup: withdraw() and sweep(). Error kept: it is protected.
+    // Deletes a backup, by a Removal. Error kept: it is protected.
     Swept remove(const Lock& lock, std::string_view backup_id) const;
     // Removes the parts in doubt of a cluster backup that is known to have failed. Error failed:
     // its manifest is here, so it has not.
@@ -178,14 +177,11 @@ private:
 
     // The newest backup. Error not_found: there is none.
     std::string latest() const;
-    bool has_manifest(std::string_view backup_id) const;
     // publish_cluster() after all is checked but what is there already.
     void write_cluster(const Lock& lock, std::string_view cluster_id, std::string_view text) const;
     std::optional<ManifestHead> read_manifest_head(std::string_view backup_id) const;
     // Whether the manifest of this cluster backup says that it is a part.
     bool is_named_by_cluster(std::string_view backup_id, std::string_view cluster_id) const;
-    // But for those of IDs above `spared`, if that is one.
-    void remove_temporaries(std::string_view spared) const;
 
     void unlock(const KeySource& keys);
 

@@ -2,6 +2,7 @@
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/repository/parallel.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <algorithm>
@@ -15,13 +16,6 @@ Error not_published(std::string_view cluster_id, const std::string& reason,
                     const std::string& hint) {
     return {ErrorCode::failed,
             "cluster backup " + std::string(cluster_id) + " is not published: " + reason, hint};
-}
-
-std::string read_whole(FileSystem& file_system, const Path& path) {
-    const auto file = file_system.open(path);
-    std::string text(file->status().size, '\0');
-    text.resize(file->read_at(0, text));
-    return text;
 }
 
 }  // namespace
@@ -117,18 +111,33 @@ std::vector<std::string> Repository::parts_here(std::string_view cluster_id) con
     if (has_manifest(cluster_id)) {
         return {};  // an ID is of a node's backup or of a cluster's
     }
-    auto ids = list_manifests();
-    std::erase_if(ids, [&](const std::string& id) { return cluster_of(id) != cluster_id; });
-    return ids;
+    return parts_by_cluster()[std::string(cluster_id)];
+}
+
+PartsByCluster Repository::parts_by_cluster() const {
+    const auto ids = list_manifests();
+    std::vector<std::optional<std::string>> wholes(ids.size());
+    for_each_index(ids.size(), file_system_->reads_at_once(),
+                   [&](std::size_t index) { wholes[index] = cluster_of(ids[index]); });
+    PartsByCluster parts;
+    for (std::size_t index = 0; index < ids.size(); ++index) {
+        if (wholes[index]) {
+            parts[*wholes[index]].push_back(ids[index]);
+        }
+    }
+    return parts;
 }
 
 std::vector<PartHere> Repository::in_doubt() const {
     std::vector<PartHere> parts;
-    for (const std::string& id : list_manifests()) {
-        if (auto cluster_id = cluster_of(id); cluster_id && !has_cluster(*cluster_id)) {
-            parts.push_back({id, std::move(*cluster_id)});
+    for (const auto& [cluster_id, ids] : parts_by_cluster()) {
+        if (!has_cluster(cluster_id)) {
+            for (const std::string& id : ids) {
+                parts.push_back({id, cluster_id});
+            }
         }
     }
+    std::ranges::sort(parts, {}, &PartHere::backup);
     return parts;
 }
 

@@ -2,6 +2,7 @@
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/names.hpp"
+#include "sidecar/repository/needed_packs.hpp"
 #include "sidecar/repository/removal.hpp"
 #include "sidecar/repository/repository.hpp"
 
@@ -10,88 +11,63 @@
 namespace hot_backup {
 namespace {
 
-std::vector<std::string> list_packs(FileSystem& file_system, const Path& directory) {
-    auto names = list_by_suffix(file_system, directory, pack_suffix);
-    std::erase_if(names, [](const std::string& name) { return !is_pack_name(name); });
-    return names;
-}
-
 // Whether the file belongs to a part that somebody else writes: `spared` is the ID below all of
 // these, or empty.
 bool is_spared(std::string_view name, std::string_view spared) {
     return !spared.empty() && name.substr(0, spared.size()) > spared;
 }
 
-}  // namespace
-
-std::string Repository::last_id() const {
-    std::string last;
-    const auto consider = [&](const Path& directory, std::string_view suffix, auto id_of) {
-        if (!file_system_->status(directory)) {
-            return;  // no cluster backup was ever here
-        }
-        const auto names = list_by_suffix(*file_system_, directory, suffix);
-        for (auto name = names.rbegin(); name != names.rend() && *name > last; ++name) {
-            if (const std::string_view id = id_of(*name); is_backup_id(id)) {
-                last = std::max(last, std::string(id));
-                return;
+// Removes temporary files, and returns the names of those with the suffix, without it. One listing
+// serves both: a directory may have tens of thousands.
+std::vector<std::string> tidy(FileSystem& file_system, const Path& directory,
+                              std::string_view suffix, std::string_view spared) {
+    const auto is_ours = suffix == pack_suffix ? is_pack_name : is_backup_id;
+    std::vector<std::string> stems;
+    for (std::string& name : file_system.list(directory)) {
+        if (name.ends_with(temporary_suffix) && !is_spared(name, spared)) {
+            file_system.remove(directory / name);
+        } else if (name.ends_with(suffix)) {
+            name.resize(name.size() - suffix.size());
+            if (is_ours(name)) {
+                stems.push_back(std::move(name));
             }
         }
-    };
-    const auto itself = [](const std::string& name) -> std::string_view { return name; };
-    consider(manifests(), manifest_suffix, itself);
-    consider(cluster_manifests(), cluster_suffix, itself);
-    consider(packs(), pack_suffix, [](const std::string& name) {
-        return is_pack_name(name) ? backup_of_pack(name) : std::string_view();
-    });
-    return last;
-}
-
-void Repository::remove_temporaries(std::string_view spared) const {
-    for (const Path& directory : {manifests(), cluster_manifests(), packs()}) {
-        if (!file_system_->status(directory)) {
-            continue;  // no cluster backup was ever here
-        }
-        for (const auto& stem : list_by_suffix(*file_system_, directory, temporary_suffix)) {
-            if (!is_spared(stem, spared)) {
-                file_system_->remove(directory / (stem + std::string(temporary_suffix)));
-            }
-        }
-        // No manifest that was removed may come back after a power cut when its packs are gone.
-        file_system_->sync_directory(directory);
     }
+    // No manifest that was removed may come back after a power cut when its packs are gone.
+    file_system.sync_directory(directory);
+    return stems;
 }
+
+}  // namespace
 
 Repository::Swept Repository::sweep(const Lock& lock) const {
     lock.throw_unless_held();
     const std::string spared = lock.begin_of_others();
-    remove_temporaries(spared);
+    const auto ids = tidy(*file_system_, manifests(), manifest_suffix, spared);
+    const auto of_clusters = file_system_->status(cluster_manifests())
+                                 ? tidy(*file_system_, cluster_manifests(), cluster_suffix, spared)
+                                 : std::vector<std::string>();
+    const auto names = tidy(*file_system_, packs(), pack_suffix, spared);
     if (spared.empty()) {
         file_system_->forget_unfinished(directory_);
     }
+    std::vector<std::string> all;
+    std::ranges::merge(ids, of_clusters, std::back_inserter(all));
+    sweep_marks(*this, all);
 
-    const std::vector<std::string> ids = list_manifests();
-    auto marked = clusters();
-    marked.insert(marked.end(), ids.begin(), ids.end());
-    std::sort(marked.begin(), marked.end());
-    sweep_marks(*this, marked);
-    // The packs whose own backup is gone: deleted, or never published.
-    std::set<std::string> orphans;
-    for (std::string& name : list_packs(*file_system_, packs())) {
-        if (!is_spared(name, spared) &&
-            !std::binary_search(ids.begin(), ids.end(), backup_of_pack(name), std::less<>())) {
-            orphans.insert(std::move(name));
-        }
-    }
-    Swept swept;
-    if (orphans.empty()) {
-        return swept;
-    }
-    NeededPacks needed(*this);
-    for (const std::string& name : orphans) {
-        const auto answer = needed.ask(name);
+    Swept swept{.last_id = all.empty() ? "" : all.back()};
+    NeededPacks needed(*this, ids);
+    for (const std::string& name : names) {
+        const auto owner = backup_of_pack(name);
+        const auto answer =
+            is_spared(name, spared) || std::binary_search(ids.begin(), ids.end(), owner)
+                ? NeededPacks::Answer::yes
+                : needed.ask(name);
         if (answer != NeededPacks::Answer::no) {
             swept.kept += answer == NeededPacks::Answer::unknown ? 1U : 0U;
+            if (owner > swept.last_id) {
+                swept.last_id = owner;
+            }
             continue;
         }
         const auto status = file_system_->status(pack_path(name));
@@ -102,35 +78,6 @@ Repository::Swept Repository::sweep(const Lock& lock) const {
         swept.bytes += status ? status->size : 0;
     }
     return swept;
-}
-
-bool Repository::withdraw(const Lock& lock, std::string_view backup_id) const {
-    // From the look at the mark until the manifest is gone, nobody protects the backup.
-    const MarksLock marks_lock(*this);
-    const auto parts = parts_here(backup_id);
-    if (!has_backup(backup_id) && parts.empty()) {
-        throw no_such_backup(backup_id);
-    }
-    if (const auto whole = cluster_of(backup_id); whole && has_cluster(*whole)) {
-        throw Error(ErrorCode::failed,
-                    std::string(backup_id) + " is a part of cluster backup " + *whole +
-                        ", and goes only with it",
-                    "Delete the whole: `rabbitmq-hot-backup delete " + *whole + "`.");
-    }
-    if (is_protected(*this, backup_id)) {
-        return false;
-    }
-    lock.throw_unless_held();
-    if (has_cluster(backup_id)) {
-        // First, and for good: what is left without its parts must not look like a backup.
-        file_system_->remove(cluster_path(backup_id));
-        file_system_->sync_directory(cluster_manifests());
-    }
-    file_system_->remove(manifest_path(backup_id));
-    for (const std::string& part : parts) {
-        file_system_->remove(manifest_path(part));
-    }
-    return true;
 }
 
 Repository::Swept Repository::remove(const Lock& lock, std::string_view backup_id) const {

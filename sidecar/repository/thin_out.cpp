@@ -2,7 +2,6 @@
 
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/repository/needed_extents.hpp"
 #include "sidecar/repository/needed_packs.hpp"
 #include "sidecar/repository/thin_pack.hpp"
 
@@ -13,48 +12,35 @@ namespace {
 
 constexpr std::uint64_t copied_at_once = std::uint64_t{1} << 20;
 
-using RangesByPack = std::map<std::string, std::vector<ByteRange>>;
-
 // The packs that are worth it, and what is needed of them.
 RangesByPack find_thin(const Repository& repository) {
-    NeededPacks needed(repository);
-    if (!needed.all_readable()) {
-        return {};  // what cannot be read may need anything
-    }
-    RangesByPack packs;
-    std::set<std::string> users;
-    for (const auto& name :
-         list_by_suffix(repository.file_system(), repository.packs(), pack_suffix)) {
-        if (!is_pack_name(name) || repository.has_backup(backup_of_pack(name))) {
-            continue;  // a backup needs most of what it made itself
-        }
-        std::uint64_t bytes = 0;
-        const auto found = needed.users_of(name);
-        for (const auto& [id, used] : found) {
-            bytes += used;
-        }
+    const auto is_worth_it = [&](const std::string& name, std::uint64_t bytes, std::size_t ranges) {
         const auto status = repository.file_system().status(repository.pack_path(name));
-        if (status && bytes > 0 && bytes < status->size / 2) {
-            packs.try_emplace(name);
-            for (const auto& [id, used] : found) {
-                users.insert(id);
-            }
-        }
-    }
-    for (const auto& id : users) {
-        auto manifest = repository.read_manifest(id);
-        read_extents(manifest, [&](const Extent& extent) {
-            if (const auto pack = packs.find(extent.pack.text()); pack != packs.end()) {
-                pack->second.push_back({extent.offset, extent.stored_size()});
-            }
-        });
-    }
+        const auto cut_down = pack_header_size + PackTable::text_size(ranges) + bytes;
+        return status && bytes > 0 && status->size > cut_down * 13 / 10;
+    };
+    const auto manifests = repository.list_manifests();
+    NeededPacks needed(repository, manifests);
+    auto names = list_by_suffix(repository.file_system(), repository.packs(), pack_suffix);
+    std::erase_if(names, [&](const std::string& name) {
+        // A backup needs most of what it made itself.
+        return !is_pack_name(name) ||
+               std::binary_search(manifests.begin(), manifests.end(), backup_of_pack(name)) ||
+               !is_worth_it(name, needed.bytes_of(name), 1);
+    });
+    auto packs = needed.ranges_of(names);
+    std::erase_if(packs, [&](const auto& pack) {
+        return !is_worth_it(pack.first, total_size(pack.second), pack.second.size());
+    });
     return packs;
 }
 
 void write_anew(const Repository& repository, const Lock& lock, const std::string& name,
                 const std::vector<ByteRange>& ranges) {
     PackReader whole = repository.open_pack(name);
+    if (!whole.header_problem().empty()) {
+        return;  // nobody knows whether it was cut down before, and so where its bytes are
+    }
     ThinPack thin(repository, name, ranges, whole.size());
     for (const ByteRange& range : ranges) {
         for (std::uint64_t done = 0; done < range.size;) {
@@ -77,10 +63,10 @@ std::uint64_t thin_out(const Repository& repository, const Lock& lock) {
         return status ? status->size : 0;
     };
     std::uint64_t bytes = 0;
-    for (auto& [name, ranges] : find_thin(repository)) {
+    for (const auto& [name, ranges] : find_thin(repository)) {
         const auto before = size_of(name);
         try {
-            write_anew(repository, lock, name, joined(std::move(ranges)));
+            write_anew(repository, lock, name, ranges);
         } catch (const Error& error) {
             const auto* of_system = dynamic_cast<const SystemError*>(&error);
             if (!is_damage(error) && (of_system == nullptr || !of_system->no_space())) {
@@ -92,6 +78,7 @@ std::uint64_t thin_out(const Repository& repository, const Lock& lock) {
         }
         bytes += before - std::min(before, size_of(name));
     }
+    file_system.sync_directory(repository.packs());
     return bytes;
 }
 

@@ -7,8 +7,8 @@
 
 namespace hot_backup {
 
-// Writes packs anew of which the backups that are left need less than half. Returns how many bytes
-// that gave back. What is read meanwhile is read on: PackReader notices.
+// Writes packs anew that take more than 1.3 times what the backups that are left need. Returns how
+// many bytes that gave back. What is read meanwhile is read on: PackReader notices.
 std::uint64_t thin_out(const Repository& repository, const Lock& lock);
 
 }  // namespace hot_backup

@@ -2,23 +2,7 @@
 
 #include "sidecar/repository/names.hpp"
 
-#include <algorithm>
-
 namespace hot_backup {
-
-std::vector<ByteRange> joined(std::vector<ByteRange> ranges) {
-    std::ranges::sort(ranges, {}, &ByteRange::offset);
-    std::vector<ByteRange> result;
-    for (const ByteRange& range : ranges) {
-        if (result.empty() || result.back().offset + result.back().size < range.offset) {
-            result.push_back(range);
-            continue;
-        }
-        ByteRange& last = result.back();
-        last.size = std::max(last.size, range.offset + range.size - last.offset);
-    }
-    return result;
-}
 
 ThinPack::ThinPack(const Repository& repository, const std::string& name,
                    std::vector<ByteRange> ranges, std::uint64_t size)

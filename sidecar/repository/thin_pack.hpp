@@ -3,6 +3,7 @@
 // They are like those of an archive: docs/format.md, "Packs that were cut down".
 #pragma once
 
+#include "sidecar/repository/byte_ranges.hpp"
 #include "sidecar/repository/pack_table.hpp"
 #include "sidecar/repository/repository.hpp"
 
@@ -12,9 +13,6 @@
 #include <vector>
 
 namespace hot_backup {
-
-// In order, and those that touch as one.
-std::vector<ByteRange> joined(std::vector<ByteRange> ranges);
 
 // Takes the place of the pack that is there when it is finished, and not before.
 class ThinPack {

@@ -88,7 +88,7 @@ TEST_CASE("a backup that refers to packs of an earlier one takes them along") {
     MemoryFileSystem disk;
     const Repository repository = Repository::open_or_create(disk, "/r");
     write_sample(repository);
-    const auto referring = next_backup_id(sample_time(), repository.last_id());
+    const auto referring = next_backup_id(sample_time(), repository.list().back());
     Summary summary = sample_summary();
     const FileEntry entry = repository.find_file(id, "metadata/snapshot");
     summary.files = 1;

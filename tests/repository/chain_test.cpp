@@ -218,4 +218,43 @@ TEST_CASE("what a backup shares is left unread only after a recent, good verific
     CHECK_FALSE(verify().whole());
 }
 
+TEST_CASE("what is stored and never named takes no space") {
+    MemoryFileSystem disk;
+    const Repository repository = Repository::open_or_create(disk, "/r");
+    const Lock lock(disk, "/r", "create");
+    BackupWriter writer(repository, lock);
+    const Extent first = writer.store("first");
+    writer.store(sample_bytes(1'000'000));
+    writer.add_entry({"data/file", "data", 9, {}, {first, writer.store("last")}, {}});
+    writer.publish(sample_summary());
+    CHECK(std::ranges::count(disk.content(repository.pack_path(first.pack.text())), '\0') >
+          850'000);
+    CHECK(read_backup(repository, writer.id()).at("data/file") == "firstlast");
+}
+
+TEST_CASE("a deletion takes nothing from a backup that cannot be read just now") {
+    const bool holes = GENERATE(true, false);
+    const unsigned version = GENERATE(usual_repository_version, newest_repository_version);
+    std::mt19937 random(5);
+    MemoryFileSystem disk;
+    if (!holes) {
+        disk.refuse_holes();
+    }
+    const Repository repository = Repository::open_or_create(disk, "/r");
+    ChangingNode node("rabbit@a", random);
+    node.back_up(repository, sample_time(), false);
+    const auto second = node.back_up(repository, sample_time(), false);
+    const Files expected = node.files();
+    for (unsigned n = 0; n < 20; ++n) {
+        node.change();
+    }
+    node.back_up(repository, sample_time(), false);
+    const Lock lock(disk, "/r", "delete");
+    repository.raise_version(lock, version);
+    disk.content(repository.manifest_path(second))[300] ^= 1;
+    repository.remove(lock, repository.list().front());
+    disk.content(repository.manifest_path(second))[300] ^= 1;
+    CHECK((read_backup(repository, second) == expected));
+}
+
 }  // namespace chain_cases

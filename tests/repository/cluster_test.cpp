@@ -292,12 +292,11 @@ TEST_CASE("IDs rise above cluster backups and parts, and a manifest's rest is sw
     Place place;
     const auto& repository = place.repository;
     const auto parts = write_cluster(repository);
-    CHECK(repository.last_id() == parts.back().backup);
+    CHECK(place.sweep().last_id == parts.back().backup);
     for (const std::string& id : ids_of(parts)) {
         place.disk.remove(repository.manifest_path(id));
     }
-    place.sweep();
-    CHECK(repository.last_id() == cid);
+    CHECK(place.sweep().last_id == cid);
     CHECK(write_sample(repository) > cid);
     place.disk.put("/r/clusters/20301122T073241.512Z.cluster.tmp", "x");
     place.sweep();

@@ -418,7 +418,7 @@ TEST_CASE("a manifest of the first releases is copied as it is", "[plain]") {
     const Repository source = Repository::open_or_create(disk, "/s");
     const Repository target = Repository::open_or_create(disk, "/t");
     const auto id = write_sample(source);
-    const auto referring = next_backup_id(sample_time(), source.last_id());
+    const auto referring = next_backup_id(sample_time(), source.list().back());
     Summary summary = sample_summary();
     const FileEntry entry = source.find_file(id, "metadata/snapshot");
     summary.files = 1;

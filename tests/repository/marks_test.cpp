@@ -1,5 +1,6 @@
 // Marks: to the byte, damaged, and beside a deletion.
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -156,7 +157,7 @@ TEST_CASE("a protected backup is not deleted, in one clear error") {
     CHECK(error.code() == ErrorCode::kept);
     CHECK(error.what() == "backup " + std::string(id) + " is protected: audit");
     CHECK(has(error.hint(), "unprotect " + std::string(id)));
-    CHECK_FALSE(repository.withdraw(lock, id));
+    CHECK_FALSE(Removal(repository, lock).withdraw(id));
     CHECK(verify_backup(repository, id).whole());
 
     CHECK(unprotect(repository, id));

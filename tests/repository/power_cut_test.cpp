@@ -1,6 +1,7 @@
 // Cuts the power before every call to the file system: a backup that was published is still there
 // and whole, one that was not is not listed or is whole, and the next run works.
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
@@ -186,9 +187,9 @@ TEST_CASE("the power goes while several backups are pruned") {
         [&](FileSystem& disk) {
             const Repository repository = Repository::open(disk, "/r");
             const Lock lock(disk, "/r", "prune");
-            repository.withdraw(lock, first);
-            repository.withdraw(lock, second);
-            repository.withdraw(lock, third);
+            Removal(repository, lock).withdraw(first);
+            Removal(repository, lock).withdraw(second);
+            Removal(repository, lock).withdraw(third);
             repository.sweep(lock);
         },
         [&](MemoryFileSystem& disk, bool done) {

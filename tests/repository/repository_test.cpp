@@ -29,7 +29,7 @@ Error open_error(FileSystem& disk, const Path& directory = "/r") {
 // Publishes a backup by hand that refers to the extents of an earlier one, as increments will.
 std::string write_referring(MemoryFileSystem& disk, const Repository& repository,
                             const std::string& earlier, Timestamp started) {
-    const std::string id = next_backup_id(started, repository.last_id());
+    const std::string id = next_backup_id(started, repository.list().back());
     Summary summary = sample_summary();
     summary.files = 1;
     FileEntry entry = repository.find_file(earlier, "metadata/snapshot");
@@ -202,11 +202,14 @@ TEST_CASE("only backups are listed, in order") {
     CHECK(repository.read_manifest(first).summary().started == first_time);
 }
 
-TEST_CASE("IDs rise above packs, too") {
+TEST_CASE("a pack of no backup does not push IDs into the future") {
     MemoryFileSystem disk;
     const Repository repository = Repository::open_or_create(disk, "/r");
+    const Lock lock(disk, "/r", "create");
     disk.put(repository.pack_path("20301122T073241.512Z.0001"), "x");
-    CHECK(repository.last_id() == "20301122T073241.512Z");
+    CHECK(repository.sweep(lock).last_id.empty());
+    const auto id = BackupWriter(repository, lock, sample_time()).id();
+    CHECK(id == "20261122T073241.512Z");
 }
 
 TEST_CASE("a backup is found by its ID, by the beginning of it, as the latest") {

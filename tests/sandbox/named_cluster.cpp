@@ -128,7 +128,7 @@ std::string rewrite_part(const fs::path& directory, const std::string& backup,
                          const std::string& node, const Contents& contents) {
     const auto repository = Repository::open(posix_file_system(), directory);
     const Lock lock(posix_file_system(), repository.directory(), "test");
-    const auto id = next_backup_id(now(), repository.last_id());
+    const auto id = next_backup_id(now(), repository.sweep(lock).last_id);
     auto manifest = repository.read_cluster(backup);
     for (auto& part : manifest.parts) {
         BackupWriter::Options options;
