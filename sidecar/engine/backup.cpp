@@ -312,12 +312,12 @@ Summary write_and_publish(const Work& work) {
     return work.writer.publish(std::move(summary), now(), [&] { work.broker.keep_alive(); });
 }
 
-// What was found damaged in the backup before gets its bytes back. The new one is good without.
+// What was found damaged in an earlier backup gets its bytes back. The new one is good without.
 void heal_earlier(Broker& broker, const Repository& repository, const Lock& lock,
-                  const Foundation::Damaged& damaged, BackupResult& result) {
+                  const DamagedBackup& damaged, BackupResult& result) {
     try {
-        const auto healing = heal(repository, lock, damaged.backup, damaged.checked, result.id,
-                                  [&] { broker.keep_alive(); });
+        const auto healing =
+            heal(repository, lock, damaged, result.id, [&] { broker.keep_alive(); });
         if (healing.healed > 0) {
             result.warnings.push_back("damage in backup " + damaged.checked +
                                       " was healed (extents: " + std::to_string(healing.healed) +
@@ -384,12 +384,9 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
             options.cluster_backup = request.part->cluster_backup;
         }
         const auto started = now();
-        const auto foundation = request.full
-                                    ? std::nullopt
-                                    : std::optional<Foundation>(std::in_place, repository,
-                                                                plan.node.identity.node, started);
-        const auto earlier = foundation ? foundation->files(job.known) : EarlierFiles{};
-        options.earlier = foundation ? foundation->backup() : nullptr;
+        const Foundation foundation(repository, plan.node.identity.node, started, request.full);
+        const auto earlier = foundation.files(job.known);
+        options.earlier = foundation.backup();
         BackupWriter writer(repository, *lock, started, options);
 
         BackupResult result;
@@ -410,8 +407,8 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         // The backup exists from here on: a plugin that cannot be told any more does not undo it.
         broker.on_interrupt({});
         remember_repository(broker, repository, plan.node, result.warnings);
-        if (foundation && foundation->damaged()) {
-            heal_earlier(broker, repository, *lock, *foundation->damaged(), result);
+        if (foundation.damaged()) {
+            heal_earlier(broker, repository, *lock, *foundation.damaged(), result);
         }
         try {
             broker.end_job(job.number, {result.id, writer.published().digest.hex(),

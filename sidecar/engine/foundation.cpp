@@ -1,7 +1,6 @@
 #include "sidecar/engine/foundation.hpp"
 
 #include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/marks.hpp"
 
 #include <algorithm>
 #include <unordered_map>
@@ -44,12 +43,6 @@ std::unordered_map<std::string, bool> find_left_packs(const Repository& reposito
     return left;
 }
 
-// What is known to be damaged is not handed down: the next backup stores everything anew.
-bool is_damaged(const Repository& repository, const std::string& backup) {
-    const auto verified = read_marks(repository, backup).verified;
-    return verified && verified->findings > 0;
-}
-
 }  // namespace
 
 bool Turns::includes(std::string_view path) const {
@@ -65,18 +58,16 @@ bool Turns::includes(std::string_view path) const {
     return passed >= whole || (since > std::chrono::microseconds{0} && since <= passed);
 }
 
-Foundation::Foundation(const Repository& repository, std::string_view node, Timestamp started)
+Foundation::Foundation(const Repository& repository, std::string_view node, Timestamp started,
+                       bool full)
     : turns_(started, started) {
     const auto backup = EarlierBackup::newest_of(repository, node);
     if (!backup) {
         return;
     }
-    for (const auto& checked :
-         {backup->id(), repository.cluster_of(backup->id()).value_or(backup->id())}) {
-        if (is_damaged(repository, checked)) {
-            damaged_ = {backup->id(), checked};
-            return;
-        }
+    damaged_ = find_damaged(repository, *backup, node);
+    if (damaged_ || full) {
+        return;
     }
     turns_ = Turns(time_of_backup(backup->id()), started);
     const auto left = find_left_packs(repository, *backup, started);

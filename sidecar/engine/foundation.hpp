@@ -4,7 +4,7 @@
 
 #include "sidecar/capture/live_copy.hpp"
 #include "sidecar/engine/broker.hpp"
-#include "sidecar/repository/earlier_backup.hpp"
+#include "sidecar/repository/healing.hpp"
 
 #include <memory>
 #include <optional>
@@ -31,8 +31,10 @@ public:
     // `started`: when the new backup began, by which it has its ID. To be called by who holds the
     // lock. Packs that the earlier backup hardly needs any more, and extents that are very old, are
     // left out: stored anew they do not keep a pack from being removed, and nothing is so old that
-    // nobody remembers how it was written. A backup that was found damaged is no foundation.
-    Foundation(const Repository& repository, std::string_view node, Timestamp started);
+    // nobody remembers how it was written. A backup that may share damage is no foundation, and a
+    // `full` backup has none.
+    Foundation(const Repository& repository, std::string_view node, Timestamp started,
+               bool full = false);
 
     // Null: there is none.
     const std::shared_ptr<const EarlierBackup>& backup() const noexcept { return backup_; }
@@ -40,16 +42,12 @@ public:
     // that was set back or copied, with its disk, may show the same states with other bytes.
     EarlierFiles files(const std::vector<KnownBackup>& known) const;
 
-    // The newest backup of the node when it is no foundation because it was found damaged.
-    struct Damaged {
-        std::string backup;
-        std::string checked;  // which has the findings: of a part the whole
-    };
-    const std::optional<Damaged>& damaged() const noexcept { return damaged_; }
+    // What the new backup is to heal.
+    const std::optional<DamagedBackup>& damaged() const noexcept { return damaged_; }
 
 private:
     std::shared_ptr<const EarlierBackup> backup_;
-    std::optional<Damaged> damaged_;
+    std::optional<DamagedBackup> damaged_;
     Turns turns_;
 };
 

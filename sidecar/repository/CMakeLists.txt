@@ -51,6 +51,7 @@ add_library(hot_backup_repository STATIC
     manifest.cpp
     mark_file.cpp
     marks.cpp
+    mended_pack.cpp
     names.cpp
     needed_extents.cpp
     needed_packs.cpp

@@ -5,7 +5,7 @@
 // these bytes, and with it all backups that share it.
 #pragma once
 
-#include "sidecar/repository/repository.hpp"
+#include "sidecar/repository/earlier_backup.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -13,18 +13,24 @@
 
 namespace hot_backup {
 
+struct DamagedBackup {
+    std::string backup;   // of a node, or its part
+    std::string checked;  // which has the findings: of a part the whole
+};
+
+// The last backup of the node that was found damaged, if its newest one may share bytes with that.
+std::optional<DamagedBackup> find_damaged(const Repository& repository, const EarlierBackup& newest,
+                                          std::string_view node);
+
 struct Healing {
     std::uint64_t healed = 0;  // extents
     std::uint64_t left = 0;    // that no good bytes were found for
 };
 
-// Goes through the files of `damaged` that its last verification named, and takes from `fresh`, a
-// later backup of the same node that shares nothing with it. `checked`: the backup that has the
-// findings, which of a part is the whole. `each` is called after each extent. To be called by who
-// holds the lock. Throws Error when the repository cannot be written to; what was healed until then
-// is.
-Healing heal(const Repository& repository, const Lock& lock, const std::string& damaged,
-             const std::string& checked, const std::string& fresh,
-             const std::function<void()>& each);
+// Goes through the files that the last verification named, and takes from `fresh`, a later backup
+// of the same node that shares nothing with the damaged one. `look_up` is called all the while.
+// Throws Error when the repository cannot be written to; packs that were healed until then are.
+Healing heal(const Repository& repository, const Lock& lock, const DamagedBackup& damaged,
+             const std::string& fresh, const std::function<void()>& look_up);
 
 }  // namespace hot_backup

@@ -2,6 +2,7 @@
 
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/json_fields.hpp"
+#include "sidecar/repository/names.hpp"
 
 #include <algorithm>
 #include <stdexcept>
@@ -10,6 +11,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::string_view protected_mark = "protected";
+constexpr std::string_view damaged_mark = "damaged";
 
 struct CheckWords {
     std::string_view mark;
@@ -155,7 +157,19 @@ void record_check(const Repository& repository, std::string_view backup_id, Chec
     const auto kept = std::min(findings.size(), most_kept_findings);
     lines.insert(lines.end(), findings.begin(),
                  findings.begin() + static_cast<std::ptrdiff_t>(kept));
-    write_mark(repository, MarksLock(repository), backup_id, words.mark, lines);
+    const MarksLock lock(repository);
+    if (kind == CheckKind::verified && check.findings > 0) {
+        write_mark(repository, lock, backup_id, damaged_mark,
+                   {OrderedJson{{"when", to_text(check.when)}}});
+    }
+    write_mark(repository, lock, backup_id, words.mark, lines);
+}
+
+std::vector<std::string> list_once_damaged(const Repository& repository) {
+    auto& file_system = repository.file_system();
+    return file_system.status(repository.marks())
+               ? list_by_suffix(file_system, repository.marks(), mark_name("", damaged_mark))
+               : std::vector<std::string>();
 }
 
 std::vector<Json> read_findings(const Repository& repository, std::string_view backup_id,

@@ -64,6 +64,10 @@ inline constexpr std::size_t most_kept_findings = 1000;
 std::vector<Json> read_findings(const Repository& repository, std::string_view backup_id,
                                 CheckKind kind);
 
+// The backups that a verification has ever found damaged, oldest first. Nobody has to read the
+// marks of ten thousand others to find them.
+std::vector<std::string> list_once_damaged(const Repository& repository);
+
 // The names of the marks that a backup has, such as "ID.protected".
 std::vector<std::string> list_marks(const Repository& repository, std::string_view backup_id);
 

@@ -213,20 +213,24 @@ std::string_view PackReader::read_content(const Extent& extent) {
     return content_;
 }
 
+std::optional<std::uint64_t> PackReader::place_of(std::uint64_t offset, std::uint64_t size) const {
+    if (!table_) {
+        return offset;
+    }
+    const auto found = table_->find(offset, size);
+    return found ? std::optional(content_begin_ + *found) : std::nullopt;
+}
+
 std::string_view PackReader::read_unchecked(std::uint64_t offset, std::uint64_t size) {
     if (offset > size_ || size > size_ - offset) {
         throw damaged_at(offset, "it ends before the extent does");
     }
-    std::uint64_t place = offset;
-    if (table_) {
-        const auto found = table_->find(offset, size);
-        if (!found) {
-            throw damaged_at(offset, "these bytes were left out of an archive");
-        }
-        place = content_begin_ + *found;
+    const auto place = place_of(offset, size);
+    if (!place) {
+        throw damaged_at(offset, "these bytes were left out of an archive");
     }
     buffer_.resize(size);
-    if (file_->read_at(place, buffer_) != size) {
+    if (file_->read_at(*place, buffer_) != size) {
         throw damaged_at(offset, "it became shorter while it was read");
     }
     return buffer_;

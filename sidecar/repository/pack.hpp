@@ -70,6 +70,9 @@ public:
     // each has its digest.
     const std::string& header_problem() const noexcept { return header_problem_; }
 
+    // Where in the file these bytes are; nothing when they were left out.
+    std::optional<std::uint64_t> place_of(std::uint64_t offset, std::uint64_t size) const;
+
     // The stored bytes of an extent of this pack, checked; valid until the next call. Error damaged
     // when they are not what was written.
     std::string_view read(const Extent& extent);

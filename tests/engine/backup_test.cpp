@@ -276,7 +276,9 @@ TEST_CASE("what was found damaged is not built upon, and gets its bytes back fro
     const auto report = verify_backup(repository, second.id);
     REQUIRE(report.findings.size() == 1);
     CHECK(report.findings[0].name == path);
-    record_check(repository, second.id, CheckKind::verified,
+    // With a backup each minute, the one that was verified is seldom still the newest.
+    const bool in_newest = GENERATE(true, false);
+    record_check(repository, in_newest ? second.id : first.id, CheckKind::verified,
                  {.when = now(), .findings = 1, .program = "0", .rabbitmq_version = ""},
                  {{{"what", "file"}, {"name", path}}});
 
@@ -286,6 +288,9 @@ TEST_CASE("what was found damaged is not built upon, and gets its bytes back fro
     for (const auto& id : {first.id, second.id, third.id}) {
         CHECK(verify_backup(repository, id).whole());
     }
+    const auto fourth = back_up_with(well_behaved(), files, std::make_shared<Record>());
+    CHECK(repository.find_file(fourth.id, path).extents ==
+          repository.find_file(third.id, path).extents);
 }
 
 TEST_CASE("any single failing call of the file system ends in one error and no backup") {

@@ -84,7 +84,8 @@ TEST_CASE("the last writer of a mark wins") {
     protect(repository, id, {sample_time(), ""});
     CHECK(read_marks(repository, id).verified == later);
     CHECK(read_marks(repository, id).protection == Protection{sample_time(), ""});
-    CHECK(disk.list("/r/marks").size() == 3);
+    CHECK(list_once_damaged(repository) == std::vector<std::string>{id});
+    CHECK(disk.list("/r/marks").size() == 4);
 }
 
 TEST_CASE("a check that cannot be read is none, and a protection protects all the same") {
