@@ -66,6 +66,8 @@ public:
     // Object lock: nobody can destroy what the object holds now before that time. It can be put
     // off, never brought forward.
     virtual void retain(const std::string& key, StoreTime until) = 0;
+    // put() and retain(), both or neither.
+    virtual void put_retained(const std::string& key, std::string_view bytes, StoreTime until) = 0;
 
     struct Listing {
         std::vector<StoredObject> objects;  // in byte order of their keys

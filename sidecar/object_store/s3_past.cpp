@@ -48,6 +48,9 @@ public:
     std::unique_ptr<Upload> begin_upload(const std::string&) override { throw unchanging(); }
     void remove(const std::vector<std::string>&) override { throw unchanging(); }
     void retain(const std::string&, StoreTime) override { throw unchanging(); }
+    void put_retained(const std::string&, std::string_view, StoreTime) override {
+        throw unchanging();
+    }
     void abort_uploads(const std::string&) override { throw unchanging(); }
 
 private:

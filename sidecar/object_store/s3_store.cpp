@@ -36,7 +36,7 @@ public:
     }
     void put(const std::string& key, std::string_view bytes) override;
 
-    std::uint64_t part_size() const noexcept override { return 16 << 20; }
+    std::uint64_t part_size() const noexcept override { return 8 << 20; }
 
     std::unique_ptr<Upload> begin_upload(const std::string& key) override {
         return std::make_unique<S3Upload>(client_, key);
@@ -44,6 +44,7 @@ public:
 
     void remove(const std::vector<std::string>& keys) override;
     void retain(const std::string& key, StoreTime until) override;
+    void put_retained(const std::string& key, std::string_view bytes, StoreTime until) override;
     Listing list(const std::string& prefix, std::string_view delimiter) override;
     void abort_uploads(const std::string& prefix) override;
     StoreTime now() override;
@@ -68,6 +69,17 @@ void S3Store::put(const std::string& key, std::string_view bytes) {
                   .method = "PUT",
                   .key = key,
                   .headers = headers_of_content(client_.place(), bytes),
+                  .body = bytes});
+}
+
+void S3Store::put_retained(const std::string& key, std::string_view bytes, StoreTime until) {
+    client_.call({.purpose = "write and lock",
+                  .method = "PUT",
+                  .key = key,
+                  .headers = {{"content-md5", md5_base64(bytes)},
+                              {"x-amz-object-lock-mode", "COMPLIANCE"},
+                              {"x-amz-object-lock-retain-until-date",
+                               iso_time(std::chrono::ceil<std::chrono::seconds>(until))}},
                   .body = bytes});
 }
 

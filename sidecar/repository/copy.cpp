@@ -127,10 +127,13 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
         const auto manifests =
             cluster ? choose_parts(backup_id, *cluster) : choose_manifest(backup_id);
         std::uint64_t bytes = 0;
+        std::map<std::string, std::string> nodes;
         for (const std::string& id : manifests) {
-            bytes += copy_manifest(id);
+            auto manifest = from_source([&] { return source_.read_manifest(id); });
+            nodes[id] = manifest.summary().node;
+            bytes += copy_manifest(id, manifest);
         }
-        publish(backup_id, manifests, cluster);
+        publish(backup_id, nodes, cluster);
         return bytes;
     } catch (const NotCopied& error) {
         // A deletion removes the manifest before it gives back what the backup needed.
@@ -190,8 +193,7 @@ std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
     return manifests;
 }
 
-std::uint64_t BackupCopy::copy_manifest(const std::string& manifest_id) {
-    auto manifest = from_source([&] { return source_.read_manifest(manifest_id); });
+std::uint64_t BackupCopy::copy_manifest(const std::string& manifest_id, ManifestReader& manifest) {
     const auto bytes = copy_packs(manifest_id, manifest);
     if (!manifest.lists().empty()) {
         target_.raise_version(lock_);
@@ -373,15 +375,16 @@ void BackupCopy::copy_marks(const std::string& backup_id) const {
     }
 }
 
-void BackupCopy::publish(const std::string& backup_id, const std::vector<std::string>& manifests,
+void BackupCopy::publish(const std::string& backup_id,
+                         const std::map<std::string, std::string>& nodes,
                          const std::optional<std::string>& cluster) {
     copy_marks(backup_id);
     lock_.throw_unless_held();
-    for (const std::string& id : manifests) {
-        const auto& of_node = known_[source_.node_of(id)];
+    for (const auto& [id, node] : nodes) {
+        auto& of_node = known_[node];
         publish_manifest(target_, id, of_node.empty() ? "" : *of_node.rbegin(),
                          [&] { lock_.throw_unless_held(); });
-        known_[target_.node_of(id)].insert(id);
+        of_node.insert(id);
     }
     target_.file_system().sync_directory(target_.manifests());
     if (cluster) {

@@ -59,7 +59,7 @@ private:
     std::vector<std::string> choose_manifest(const std::string& manifest_id) const;
     std::vector<std::string> choose_parts(const std::string& cluster_id,
                                           const std::string& text) const;
-    std::uint64_t copy_manifest(const std::string& manifest_id);
+    std::uint64_t copy_manifest(const std::string& manifest_id, ManifestReader& manifest);
     std::uint64_t copy_packs(const std::string& manifest_id, ManifestReader& manifest);
     bool mark_what_is_there(const std::string& manifest_id, const std::string& node,
                             PiecesByPack& packs) const;
@@ -67,8 +67,8 @@ private:
     void give_up() const noexcept;
     void stage(const std::string& manifest_id, const ManifestReader& manifest) const;
     void copy_marks(const std::string& backup_id) const;
-    // `cluster`: the text of its manifest, of a cluster backup.
-    void publish(const std::string& backup_id, const std::vector<std::string>& manifests,
+    // `nodes`: of its manifests, by ID. `cluster`: the text of its manifest, of a cluster backup.
+    void publish(const std::string& backup_id, const std::map<std::string, std::string>& nodes,
                  const std::optional<std::string>& cluster);
     // The name of a file of the backup that needs the bytes there; empty: none.
     std::string file_at(const std::string& manifest_id, const std::string& pack,

@@ -154,6 +154,7 @@ public:
     // For how long the operator wants backups kept by object lock; 0: not at all.
     virtual std::chrono::days object_lock() const noexcept { return {}; }
     // Nobody can destroy the file before that time, nor one that replaces it. Never shortens it.
+    // A temporary file is retained at the moment when it gets its name.
     virtual void retain(const Path& /*path*/, std::chrono::sys_seconds /*until*/) {}
     // In the past where it is not retained, or not there.
     virtual std::chrono::sys_seconds retained_until(const Path& /*path*/) { return {}; }

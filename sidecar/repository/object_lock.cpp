@@ -74,14 +74,14 @@ void publish_manifest(const Repository& repository, const std::string& manifest_
                                 retained_with(repository, earlier, until),
                                 std::back_inserter(files));
     retain_all(file_system, files, until, look_up);
+    file_system.retain(temporary, until);
     file_system.rename(temporary, path);
-    file_system.retain(path, until);
 }
 
-void retain_cluster(const Repository& repository, std::string_view cluster_id) {
+void retain_cluster(const Repository& repository, const Path& temporary) {
     auto& file_system = repository.file_system();
     if (file_system.object_lock().count() > 0) {
-        file_system.retain(repository.cluster_path(cluster_id), end_of_lock(file_system));
+        file_system.retain(temporary, end_of_lock(file_system));
     }
 }
 

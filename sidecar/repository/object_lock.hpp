@@ -15,8 +15,8 @@ namespace hot_backup {
 void publish_manifest(const Repository& repository, const std::string& manifest_id,
                       const std::string& earlier, const std::function<void()>& look_up);
 
-// For a manifest of a cluster's backup that was just published.
-void retain_cluster(const Repository& repository, std::string_view cluster_id);
+// For a manifest of a cluster's backup that is about to get its name.
+void retain_cluster(const Repository& repository, const Path& temporary);
 
 // Until when the store keeps a backup; nothing when it may be deleted.
 std::optional<Timestamp> locked_until(const Repository& repository, std::string_view backup_id);

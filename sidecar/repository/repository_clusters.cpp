@@ -163,7 +163,6 @@ void Repository::publish_cluster(const Lock& lock, std::string_view cluster_id,
         lock.throw_unless_held();
         write_cluster(lock, cluster_id, text);
     });
-    retain_cluster(*this, cluster_id);
 }
 
 void Repository::write_cluster(const Lock& lock, std::string_view cluster_id,
@@ -189,6 +188,7 @@ void Repository::write_cluster(const Lock& lock, std::string_view cluster_id,
     file_system_->inherit_owner(temporary);
     file->append(text);
     file->sync();
+    retain_cluster(*this, temporary);
     lock.throw_unless_held();
     file_system_->rename(temporary, path);
     file_system_->sync_directory(cluster_manifests());

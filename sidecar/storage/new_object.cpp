@@ -39,7 +39,8 @@ void NewObject::wait_for_last_part() {
 
 void NewObject::publish(const std::string& key) {
     if (!upload_) {
-        store_.put(key, rest_);
+        retained_until_ ? store_.put_retained(key, rest_, *retained_until_)
+                        : store_.put(key, rest_);
         return;
     }
     if (key != key_) {
@@ -49,6 +50,9 @@ void NewObject::publish(const std::string& key) {
     send(std::exchange(rest_, {}));
     wait_for_last_part();
     upload_->complete();
+    if (retained_until_) {
+        store_.retain(key, *retained_until_);
+    }
 }
 
 }  // namespace hot_backup

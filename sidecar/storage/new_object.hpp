@@ -6,6 +6,7 @@
 
 #include "sidecar/object_store/object_store.hpp"
 
+#include <algorithm>
 #include <future>
 #include <memory>
 #include <string>
@@ -22,6 +23,11 @@ public:
     // All of it; null when a part has left already.
     const std::string* content() const noexcept { return upload_ ? nullptr : &rest_; }
 
+    // Object lock, from publish() on.
+    void retain(StoreTime until) {
+        retained_until_ = std::max(retained_until_.value_or(until), until);
+    }
+
     // Under the key that was named at the beginning, or as long as all of it is here under another
     // one. The store has all of it when this returns.
     void publish(const std::string& key);
@@ -35,6 +41,7 @@ private:
     const std::string key_;
     std::string rest_;  // that has not left
     std::uint64_t size_ = 0;
+    std::optional<StoreTime> retained_until_;
     std::unique_ptr<Upload> upload_;
     std::future<void> sending_;  // goes before the upload does
 };

@@ -216,12 +216,11 @@ void ObjectFileSystem::rename(const Path& from, const Path& to) {
         throw SystemError(ENOENT, "rename to", to);
     }
     const auto name = key_of(to);
-    const auto until = retained_until(to);
+    if (const auto until = retained_until(to); until > std::chrono::system_clock::now()) {
+        object->retain(until);
+    }
     ask_store(to, "rename to", [&] { object->publish(name); });
     index_.note_written(name);
-    if (until > std::chrono::system_clock::now()) {
-        retain(to, until);
-    }
     const std::lock_guard lock(mutex_);
     unnamed_.erase(key);
 }
@@ -287,7 +286,9 @@ void ObjectFileSystem::forget_unfinished(const Path& directory) {
 }
 
 void ObjectFileSystem::retain(const Path& path, std::chrono::sys_seconds until) {
-    if (retained_until(path) < until) {
+    if (const auto unnamed = find_unnamed(key_of(path))) {
+        unnamed->retain(until);
+    } else if (retained_until(path) < until) {
         ask_store(path, "lock", [&] { store_->retain(key_of(path), until); });
     }
 }

@@ -82,6 +82,12 @@ void MemoryStore::retain(const std::string& key, StoreTime until) {
     retained = until;
 }
 
+void MemoryStore::put_retained(const std::string& key, std::string_view bytes, StoreTime until) {
+    put(key, bytes);
+    const std::lock_guard lock(contents_->mutex);
+    contents_->objects.at(key).retained_until = until;
+}
+
 void MemoryStore::pass() const {
     if (before_) {
         before_();

@@ -51,6 +51,7 @@ public:
     std::unique_ptr<Upload> begin_upload(const std::string& key) override;
     void remove(const std::vector<std::string>& keys) override;
     void retain(const std::string& key, StoreTime until) override;
+    void put_retained(const std::string& key, std::string_view bytes, StoreTime until) override;
     Listing list(const std::string& prefix, std::string_view delimiter) override;
     void abort_uploads(const std::string& prefix) override;
     StoreTime now() override;

@@ -3,6 +3,7 @@
 #include "sidecar/repository/copy.hpp"
 #include "sidecar/storage/object_file_system.hpp"
 #include "tests/repository/changing_node.hpp"
+#include "tests/repository/cluster_sample.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/storage/memory_store.hpp"
 
@@ -69,6 +70,32 @@ TEST_CASE("what is locked with a backup is all that it needs") {
             REQUIRE((read_after_attack(*contents, each, locked_until(repository, each).value()) ==
                      expected));
         }
+    }
+}
+
+TEST_CASE("no manifest is in the store without its lock, at any moment") {
+    MemoryFileSystem disk;
+    const auto source = Repository::open_or_create(disk, "/r");
+    write_cluster(source);
+    const auto contents = std::make_shared<Contents>();
+    std::map<std::string, StoreTime> first_seen;
+    const auto look = [&] {
+        const std::lock_guard lock(contents->mutex);
+        for (const auto& [key, object] : contents->objects) {
+            if (key.ends_with(".manifest") || key.ends_with(".cluster")) {
+                first_seen.emplace(key, object.retained_until);
+            }
+        }
+    };
+    ObjectFileSystem files(std::make_unique<MemoryStore>(contents, look, 100'000), root, {},
+                           days(2));
+    const auto target = Repository::open_or_create(files, root);
+    BackupCopy(source, target, Lock(files, root, "copy")).add(sample_cluster_id);
+    write_sample(target);
+    CHECK(first_seen.size() == 5);
+    for (const auto& [key, until] : first_seen) {
+        CAPTURE(key);
+        CHECK(until > now());
     }
 }
 
