@@ -46,8 +46,9 @@ std::string ask_terminal(const std::string& question) {
         throw Error(ErrorCode::usage, "there is no terminal to ask for a password",
                     "Name a file with --key-file FILE or --password-file FILE.");
     }
-    write_to(terminal.number(), question);
+    // Before the question: it throws away what was typed so far.
     const NoEcho no_echo(terminal.number());
+    write_to(terminal.number(), question);
     std::string line;
     for (char byte = 0; byte != '\n';) {
         const auto got = ::read(terminal.number(), &byte, 1);

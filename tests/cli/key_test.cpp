@@ -1,9 +1,13 @@
 // Encrypted repositories, as an operator makes and uses them.
+#include "sidecar/repository/descriptor.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
+#include "tests/harness/wait.hpp"
 
+#include <fcntl.h>
+#include <unistd.h>
 #include <catch2/catch.hpp>
 
 namespace key_cases {
@@ -180,6 +184,38 @@ TEST_CASE("a repository that is there is not begun again") {
                        {"key", action, "--json", "-r", plain, "--key-file", place.files / "key"})),
                    Contains("is not encrypted"));
     }
+}
+
+TEST_CASE("a password is typed at a terminal, which does not show it") {
+    const harness::TempDir files;
+    // Each answer is typed as soon as its question is there.
+    const auto converse = [&](const std::string& command,
+                              const std::vector<std::pair<std::string, std::string>>& answers) {
+        const Descriptor terminal(::posix_openpt(O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC));
+        REQUIRE(::unlockpt(terminal.number()) == 0);
+        harness::Process program(
+            "sh", {"-c", R"(setsid --wait --ctty "$0" $1 -r "$2" <> "$3")", harness::cli_path(),
+                   command, files / "r", ::ptsname(terminal.number())});
+        std::string screen;
+        const auto shows = [&](const std::string& text) {
+            for (char byte = 0; ::read(terminal.number(), &byte, 1) == 1;) {
+                screen += byte;
+            }
+            return screen.find(text) != std::string::npos;
+        };
+        for (const auto& answer : answers) {
+            harness::wait_for(answer.first, std::chrono::seconds(60),
+                              [&] { return shows(answer.first); });
+            REQUIRE(::write(terminal.number(), answer.second.data(), answer.second.size()) > 0);
+        }
+        const int code = program.wait().exit_code;
+        CHECK_FALSE(shows("horse"));
+        return code;
+    };
+    CHECK(converse("key create", {{"New password", "a horse\n"}, {"Once more", "a hose\n"}}) == 2);
+    CHECK(converse("key create", {{"New password", "a horse\n"}, {"Once more", "a horse\n"}}) == 0);
+    CHECK(converse("list", {{"Password of", "a horse\n"}}) == 0);
+    CHECK(converse("list", {{"Password of", "no horse\n"}}) == 1);
 }
 
 }  // namespace key_cases
