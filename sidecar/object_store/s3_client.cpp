@@ -71,7 +71,7 @@ struct Advice {
 };
 
 const char* hint_for(const std::string& code) {
-    static constexpr std::array<Advice, 8> advice{{
+    static constexpr std::array<Advice, 9> advice{{
         {"AccessDenied", "Check what this access key may do with the bucket."},
         {"AllAccessDisabled", "The account of the store is closed."},
         {"AuthorizationHeaderMalformed", "AWS_REGION has to name the region of the bucket."},
@@ -79,6 +79,8 @@ const char* hint_for(const std::string& code) {
         {"InvalidAccessKeyId", "Check AWS_ACCESS_KEY_ID: the store does not know that key."},
         {"InvalidToken", "AWS_SESSION_TOKEN does not belong to this access key."},
         {"NoSuchBucket", "Create the bucket, or check its name."},
+        {"QuotaExceeded",
+         "The bucket or its user has no room left: `prune` there, or raise the quota."},
         {"SignatureDoesNotMatch", "Check AWS_SECRET_ACCESS_KEY."},
     }};
     const auto found = std::find_if(advice.begin(), advice.end(),
@@ -233,6 +235,8 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
     const char* hint = hint_for(complaint.code);
     if (*hint == '\0' && answer.status == 403) {
         hint = hint_for("AccessDenied");
+    } else if (*hint == '\0' && answer.status >= 500) {
+        hint = "See whether the store has space left, and what its own log says.";
     }
     return {is_absent ? ErrorCode::not_found : ErrorCode::failed,
             subject(request) + ": the store refuses it (" + reason + ')', hint, answer.status};

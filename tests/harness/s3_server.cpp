@@ -55,7 +55,8 @@ bool S3Server::is_installed() {
     return false;
 }
 
-S3Server::S3Server() {
+S3Server::S3Server(const std::filesystem::path& contents)
+    : contents_(contents.empty() ? files_ / "data" : contents) {
     make_certificates();
     write_file(files_ / "users.json",
                R"({"identities": [{"name": "test", "actions": ["Admin"], "credentials": [)"
@@ -136,9 +137,10 @@ void S3Server::start() {
         "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
         // Otherwise the space on the disk decides how many it makes,
         // and each bucket begins with seven.
-        "-master.volumeSizeLimitMB=1024", "-volume.max=100", option("dir", files_ / "data"),
-        option("s3.config", files_ / "users.json"), option("s3.cert.file", files_ / "server.pem"),
-        option("s3.key.file", files_ / "server.key"), option("s3.localSocket", files_ / "s3.sock"),
+        "-master.volumeSizeLimitMB=1024", "-volume.max=100", option("dir", contents_),
+        option("master.dir", files_ / "data"), option("s3.config", files_ / "users.json"),
+        option("s3.cert.file", files_ / "server.pem"), option("s3.key.file", files_ / "server.key"),
+        option("s3.localSocket", files_ / "s3.sock"),
         option("filer.localSocket", files_ / "filer.sock")};
     static constexpr std::array names{"s3.port",          "filer.port",      "master.port",
                                       "volume.port",      "s3.port.grpc",    "filer.port.grpc",

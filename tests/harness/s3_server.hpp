@@ -26,7 +26,8 @@ public:
     static bool is_installed();
 
     // Ready when the constructor returns. Throws Error when it does not become so.
-    S3Server();
+    // `contents`: a directory for the bytes of objects, in the place of its own.
+    explicit S3Server(const std::filesystem::path& contents = {});
     ~S3Server();
 
     std::string endpoint() const { return "https://localhost:" + std::to_string(port()); }
@@ -55,6 +56,7 @@ private:
 
     TempDir files_;
     std::filesystem::path ca_file_ = files_ / "ca.pem";
+    std::filesystem::path contents_;
     std::array<Port, 8> ports_;
     std::optional<Process> process_;
 };

@@ -13,4 +13,10 @@ add_hot_backup_test(storage.s3
     TIMEOUT 900
     SOURCES s3_test.cpp
     LIBRARIES schedule_support)
-set_tests_properties(storage.s3 PROPERTIES SKIP_REGULAR_EXPRESSION "skipped: ")
+
+add_hot_backup_test(storage.server
+    LABEL server
+    SOURCES server_test.cpp
+    LIBRARIES storage_test_support)
+target_link_options(storage_server PRIVATE LINKER:--wrap=_ZNSt6chrono3_V212system_clock3nowEv)
+set_tests_properties(storage.server storage.s3 PROPERTIES SKIP_REGULAR_EXPRESSION "skipped: ")
