@@ -117,3 +117,12 @@ target_link_libraries(rabbitmq-hot-backup
 
 # What it boots needs these beside it.
 add_dependencies(rabbitmq-hot-backup rabbitmq_hot_backup_sandbox)
+
+# The program goes into every image of a broker. What mostly waits for others is compiled for size, and what nothing calls is left out.
+if(HOT_BACKUP_STATIC)
+    foreach(target rabbitmq-hot-backup hot_backup_engine hot_backup_object_store hot_backup_restore hot_backup_sandbox hot_backup_storage
+            hot_backup_transfer)
+        target_compile_options(${target} PRIVATE -Os)
+    endforeach()
+    target_link_options(rabbitmq-hot-backup PRIVATE LINKER:--gc-sections)
+endif()

@@ -110,7 +110,9 @@ void Output::line(std::string_view text) {
 
 void Output::summary(OrderedJson object) {
     OrderedJson typed{{"message_type", "summary"}};
-    typed.update(object);
+    for (const auto& [key, value] : object.items()) {
+        typed[key] = std::move(value);
+    }
     if (!repository_.empty()) {
         typed["repository"] = repository_;
     }

@@ -251,8 +251,9 @@ void append_decimal(const OrderedJson& json, std::string& out) {
     const auto places = digits.size() - std::min(point + 1, digits.size());
     digits.erase(point, 1);
     const bool all_digits = digits.find_first_not_of("0123456789") == std::string::npos;
-    const auto value = all_digits ? read_whole(digits) : std::nullopt;
-    if (!value || value->bits > std::numeric_limits<std::uint32_t>::max() || places > 255) {
+    const auto value = read_whole(digits);
+    if (!all_digits || !value || value->bits > std::numeric_limits<std::uint32_t>::max() ||
+        places > 255) {
         refuse(json, "no $decimal: write it as \"12.50\"");
     }
     out += 'D';
