@@ -33,6 +33,8 @@ base=$(git merge-base HEAD '@{upstream}' 2> /dev/null || git merge-base HEAD mai
         tests/quickstart.sh | tests/tools/shop.sh) echo 'install\.quickstart' ;;
         tests/*/*) file=${file#tests/}; echo "${file%%/*}" ;;
         docs/openapi.json) echo 'management\.openapi' ;;
+        docs/examples/docker/*) echo 'install\.container' ;;
+        docs/examples/kubernetes/*) echo 'install\.kubernetes' ;;
         docs/examples/* | docs/monitoring/*) echo 'schedule\.(settings|metrics)' ;;
         CMake*) echo 'harness|plugin|integration\.backup' ;;
     esac

@@ -11,7 +11,9 @@ if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
     add_watched_test(install.documents integration 1500
         sh ${CMAKE_CURRENT_SOURCE_DIR}/documents.sh ${PROJECT_SOURCE_DIR})
     add_watched_test(install.container integration 600
-        sh ${CMAKE_CURRENT_SOURCE_DIR}/container.sh ${PROJECT_SOURCE_DIR})
+        sh ${CMAKE_CURRENT_SOURCE_DIR}/container.sh ${PROJECT_SOURCE_DIR} docker)
+    add_watched_test(install.kubernetes integration 900
+        sh ${CMAKE_CURRENT_SOURCE_DIR}/container.sh ${PROJECT_SOURCE_DIR} kubernetes)
     add_watched_test(install.quickstart integration 900
         sh ${CMAKE_CURRENT_SOURCE_DIR}/quickstart.sh ${PROJECT_SOURCE_DIR})
 endif()

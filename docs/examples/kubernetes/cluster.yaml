@@ -1,4 +1,5 @@
-# A cluster that backs itself up every night, for RabbitMQ's cluster operator. The image is that of docs/examples/docker/Dockerfile.
+# A cluster that backs itself up every night, for RabbitMQ's cluster operator. An init container brings the plugin into the official
+# image; its own image is that of the Dockerfile here.
 
 # All nodes write into one directory. The claim is made by itself: what the operator makes is deleted with the cluster.
 apiVersion: v1
@@ -16,7 +17,7 @@ kind: RabbitmqCluster
 metadata:
   name: hot
 spec:
-  image: registry.example.com/rabbitmq-hot-backup:4.2
+  image: rabbitmq:4.2-management
   replicas: 3
   persistence:
     storage: 10Gi
@@ -30,12 +31,28 @@ spec:
       spec:
         template:
           spec:
+            initContainers:
+              - name: hot-backup-plugin
+                image: registry.example.com/rabbitmq-hot-backup:0.1.0
+                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                securityContext:
+                  allowPrivilegeEscalation: false
+                  runAsNonRoot: true
+                  capabilities:
+                    drop: [ALL]
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /plugin
             containers:
               - name: rabbitmq
                 volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
                   - name: hot-backups
                     mountPath: /var/backups/rabbitmq
             volumes:
+              - name: hot-backup-plugin
+                emptyDir: {}
               - name: hot-backups
                 persistentVolumeClaim:
                   claimName: hot-backups

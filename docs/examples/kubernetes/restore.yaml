@@ -1,11 +1,11 @@
-# The cluster of cluster.yaml, made anew from its last backup: each pod restores its own part before its server starts. Take the init
-# container out when all nodes run, or no new node can join the cluster.
+# The cluster of cluster.yaml, made anew from its last backup: each pod restores its own part before its server starts. Take
+# hot-backup-restore out when all nodes run, or no new node can join the cluster.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
   name: hot
 spec:
-  image: registry.example.com/rabbitmq-hot-backup:4.2
+  image: rabbitmq:4.2-management
   replicas: 3
   persistence:
     storage: 10Gi
@@ -17,8 +17,19 @@ spec:
         template:
           spec:
             initContainers:
+              - name: hot-backup-plugin
+                image: registry.example.com/rabbitmq-hot-backup:0.1.0
+                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                securityContext:
+                  allowPrivilegeEscalation: false
+                  runAsNonRoot: true
+                  capabilities:
+                    drop: [ALL]
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /plugin
               - name: hot-backup-restore
-                image: registry.example.com/rabbitmq-hot-backup:4.2
+                image: registry.example.com/rabbitmq-hot-backup:0.1.0
                 env:
                   - name: POD
                     valueFrom:
@@ -31,14 +42,15 @@ spec:
                   # An ID, when a backup may be made meanwhile: all pods have to restore the same one.
                   - name: BACKUP
                     value: latest
+                  - name: RABBITMQ_HOT_BACKUP_REPOSITORY
+                    value: /var/backups/rabbitmq
                 command:
                   - sh
                   - -c
                   - |
                     node=rabbit@$POD.hot-nodes.$NAMESPACE
                     data=/var/lib/rabbitmq/mnesia/$node
-                    [ -e "$data" ] || rabbitmq-hot-backup restore "$BACKUP" --repository /var/backups/rabbitmq \
-                        --part "$node" --target-dir "$data"
+                    [ -e "$data" ] || rabbitmq-hot-backup restore "$BACKUP" --part "$node" --target-dir "$data"
                 securityContext:
                   allowPrivilegeEscalation: false
                   runAsNonRoot: true
@@ -52,9 +64,13 @@ spec:
             containers:
               - name: rabbitmq
                 volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
                   - name: hot-backups
                     mountPath: /var/backups/rabbitmq
             volumes:
+              - name: hot-backup-plugin
+                emptyDir: {}
               - name: hot-backups
                 persistentVolumeClaim:
                   claimName: hot-backups

@@ -5,7 +5,7 @@ kind: RabbitmqCluster
 metadata:
   name: hot
 spec:
-  image: registry.example.com/rabbitmq-hot-backup:4.2
+  image: rabbitmq:4.2-management
   replicas: 1
   persistence:
     storage: 10Gi
@@ -16,9 +16,25 @@ spec:
       spec:
         template:
           spec:
+            initContainers:
+              - name: hot-backup-plugin
+                image: registry.example.com/rabbitmq-hot-backup:0.1.0
+                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                securityContext:
+                  allowPrivilegeEscalation: false
+                  runAsNonRoot: true
+                  capabilities:
+                    drop: [ALL]
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /plugin
             containers:
+              - name: rabbitmq
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
               - name: hot-backup
-                image: registry.example.com/rabbitmq-hot-backup:4.2
+                image: registry.example.com/rabbitmq-hot-backup:0.1.0
                 env:
                   - name: POD
                     valueFrom:
@@ -35,8 +51,10 @@ spec:
                   - -c
                   - |
                     while true; do
-                        rabbitmq-hot-backup create --node "rabbit@$POD.hot-nodes.$NAMESPACE" &&
-                            rabbitmq-hot-backup prune --keep-hourly 48 --keep-daily 7
+                        # The broker starts at the same time as this container.
+                        until rabbitmq-hot-backup create --node "rabbit@$POD.hot-nodes.$NAMESPACE" \
+                            --cookie-file /var/lib/rabbitmq/.erlang.cookie; do sleep 30; done
+                        rabbitmq-hot-backup prune --keep-hourly 48 --keep-daily 7
                         sleep 3600
                     done
                 resources:
@@ -57,6 +75,8 @@ spec:
                   - name: hot-backups
                     mountPath: /var/backups/rabbitmq
             volumes:
+              - name: hot-backup-plugin
+                emptyDir: {}
               - name: hot-backups
                 persistentVolumeClaim:
                   claimName: hot-backups

@@ -1,0 +1,45 @@
+# As cluster.yaml, with the backups in S3. The secret has AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION; for a store that is
+# not AWS's also AWS_ENDPOINT_URL_S3.
+apiVersion: rabbitmq.com/v1beta1
+kind: RabbitmqCluster
+metadata:
+  name: hot
+spec:
+  image: rabbitmq:4.2-management
+  replicas: 3
+  persistence:
+    storage: 10Gi
+  rabbitmq:
+    additionalPlugins: [rabbitmq_hot_backup]
+    additionalConfig: |
+      hot_backup.repository = s3://backups/hot
+      hot_backup.schedule = 30 2 * * *
+      hot_backup.retention.keep_daily = 7
+  override:
+    statefulSet:
+      spec:
+        template:
+          spec:
+            initContainers:
+              - name: hot-backup-plugin
+                image: registry.example.com/rabbitmq-hot-backup:0.1.0
+                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                securityContext:
+                  allowPrivilegeEscalation: false
+                  runAsNonRoot: true
+                  capabilities:
+                    drop: [ALL]
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /plugin
+            containers:
+              - name: rabbitmq
+                envFrom:
+                  - secretRef:
+                      name: hot-backup-s3
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
+            volumes:
+              - name: hot-backup-plugin
+                emptyDir: {}

@@ -1,0 +1,83 @@
+#!/bin/sh
+# docs/examples/docker, played with a read-only root.
+# shellcheck disable=SC1091
+. /tmp/official_image.sh
+build_image
+
+# The volumes, and the settings.
+volume() {  # DIRECTORY: a new one has the owner of what is there in the image
+    owner=$(stat -c %u:%g "$1")
+    mount -t tmpfs tmpfs "$1"
+    chown "$owner" "$1"
+}
+jq -r '.[0].services.rabbitmq.volumes[] | split(":")[1]' /tmp/compose.json > /tmp/volumes
+[ -s /tmp/volumes ] || fail "compose.yaml has no volumes"
+while read -r directory; do volume "$directory"; done < /tmp/volumes
+volume /var/log/rabbitmq
+file=$(jq -r '.[0].services.rabbitmq.configs[0].target' /tmp/compose.json)
+jq -r '.[0].configs["hot-backup"].content' /tmp/compose.json > "$file"
+jq -r '.[0].services.rabbitmq.hostname' /tmp/compose.json > /proc/sys/kernel/hostname
+echo "127.0.0.1 localhost $(hostname)" > /etc/hosts
+mount -o remount,ro,bind /
+! touch /var/tmp/x 2> /dev/null || fail "the root is not read-only"
+mount -o remount,ro,bind /tmp
+
+inside() {  # COMMAND...: as the container's own user
+    setpriv --reuid=999 --regid=999 --clear-groups --inh-caps=-all --bounding-set=-all --no-new-privs "$@"
+}
+# Its own drills have to find the RabbitMQ that it is, also where that is not in PATH.
+start_node() {
+    inside env PATH=/usr/bin:/bin /opt/rabbitmq/sbin/rabbitmq-server > /run/node.log 2>&1 < /dev/null &
+    node=$!
+    await "the node does not start" grep -q "Starting broker" /run/node.log
+    await "the node does not start" inside rabbitmqctl await_startup --timeout 10
+}
+stop_node() {
+    inside rabbitmqctl stop > /dev/null
+    wait "$node" || true
+}
+messages() { inside rabbitmqctl --silent list_queues name messages | grep -q "^orders.*$1\$"; }
+
+publish() {
+    inside rabbitmqctl import_definitions > /run/output << END
+{"queues": [{"name": "orders", "vhost": "/", "durable": true, "auto_delete": false, "arguments": {}}]}
+END
+    curl --silent --show-error --fail -u guest:guest http://localhost:15672/api/exchanges/%2f/amq.default/publish -d '{"routing_key": "orders",
+        "payload": "one", "payload_encoding": "string", "properties": {"delivery_mode": 2}}' > /dev/null
+    await "there is no message" messages 1
+}
+
+start_node
+publish
+inside rabbitmqctl eval 'application:get_env(rabbitmq_hot_backup, schedule).' | grep -qF "30 2 * * *" || fail "compose.yaml sets no schedule"
+
+# By the node, and with the program.
+inside rabbitmqctl hot_backup || fail "rabbitmqctl hot_backup"
+inside rabbitmqctl verify_hot_backup --boot || fail "rabbitmqctl verify_hot_backup --boot"
+inside rabbitmq-hot-backup create || fail "create"
+inside rabbitmq-hot-backup verify latest --boot || fail "verify --boot"
+inside rabbitmq-plugins list | grep -q 'E\*.*rabbitmq_hot_backup' || fail "rabbitmq-plugins does not show the plugin"
+[ -z "$(find /var/lib/rabbitmq -name 'rabbitmq-hot-backup-*')" ] || fail "a drill leaves something behind"
+stop_node
+
+inside mv /var/lib/rabbitmq/mnesia/rabbit@rabbitmq /var/lib/rabbitmq/old
+inside rabbitmq-hot-backup restore latest --target-dir /var/lib/rabbitmq/mnesia/rabbit@rabbitmq || fail "restore"
+
+# Where no modules are for the Erlang, or none that load, a node starts all the same, and says so.
+mount -o remount,rw,bind /
+is_without() { grep 'runs without hot backups' /var/log/rabbitmq/*.log; }
+plugin=$(echo /opt/rabbitmq/plugins/rabbitmq_hot_backup-*)
+for beam in "$plugin"/ebin-*/*; do echo garbage > "$beam"; done
+start_node
+await "the message is not restored" messages 1
+await "the node does not say that its modules do not load" is_without
+stop_node
+rm -r "$plugin"/ebin-* /var/log/rabbitmq/*
+start_node
+await "the node does not say that it has no modules" is_without
+! grep WARNING /run/node.log || fail "the node misses modules"
+inside rabbitmqctl list_queues > /dev/null || fail "rabbitmqctl, without modules"
+inside rabbitmq-plugins disable rabbitmq_hot_backup > /dev/null || fail "rabbitmq-plugins disable, without modules"
+inside rabbitmq-plugins enable rabbitmq_hot_backup > /dev/null || fail "rabbitmq-plugins enable, without modules"
+stop_node
+echo "backed up, verified, booted and restored in containers"

@@ -1,0 +1,45 @@
+#!/bin/sh
+# For the scripts that container.sh runs: makes their system look like RabbitMQ's official image.
+set -eu
+export LC_ALL=C.UTF-8
+cd /
+fail() { echo "FAILED: $*" >&2; exit 1; }
+[ "$(cat /proc/sys/kernel/hostname)" = own-system ] || fail "this is no system of its own"
+
+# The official image: a tarball's layout below /opt, and a user with a number of its own. Nothing of Debian's packages.
+mkdir -p /opt
+mv /usr/lib/rabbitmq/lib/rabbitmq_server-* /opt/rabbitmq
+rm -rf /usr/lib/rabbitmq /usr/lib/rabbitmq-hot-backup /usr/bin/rabbitmq-hot-backup /usr/lib/erlang/lib/rabbitmq_hot_backup-* /usr/sbin/rabbitmq* \
+    /etc/rabbitmq/* /var/lib/rabbitmq /var/log/rabbitmq /var/backups/rabbitmq /usr/local/bin/rabbitmq-hot-backup
+find /opt/rabbitmq/plugins -name 'rabbitmq_hot_backup-*' -delete
+sed -i 's/^\(rabbitmq:[^:]*\):[0-9]*:[0-9]*/\1:999:999/' /etc/passwd
+sed -i 's/^\(rabbitmq:[^:]*\):[0-9]*/\1:999/' /etc/group
+export PATH=/opt/rabbitmq/sbin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin HOME=/var/lib/rabbitmq
+install -d -o 999 -g 999 /etc/rabbitmq /etc/rabbitmq/conf.d /var/lib/rabbitmq /var/log/rabbitmq
+
+# docker build
+build_image() {
+    cd /tmp
+    while read -r instruction arguments; do
+        # shellcheck disable=SC2086 # the archive is named by a pattern
+        case $instruction in
+            ADD) tar -C "${arguments##* }" -xf ${arguments% *} ;;
+            RUN) sh -ec "$arguments" < /dev/null > /tmp/build.log 2>&1 || { cat /tmp/build.log >&2; fail "RUN $arguments"; } ;;
+            FROM) case $arguments in *-management) rabbitmq-plugins enable --offline rabbitmq_management < /dev/null > /dev/null ;; esac ;;
+            '#' | '') ;;
+            *) fail "this test does not know $instruction" ;;
+        esac
+    done < Dockerfile
+    cd /
+}
+
+await() {  # DESCRIPTION COMMAND...
+    what=$1; shift
+    deadline=$(($(date +%s) + 240))
+    while [ "$(date +%s)" -lt "$deadline" ]; do
+        if "$@" > /run/await 2>&1; then return; fi
+        sleep 0.2
+    done
+    cat /run/await /run/*.log /var/log/rabbitmq/*.log >&2 || true
+    fail "$what"
+}
