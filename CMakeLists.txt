@@ -74,6 +74,11 @@ if(HOT_BACKUP_SANITIZE)
     add_link_options(-fsanitize=address,undefined)
 endif()
 
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+    # `char` as on x86-64, where all tests run. The warning is wrong of std::optional there (GCC PR 80635).
+    add_compile_options(-fsigned-char -Wno-maybe-uninitialized -Wno-psabi)
+endif()
+
 # The program's files are compiled several at once, which takes less than half the time. So a name that a file has for itself is that file's
 # alone within its folder.
 set(CMAKE_UNITY_BUILD ON)

@@ -1,30 +1,34 @@
 #!/bin/sh
 # Packs one plugin directory for every RabbitMQ and every Linux of this architecture, to unpack into a directory of plugins:
 #
-#   sh plugin/archive.sh [RELEASE...]
+#   sh plugin/archive.sh [--arm64] [RELEASE...]
 #
-# From build/release, into the same directory. The modules are those of the Erlang here; each RELEASE of Debian adds those of its own, for
+# Into build/release. With --arm64 into build/arm64, by a cross compiler.
+# The modules are those of the Erlang here; each RELEASE of Debian adds those of its own, for
 # which tests/matrix makes a root (as root). Erlang/OTP 23 to 29 are covered by `bullseye trixie` beside a bookworm.
 set -eu
 
 project=$(cd "$(dirname "$0")/.." && pwd -P)
-build=$project/build/release
-[ -e "$build/CMakeCache.txt" ] || cmake -S "$project" --preset release
+preset=release architecture=$(uname -m)
+if [ "${1:-}" = --arm64 ]; then
+    shift
+    preset=arm64 architecture=aarch64
+    sh "$project/tests/matrix/arm64_root.sh"
+fi
+build=$project/build/$preset
+[ -e "$build/build.ninja" ] || cmake -S "$project" --preset "$preset"
 cmake --build "$build"
 version=$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$build/CMakeCache.txt")
 plugin=rabbitmq_hot_backup-$version
-archive=$build/$plugin-linux-$(uname -m).tar.gz
+archive=$build/$plugin-linux-$architecture.tar.gz
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' HUP INT TERM
 
-install() { cmake --install "$build" --strip --prefix "$1" > /dev/null; }
 installed=$work/installed
-install "$installed"
+cmake --install "$build" --strip --prefix "$installed" > /dev/null
 mv "$installed/lib/rabbitmq/plugins/$plugin" "$work/"
-# plugin.sh looks for the program there.
-[ $# -eq 0 ] || install "$project/build/matrix/program"
 for release in "$@"; do
     root=$(sh "$project/tests/matrix/root.sh" "$release")
     cp -R "$(sh "$project/tests/matrix/plugin.sh" "$release" "$root")/plugins/$plugin"/ebin-* "$work/$plugin/"

@@ -2,9 +2,11 @@
 # Installs Debian packages: as root, or with sudo. Does nothing when all are there.
 #
 #   sh tests/packages.sh build         what `cmake --build` and `cpack` need
+#   sh tests/packages.sh arm64         these, and what builds for ARM64
 #   sh tests/packages.sh quickstart    these, and what tests/quickstart.sh shows them with
 #   sh tests/packages.sh [PACKAGE...]  these, what testing needs, and those that are named
 #   sh tests/packages.sh missing build    only prints those that are not installed; likewise for the others
+#   sh tests/packages.sh libraries        only prints what the program is linked with
 #
 # No service is started, restarted or left enabled: a RabbitMQ that already runs on the machine notices nothing.
 set -eu
@@ -14,14 +16,17 @@ if [ "${1:-}" = missing ]; then
     only_print=yes
     shift
 fi
-packages="g++ cmake ninja-build erlang-dev
-    libboost-dev libboost-filesystem-dev libcli11-dev libpcre2-dev librabbitmq-dev libssl-dev libxxhash-dev libzstd-dev nlohmann-json3-dev"
+libraries="erlang-dev libboost-dev libboost-filesystem-dev libcli11-dev libpcre2-dev librabbitmq-dev libssl-dev libxxhash-dev libzstd-dev
+    nlohmann-json3-dev"
+packages="g++ cmake ninja-build $libraries"
 case ${1:-} in
     build) ;;
+    libraries) echo "$libraries"; exit ;;
+    arm64) packages="$packages g++-aarch64-linux-gnu mmdebstrap" ;;
     quickstart) packages="$packages rabbitmq-server curl" ;;
     *)
         packages="$packages rabbitmq-server erlang-eunit erlang-tools erlang-dialyzer
-            ccache catch2 xxhash openssl chromium curl jq yq clang-format cppcheck shellcheck lintian $*"
+            ccache catch2 xxhash openssl chromium curl iproute2 jq yq clang-format cppcheck shellcheck lintian $*"
         # For the tests of the management page. Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"
         # A server of S3 for tests/object_store, which Debian does not have. Without it these are skipped, and say so. Not for root alone: the

@@ -10,7 +10,7 @@ usage: sh tests/run.sh [--changed | --fast | --soak | --matrix] [-R REGEX]
   --changed  only the tests that your change can touch, by folder
   --fast     only the unit tests, with sanitizers
   --soak     the tests of exactness with ten times the rounds, for an hour or so
-  --matrix   instead: what needs a broker on RabbitMQ 3.8.9, 4.0.5 and 4.3.6, each in a system of its own
+  --matrix   instead: what needs a broker on each other RabbitMQ of Debian's, in a system of its own; and ARM64
   -R REGEX   only tests whose names match
 END
 }

@@ -1,12 +1,13 @@
 #!/bin/sh
 # Prints the directory of a system with the RabbitMQ of a Debian release, and makes it first if it is not there:
 #
-#   sh tests/matrix/root.sh bullseye|bookworm|trixie|forky
+#   sh tests/matrix/root.sh RELEASE [VERSION]
 #
+# RELEASE is such as trixie or trixie-backports. A root with another RabbitMQ than VERSION is made anew: testing moves on.
 # It is kept for the next run, in HOT_BACKUP_ROOTS or below /var/cache. DEBIAN_MIRROR: from where, if not from debootstrap's default.
 set -eu
 
-release=$1
+release=$1 version=${2:-} codename=${1%-backports}
 roots=${HOT_BACKUP_ROOTS:-/var/cache/rabbitmq-hot-backup/roots}
 root=$roots/$release
 
@@ -18,7 +19,7 @@ made=$root/.rabbitmq-hot-backup
 mkdir -p "$roots"
 exec 9> "$roots/.lock"
 flock 9
-if [ "$(cat "$made" 2> /dev/null)" = "$packages" ]; then
+if [ "$(cat "$made" 2> /dev/null)" = "$packages" ] && [ -d "$root/usr/lib/rabbitmq/lib/${version:+rabbitmq_server-$version}" ]; then
     echo "$root"
     exit
 fi
@@ -26,10 +27,17 @@ fi
 echo "Making a root of Debian $release in $root" >&2
 rm -rf "$root" "$root.partial"
 # A release that this debootstrap does not know yet is made like unstable.
-script=/usr/share/debootstrap/scripts/$release
+script=/usr/share/debootstrap/scripts/$codename
 [ -e "$script" ] || script=/usr/share/debootstrap/scripts/sid
-if ! debootstrap --variant=minbase --include="$packages" "$release" "$root.partial" \
-        "${DEBIAN_MIRROR:-}" "$script" > "$root.log" 2>&1; then
+make_root() {
+    debootstrap --variant=minbase --include="$packages" "$codename" "$root.partial" "${DEBIAN_MIRROR:-}" "$script" || return
+    [ "$release" != "$codename" ] || return 0
+    sed "s/ $codename / $release /" "$root.partial/etc/apt/sources.list" > "$root.partial/etc/apt/sources.list.d/backports.list"
+    # No package may start its service.
+    printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root.partial/usr/sbin/policy-rc.d"
+    chroot "$root.partial" sh -ec "apt-get update; DEBIAN_FRONTEND=noninteractive apt-get install -y -t $release rabbitmq-server; rm /usr/sbin/policy-rc.d"
+}
+if ! make_root > "$root.log" 2>&1; then
     tail -n 20 "$root.log" >&2
     echo "root.sh: debootstrap failed; all of its output is in $root.log" >&2
     exit 1

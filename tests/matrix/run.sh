@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs the suites that need a broker on each RabbitMQ that Debian carries, beside the one that is installed here, and restores from one
-# into another (across.sh):
+# Runs the suites that need a broker on each RabbitMQ that Debian carries (releases.sh), beside the one that is installed here, and restores from one
+# into another (across.sh). Unless releases are named, ARM64 is tried, too (arm64.sh):
 #
 #   sh tests/matrix/run.sh [-R REGEX] [RELEASE...]
 #
@@ -16,8 +16,6 @@ while getopts R: option; do
     esac
 done
 shift $((OPTIND - 1))
-# 3.8.9, 4.0.5, 4.3.6. Debian bookworm has 3.10.8, which tests/run.sh installs.
-[ $# -gt 0 ] || set -- bullseye trixie forky
 
 project=$(cd "$(dirname "$0")/../.." && pwd -P)
 matrix=$project/tests/matrix
@@ -25,6 +23,16 @@ build=$project/build/release
 export LC_ALL=C.UTF-8
 jobs=$(nproc)
 failed=
+
+carried=
+if [ $# -eq 0 ]; then
+    carried=$(sh "$matrix/releases.sh")
+    # tests/run.sh has tested the one that is installed here.
+    # shellcheck disable=SC2046
+    set -- $(echo "$carried" | while read -r release version; do
+        [ -d "/usr/lib/rabbitmq/lib/rabbitmq_server-$version" ] || echo "$release"
+    done)
+fi
 
 # The program as it is installed: plugin.sh looks for it there.
 cmake --install "$build" --strip --prefix "$project/build/matrix/program" > /dev/null
@@ -39,7 +47,7 @@ run() {
 }
 
 for release in "$@"; do
-    root=$(sh "$matrix/root.sh" "$release")
+    root=$(sh "$matrix/root.sh" "$release" "$(echo "$carried" | sed -n "s/^$release //p")")
     plugin=$(sh "$matrix/plugin.sh" "$release" "$root")
     version=$(ls "$root/usr/lib/rabbitmq/lib")
 
@@ -61,8 +69,8 @@ for release in "$@"; do
     # The browser is this machine's, the broker the root's. RabbitMQ's own pages work under the strict policy from 4.3 on; on 3.10.8 the
     # test helps them.
     case $version in
-        *-4.[3-9].*) without='screenshots|compiler' ;;
-        *) without='screenshots|compiler|strict' ;;
+        *-3.* | *-4.[0-2].*) without='screenshots|compiler|strict' ;;
+        *) without='screenshots|compiler' ;;
     esac
     run "$version: in a browser" \
         env HOT_BACKUP_TEST_LAUNCHER="$inside" \
@@ -85,6 +93,10 @@ for pair in bookworm:forky bullseye:trixie trixie:forky; do
         run "$name" sh "$matrix/across.sh" "$from" "$into"
     fi
 done
+
+if [ -n "$carried" ] && echo arm64 | grep -Eq "$filter"; then
+    run arm64 sh "$matrix/arm64.sh"
+fi
 
 if [ -n "$failed" ]; then
     echo "These failed:$failed"

@@ -1,0 +1,15 @@
+#!/bin/sh
+# Unpacks Debian 12's libraries and Erlang for ARM64 into build/arm64-root, once, and installs the cross compiler: what the preset
+# `arm64` builds with. DEBIAN_MIRROR as in root.sh.
+set -eu
+
+project=$(cd "$(dirname "$0")/../.." && pwd -P)
+root=$project/build/arm64-root
+packages="$(sh "$project/tests/packages.sh" libraries) libc6-dev erlang-base erlang-crypto erlang-asn1 erlang-os-mon erlang-runtime-tools"
+
+sh "$project/tests/packages.sh" arm64
+[ "$(cat "$root/.packages" 2> /dev/null)" != "$packages" ] || exit 0
+rm -rf "$root"
+mkdir -p "$root"
+mmdebstrap --variant=extract --architectures=arm64 --include="$packages" bookworm "$root" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"} < /dev/null
+echo "$packages" > "$root/.packages"
