@@ -228,6 +228,8 @@ bool WatchedTree::open_directory(Directory& directory) {
         return false;
     }
     directory.status = *status;
+    // The order of all that is done with them later: memory is then read as it lies.
+    std::ranges::sort(*names, {}, &ListedName::name);
     for (const ListedName& listed : *names) {
         step();
         look(directory, listed.name, listed.kind);

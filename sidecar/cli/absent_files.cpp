@@ -43,6 +43,9 @@ std::vector<NamedFile> absent_files(const Repository& repository, const std::str
     std::vector<NamedFile> named;
     auto manifest = repository.read_manifest(backup_id);
     while (const auto file = manifest.next_file()) {
+        if (file->path > configuration_root && !file->path.starts_with(configuration_root)) {
+            break;  // they are in order, and all the node's data follows
+        }
         if (file->kind != "configuration") {
             continue;
         }

@@ -1,6 +1,10 @@
 #include "sidecar/repository/file_lists.hpp"
 
 #include "sidecar/repository/json_fields.hpp"
+#include "sidecar/repository/parallel.hpp"
+
+#include <array>
+#include <deque>
 
 namespace hot_backup {
 
@@ -18,60 +22,72 @@ public:
     }
 
     // Null at the end.
-    const std::string* path() const { return current_ ? &current_->entry.path : nullptr; }
+    const std::string* path() const {
+        return files_.empty() ? nullptr : &files_.front().entry.path;
+    }
 
     ListedFile take() {
-        ListedFile taken = std::move(*current_);
+        ListedFile taken = std::move(files_.front());
+        files_.pop_front();
         advance();
+        if (path() != nullptr && *path() <= taken.entry.path) {
+            throw BadField("\"" + *path() + "\" is out of order");
+        }
         return taken;
     }
 
 private:
     void advance() {
-        if (begin_ == text_.size() && !read_more()) {
-            if (lines_ != list_.lines) {
-                throw BadField("a list of files has another number of lines than it should");
-            }
-            current_.reset();
+        if (!files_.empty()) {
             return;
         }
-        const std::size_t end = text_.find('\n', begin_);
-        if (end == std::string::npos) {
-            throw BadField("a list of files ends within a line");
+        if (next_extent_ < list_.extents.size()) {
+            parse_lines(read_next_extent());
+        } else if (lines_ != list_.lines) {
+            throw BadField("a list of files has another number of lines than it should");
         }
-        ListedFile next = parse(std::string_view(text_).substr(begin_, end - begin_));
-        if (lines_ > 0 && next.entry.path <= last_path_) {
-            throw BadField("\"" + next.entry.path + "\" is out of order");
-        }
-        last_path_ = next.entry.path;
-        begin_ = end + 1;
-        ++lines_;
-        current_ = std::move(next);
     }
 
-    bool read_more() {
-        if (next_extent_ == list_.extents.size()) {
-            return false;
+    void parse_lines(std::string_view text) {
+        constexpr std::size_t worth_a_thread = 500;
+        std::vector<std::string_view> lines;
+        while (!text.empty()) {
+            const std::size_t end = text.find('\n');
+            if (end == std::string_view::npos) {
+                throw BadField("a list of files ends within a line");
+            }
+            lines.push_back(text.substr(0, end));
+            text.remove_prefix(end + 1);
         }
+        lines_ += lines.size();
+        files_.resize(lines.size());
+        const unsigned shares = lines.size() < worth_a_thread ? 1 : threads;
+        for_each_index(shares, shares, [&](std::size_t share) {
+            const std::size_t end = lines.size() * (share + 1) / shares;
+            for (std::size_t index = lines.size() * share / shares; index < end; ++index) {
+                files_[index] = parse(lines[index], names_.at(share));
+            }
+        });
+    }
+
+    std::string read_next_extent() {
+        const std::size_t index = next_extent_++;
         try {
-            text_ = read(list_.extents[next_extent_]);
+            return read(list_.extents[index]);
         } catch (const Error& error) {
             if (!is_damage(error) && error.code() != ErrorCode::not_found) {
                 throw;
             }
             damage_ = error.what();
-            text_ = read(list_.copy.at(next_extent_));
+            return read(list_.copy.at(index));
         }
-        begin_ = 0;
-        ++next_extent_;
-        return true;
     }
 
     std::string read(const Extent& extent) const {
         return std::string(open_pack_(extent.pack).read_content(extent));
     }
 
-    ListedFile parse(std::string_view line) {
+    ListedFile parse(std::string_view line, PackNames& names) const {
         const Fields fields = parse_object(line);
         ListedFile file;
         file.list = number_;
@@ -79,23 +95,22 @@ private:
             file.gone = true;
             file.entry.path = fields.text("gone");
         } else {
-            file.entry = parse_file_line(fields, backup_id_, names_);
+            file.entry = parse_file_line(fields, backup_id_, names);
         }
         return file;
     }
+
+    static constexpr unsigned threads = 2;
 
     std::string& damage_;
     const OpenPack open_pack_;
     const FileList list_;
     const std::size_t number_;
     const std::string backup_id_;
-    PackNames names_;
-    std::string text_;
-    std::size_t begin_ = 0;
+    std::array<PackNames, threads> names_;
     std::size_t next_extent_ = 0;
     std::uint64_t lines_ = 0;
-    std::string last_path_;
-    std::optional<ListedFile> current_;
+    std::deque<ListedFile> files_;  // what is left of the last extent
 };
 
 FileListsReader::FileListsReader(OpenPack open_pack, std::vector<FileList> lists,
