@@ -2,10 +2,12 @@
 // changes, and the commands of those who look after thousands of backups. The node is a directory
 // that looks like one, and the plugin a double: no broker could write so much in an evening.
 #include "sidecar/engine/backup.hpp"
+#include "sidecar/repository/marks.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
 #include "tests/engine/plugin_double.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/http_client.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <CLI/CLI.hpp>
@@ -15,6 +17,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace backups_bench {
@@ -29,6 +32,7 @@ struct Options {
     std::size_t written = 300;
     std::size_t backups = 10'000;
     std::size_t rounds = 5;
+    std::string repository;
 };
 
 double seconds_since(Clock::time_point begin) {
@@ -65,7 +69,8 @@ private:
 // One backup after the other, of a node that remembers them.
 class Series {
 public:
-    explicit Series(const Node& node) {
+    explicit Series(const Node& node, const fs::path& kept = {})
+        : directory_(kept.empty() ? files_ / "repository" : fs::absolute(kept)) {
         behaviour_.payloads = engine_test::small_snapshot();
         behaviour_.data_dir = node.directory();
     }
@@ -75,17 +80,23 @@ public:
         const auto record = std::make_shared<engine_test::Record>();
         hot_backup::Broker broker(std::make_unique<engine_test::PluginDouble>(behaviour_, record));
         const auto begin = Clock::now();
-        hot_backup::back_up(broker, hot_backup::posix_file_system(), {directory(), {}, {}, {}}, {});
+        const auto made = hot_backup::back_up(broker, hot_backup::posix_file_system(),
+                                              {directory(), {}, {}, {}}, {});
         const double seconds = seconds_since(begin);
-        behaviour_.published.push_back(record->published.value());
+        // As the schedule leaves it.
+        record_check(hot_backup::Repository::open(hot_backup::posix_file_system(), directory()),
+                     made.id, hot_backup::CheckKind::verified,
+                     {hot_backup::now(), 0, 1, 1, "0.1.0", ""});
+        behaviour_.published = {record->published.value()};
         behaviour_.repository_id = record->remembered;
         return seconds;
     }
 
-    fs::path directory() const { return files_ / "repository"; }
+    const fs::path& directory() const { return directory_; }
 
 private:
     const harness::TempDir files_;
+    const fs::path directory_;
     engine_test::Behaviour behaviour_;
 };
 
@@ -124,9 +135,39 @@ double run(const Series& series, std::vector<std::string> arguments) {
     return result.wall.count();
 }
 
+// What the page asks for its first view.
+void measure_page(const Series& series, const Options& options) {
+    const harness::Broker broker({.plugins = {"rabbitmq_management"}});
+    broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"" +
+                series.directory().string() + "\").");
+    // What changed within a minute of the last change is read again: by a schedule one backup,
+    // here hundreds.
+    std::this_thread::sleep_for(std::chrono::minutes(1));
+    run(series, {"delete", "latest"});
+    const auto view = [&] {
+        const auto begin = Clock::now();
+        for (const std::string path :
+             {"timeline", "status", "jobs", "settings", "backups?page=1&page_size=60",
+              "backups?page=2&page_size=60"}) {
+            const auto answer = harness::HttpClient(broker.management_port())
+                                    .request("GET", "/api/hot-backup/" + path);
+            if (answer.status != 200) {
+                throw std::runtime_error(answer.body);
+            }
+        }
+        return seconds_since(begin);
+    };
+    tell("the page, before the node has read the list", view());
+    tell("the page", median_of(options.rounds, view));
+    tell("the page after a change", median_of(options.rounds, [&] {
+             run(series, {"verify", "latest"});
+             return view();
+         }));
+}
+
 void measure_backups(const Options& options) {
     Node node(10);
-    Series series(node);
+    Series series(node, options.repository);
     std::vector<double> times;
     for (std::size_t backup = 0; backup < options.backups; ++backup) {
         node.write(backup % 10);
@@ -137,10 +178,14 @@ void measure_backups(const Options& options) {
     tell("one of the last", bench::median({times.end() - edge, times.end()}));
     tell("list", median_of(options.rounds, [&] { return run(series, {"list"}); }));
     tell("list --json", median_of(options.rounds, [&] { return run(series, {"list", "--json"}); }));
+    measure_page(series, options);
     tell("delete", median_of(options.rounds, [&] { return run(series, {"delete", "latest"}); }));
-    const auto left = options.backups - options.rounds;
+    const auto left =
+        hot_backup::Repository::open(hot_backup::posix_file_system(), series.directory())
+            .list()
+            .size();
     tell("prune of a tenth",
-         run(series, {"prune", "--keep-last", std::to_string(left - options.backups / 10)}));
+         run(series, {"prune", "--keep-last", std::to_string(left - left / 10)}));
 }
 
 }  // namespace
@@ -152,6 +197,8 @@ int command(int argc, char** argv) {
     app.add_option("--written", options.written, "queues between two backups")
         ->capture_default_str();
     app.add_option("--backups", options.backups, "0: leave that out")->capture_default_str();
+    app.add_option("--repository", options.repository,
+                   "one that is kept, and added to by the next run");
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
     if (options.queues > 0) {

@@ -4,6 +4,7 @@
 #include "sidecar/repository/repository.hpp"
 #include "tests/bench/load.hpp"
 #include "tests/bench/steps.hpp"
+#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
 
@@ -21,6 +22,7 @@ struct Options {
     std::size_t megabytes = 1000;
     std::size_t queues = 0;
     std::size_t new_megabytes = 10;
+    std::size_t written = 0;
     int rounds = 3;
 };
 
@@ -76,15 +78,29 @@ private:
     const std::filesystem::path directory_ = files_ / "repository";
 };
 
+// One message into each.
+void write_small_queues(const harness::Broker& broker, std::size_t count) {
+    harness::AmqpClient client(broker.amqp_port());
+    bench::Publisher publisher(broker.amqp_port(), 100);
+    for (std::size_t queue = 0; queue < count; ++queue) {
+        const auto name = "small." + std::to_string(queue);
+        client.declare_queue(name);
+        publisher.randomize_body();
+        publisher.send("", name);
+        if (publisher.is_full()) {
+            publisher.wait();
+        }
+    }
+    publisher.wait();
+}
+
 void run(const Options& options) {
     const harness::Broker broker;
     for (const std::string type : {"classic", "quorum", "stream"}) {
         bench::fill(broker, "increments." + type, type, options.megabytes * 1'000'000 / 60'000,
                     20'000);
     }
-    for (std::size_t queue = 0; queue < options.queues; ++queue) {
-        bench::fill(broker, "small." + std::to_string(queue), "classic", 1, 100);
-    }
+    write_small_queues(broker, options.queues);
     Series series(broker);
     series.back_up("the first");
     series.back_up_by_restic();
@@ -97,7 +113,9 @@ void run(const Options& options) {
             bench::fill(broker, "increments." + type, type,
                         options.new_megabytes * 1'000'000 / 60'000, 20'000);
         }
-        series.back_up(std::to_string(options.new_megabytes) + " MB new");
+        write_small_queues(broker, options.written);
+        series.back_up(std::to_string(options.new_megabytes) + " MB new, " +
+                       std::to_string(options.written) + " queues written");
         series.back_up_by_restic();
     }
     series.back_up("--full", {"--full"});
@@ -111,6 +129,7 @@ int command(int argc, char** argv) {
     app.add_option("--megabytes", options.megabytes)->capture_default_str();
     app.add_option("--queues", options.queues)->capture_default_str();
     app.add_option("--new", options.new_megabytes)->capture_default_str();
+    app.add_option("--written", options.written, "small queues between two backups");
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
     run(options);
