@@ -39,8 +39,9 @@ public:
     Upload& operator=(const Upload&) = delete;
     virtual ~Upload() = default;
 
-    // Each but the last one has the size that ObjectStore::part_size() says.
-    virtual void append_part(std::string_view bytes) = 0;
+    // Each but the last one has the size that ObjectStore::part_size() says. They are counted from
+    // 0, and several threads may put one each.
+    virtual void put_part(std::size_t index, std::string_view bytes) = 0;
     virtual void complete() = 0;
 };
 

@@ -29,21 +29,23 @@ S3Upload::~S3Upload() {
     }
 }
 
-void S3Upload::append_part(std::string_view bytes) {
-    const HttpAnswer answer = client_.call(
-        {.purpose = "write",
-         .method = "PUT",
-         .key = key_,
-         .query = {{"partNumber", std::to_string(tags_.size() + 1)}, {"uploadId", id_}},
-         .headers = headers_of_content(client_.place(), bytes),
-         .body = bytes});
-    tags_.push_back(answer.header("etag"));
+void S3Upload::put_part(std::size_t index, std::string_view bytes) {
+    const HttpAnswer answer =
+        client_.call({.purpose = "write",
+                      .method = "PUT",
+                      .key = key_,
+                      .query = {{"partNumber", std::to_string(index + 1)}, {"uploadId", id_}},
+                      .headers = headers_of_content(client_.place(), bytes),
+                      .body = bytes});
+    const std::lock_guard lock(mutex_);
+    tags_.resize(std::max(tags_.size(), index + 1));
+    tags_[index] = answer.header("etag");
     size_ += bytes.size();
 }
 
 void S3Upload::complete() {
     if (tags_.empty()) {
-        append_part({});
+        put_part(0, {});
     }
     std::string parts =
         R"(<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">)";

@@ -5,6 +5,7 @@
 #include "sidecar/object_store/s3_client.hpp"
 
 #include <map>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -15,7 +16,7 @@ public:
     S3Upload(S3Client& client, std::string key);
     ~S3Upload() override;
 
-    void append_part(std::string_view bytes) override;
+    void put_part(std::size_t index, std::string_view bytes) override;
     void complete() override;
 
 private:
@@ -26,6 +27,7 @@ private:
     const std::string key_;
     std::string id_;
     StoreTime begun_{};
+    std::mutex mutex_;  // of the next two
     std::vector<std::string> tags_;
     std::uint64_t size_ = 0;
     bool is_open_ = true;

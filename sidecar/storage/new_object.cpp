@@ -22,18 +22,22 @@ void NewObject::append(std::string_view bytes) {
 }
 
 void NewObject::send(std::string part) {
-    wait_for_last_part();
+    // One connection would wait for each answer. Each further one costs a part of memory.
+    constexpr std::size_t at_once = 2;
+    wait_for_parts(at_once - 1);
     if (!upload_) {
         upload_ = store_.begin_upload(key_);
     }
-    sending_ = std::async(std::launch::async, [&upload = *upload_, part = std::move(part)] {
-        upload.append_part(part);
-    });
+    sending_.push_back(
+        std::async(std::launch::async, [&upload = *upload_, index = parts_++,
+                                        part = std::move(part)] { upload.put_part(index, part); }));
 }
 
-void NewObject::wait_for_last_part() {
-    if (sending_.valid()) {
-        sending_.get();
+void NewObject::wait_for_parts(std::size_t left) {
+    while (sending_.size() > left) {
+        auto oldest = std::move(sending_.front());
+        sending_.pop_front();
+        oldest.get();
     }
 }
 
@@ -48,7 +52,7 @@ void NewObject::publish(const std::string& key) {
                     "Report this: it is a mistake in rabbitmq-hot-backup.");
     }
     send(std::exchange(rest_, {}));
-    wait_for_last_part();
+    wait_for_parts(0);
     upload_->complete();
     if (retained_until_) {
         store_.retain(key, *retained_until_);

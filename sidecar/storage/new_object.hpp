@@ -1,12 +1,13 @@
 // An object that is written from its beginning to its end. There is none before publish().
 //
-// A small one waits here and goes as a whole. Of a larger one a part is on its way while the next
-// one is written, so it takes the memory of some parts, however long it is.
+// A small one waits here and goes as a whole. Of a larger one some parts are on their way while the
+// next one is written, so it takes the memory of some parts, however long it is.
 #pragma once
 
 #include "sidecar/object_store/object_store.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <future>
 #include <memory>
 #include <string>
@@ -35,7 +36,8 @@ public:
 
 private:
     void send(std::string part);
-    void wait_for_last_part();
+    // Until no more than so many are on their way.
+    void wait_for_parts(std::size_t left);
 
     ObjectStore& store_;
     const std::string key_;
@@ -43,7 +45,8 @@ private:
     std::uint64_t size_ = 0;
     std::optional<StoreTime> retained_until_;
     std::unique_ptr<Upload> upload_;
-    std::future<void> sending_;  // goes before the upload does
+    std::size_t parts_ = 0;
+    std::deque<std::future<void>> sending_;  // goes before the upload does
 };
 
 }  // namespace hot_backup

@@ -199,8 +199,8 @@ TEST_CASE("the lost answer to the end of an upload is settled by a look at the o
     const StandIn good(LossyStore("5"));
     const auto store = open_s3_store(place_of(good));
     auto upload = store->begin_upload("a");
-    upload->append_part("hel");
-    upload->append_part("lo");
+    upload->put_part(0, "hel");
+    upload->put_part(1, "lo");
     upload->complete();
     upload.reset();
     CHECK(good.requests().back().method == "HEAD");
@@ -210,7 +210,7 @@ TEST_CASE("the lost answer to the end of an upload is settled by a look at the o
     const StandIn bad(LossyStore("4"));
     const auto other_store = open_s3_store(place_of(bad));
     auto lost = other_store->begin_upload("a");
-    lost->append_part("hello");
+    lost->put_part(0, "hello");
     CHECK_THAT(error_of([&] { lost->complete(); }), Contains("NoSuchUpload"));
 }
 
@@ -221,7 +221,7 @@ TEST_CASE("an upload that fails behind the status 200 is completed again") {
                                   {.body = "<CompleteMultipartUploadResult/>"}}));
     const auto store = open_s3_store(place_of(server));
     const auto upload = store->begin_upload("a");
-    upload->append_part("hello");
+    upload->put_part(0, "hello");
     upload->complete();
     CHECK(server.requests().size() == 4);
 }

@@ -126,8 +126,8 @@ TEST_CASE("an upload is there when it is complete, and not before") {
     const auto store = open_s3_store(place("uploads"));
     const auto first = part(store->part_size(), 1);
     auto upload = store->begin_upload("pack");
-    upload->append_part(first);
-    upload->append_part("rest");
+    upload->put_part(1, "rest");
+    upload->put_part(0, first);
     CHECK(!store->find("pack"));
     upload->complete();
     upload.reset();
@@ -137,7 +137,7 @@ TEST_CASE("an upload is there when it is complete, and not before") {
     CHECK(buffer == first.substr(first.size() - 2) + "rest----");
 
     auto left = store->begin_upload("left");
-    left->append_part("x");
+    left->put_part(0, "x");
     store->abort_uploads("");
     CHECK_THROWS_AS(left->complete(), Error);
     CHECK(!store->find("left"));
@@ -153,7 +153,7 @@ TEST_CASE("an upload survives the death of the server") {
     auto uploading = std::async(std::launch::async, [&] {
         const auto upload = store->begin_upload("pack");
         for (int n = 0; n < parts; ++n) {
-            upload->append_part(part(store->part_size(), n));
+            upload->put_part(static_cast<std::size_t>(n), part(store->part_size(), n));
             ++written;
         }
         upload->complete();
@@ -204,7 +204,7 @@ TEST_CASE("what is written can be locked for some days") {
     const auto store = open_s3_store(where);
     store->put("small", "x");
     const auto upload = store->begin_upload("large");
-    upload->append_part("x");
+    upload->put_part(0, "x");
     upload->complete();
     for (const char* key : {"small", "large"}) {
         const StoreTime until = store->now() + std::chrono::days(2);

@@ -23,25 +23,29 @@ public:
             // It stays, as what a process leaves that dies.
         }
     }
-    void append_part(std::string_view bytes) override {
+    void put_part(std::size_t index, std::string_view bytes) override {
         store_.pass();
-        if (ended_ || bytes.empty() || bytes.size() > store_.part_size()) {
-            throw std::logic_error("a part of a wrong length");
-        }
-        ended_ = bytes.size() < store_.part_size();
-        bytes_ += bytes;
+        const std::lock_guard lock(store_.contents().mutex);
+        parts_[index] = bytes;
     }
     void complete() override {
         store_.pass();
-        store_.contents().put(key_, bytes_);
+        std::string bytes;
+        for (const auto& [index, part] : parts_) {
+            if (bytes.size() != index * store_.part_size() || part.empty() ||
+                part.size() > store_.part_size()) {
+                throw std::logic_error("a part of a wrong length");
+            }
+            bytes += part;
+        }
+        store_.contents().put(key_, bytes);
     }
 
 private:
     const MemoryStore& store_;
     std::string key_;
     unsigned number_;
-    std::string bytes_;
-    bool ended_ = false;
+    std::map<std::size_t, std::string> parts_;
 };
 
 StoredObject told(const std::string& key, const Contents::Object& object) {
@@ -170,7 +174,7 @@ MemoryStore::Before die_at(unsigned call, std::shared_ptr<bool> has_died) {
     return [call, has_died = std::move(has_died),
             calls = std::make_shared<std::atomic<unsigned>>(0)] {
         if (++*calls >= call) {
-            *has_died = true;
+            std::atomic_ref<bool>{*has_died}.store(true);
             throw Error(ErrorCode::failed, "the store cannot be reached", "Look at the network.");
         }
     };
