@@ -362,10 +362,12 @@ void BackupWriter::give_back_unnamed(const std::function<void()>& after_each) co
             return;
         }
         auto& ranges = named[extent.pack];
-        if (ranges.empty() || ranges.back().offset + ranges.back().size != extent.offset) {
-            ranges.push_back({extent.offset, 0});
+        // Most of them touch, so joining keeps them few.
+        if (ranges.size() == ranges.capacity()) {
+            ranges = joined(std::move(ranges));
+            ranges.reserve(2 * ranges.size() + 100);
         }
-        ranges.back().size += extent.stored_size();
+        ranges.push_back({extent.offset, extent.stored_size()});
     });
     for (const PackSize& pack : packs_.packs()) {
         auto gaps = gaps_between(joined(std::move(named[pack.name])), pack_header_size, pack.bytes);
