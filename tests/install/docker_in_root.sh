@@ -60,8 +60,7 @@ inside rabbitmq-plugins list | grep -q 'E\*.*rabbitmq_hot_backup' || fail "rabbi
 [ -z "$(find /var/lib/rabbitmq -name 'rabbitmq-hot-backup-*')" ] || fail "a drill leaves something behind"
 stop_node
 
-inside mv /var/lib/rabbitmq/mnesia/rabbit@rabbitmq /var/lib/rabbitmq/old
-inside rabbitmq-hot-backup restore latest --target-dir /var/lib/rabbitmq/mnesia/rabbit@rabbitmq || fail "restore"
+inside rabbitmq-hot-backup restore latest --target-dir /var/lib/rabbitmq/mnesia/rabbit@rabbitmq --force || fail "restore"
 
 # Where no modules are for the Erlang, or none that load, a node starts all the same, and says so.
 mount -o remount,rw,bind /
