@@ -22,14 +22,15 @@ echo own-system > /proc/sys/kernel/hostname
 mkdir "$work/layers" "$work/root"
 mount -t tmpfs -o size=2g tmpfs "$work/layers"
 overlay system / "$work/root"
-if [ "${1:-}" = --with ]; then
-    overlay with "$2" "$work/root$2"
-    shift 2
-fi
 mount -t proc proc "$work/root/proc"
 mount --rbind /dev "$work/root/dev"
 mount -t tmpfs tmpfs "$work/root/tmp"
 mount -t tmpfs tmpfs "$work/root/run"
+# Last: it may lie in /tmp.
+if [ "${1:-}" = --with ]; then
+    overlay with "$2" "$work/root$2"
+    shift 2
+fi
 printf '127.0.0.1 localhost own-system\n' > "$work/root/etc/hosts"
 cp "$work"/given/* "$work/root/tmp/"
 # Its Erlang shares the cores with other tests: it neither spins nor is bound to one.
