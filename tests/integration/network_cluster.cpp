@@ -133,13 +133,14 @@ void NetworkCluster::check_next_backup() {
 }
 
 void NetworkCluster::check_logged_pauses() {
-    static const std::regex pause("paused for ([0-9]+)\\.[0-9] ms");
+    static const std::regex pause("paused for ([0-9]+)\\.[0-9] ms.*");
     std::size_t count = 0;
     for (const auto number : all_nodes()) {
         const std::string log = cluster_.at(number).log();
         for (std::sregex_iterator found(log.begin(), log.end(), pause), end; found != end;
              ++found) {
             ++count;
+            INFO(cluster_.at(number).node() << " " << found->str());
             CHECK(std::chrono::milliseconds(std::stoi((*found)[1])) <
                   longest_pause + machine_.longest());
         }
