@@ -3,9 +3,8 @@
 #
 #   sh plugin/archive.sh [--arm64] [RELEASE...]
 #
-# Into build/release. With --arm64 into build/arm64, by a cross compiler.
-# The modules are those of the Erlang here; each RELEASE of Debian adds those of its own, for
-# which tests/matrix makes a root (as root). Erlang/OTP 23 to 29 are covered by `bullseye trixie` beside a bookworm.
+# Into build/release; with --arm64 into build/arm64, by a cross compiler. The modules are those of the Erlang here; each RELEASE of Debian
+# adds those of its own, for which tests/matrix makes a root (as root). Erlang/OTP 23 to 29 are covered by `bullseye trixie` beside a bookworm.
 set -eu
 
 project=$(cd "$(dirname "$0")/.." && pwd -P)
