@@ -17,6 +17,8 @@ if [ $# -eq 0 ]; then
     exit
 fi
 
+# What follows mounts over Erlang and /etc/rabbitmq: only in the namespaces made above.
+[ "$$" -eq 1 ] || { echo "usage: sh tests/matrix/arm64.sh" >&2; exit 2; }
 work=$1 root=$project/build/arm64-root
 cd "$work"
 fail() { cat node.log >&2; echo "FAILED: $*" >&2; exit 1; }
