@@ -163,9 +163,15 @@ TEST_CASE("a program or a node that fails within the stop holds nobody else") {
                 CHECK_FALSE(is_there);
                 check_over(backup, is_node ? others(backup.victim()) : all_nodes());
                 if (is_node) {
-                    // Its own clock ends the stop of a node that goes on.
-                    kill(victim.pid(), SIGCONT);
+                    shared().check_logged_pauses();
+                    if (signal == SIGSTOP) {
+                        // Its own clock ends the stop of a node that goes on.
+                        kill(victim.pid(), SIGCONT);
+                        CHECK_FALSE(victim.eval("erlang:system_info(multi_scheduling).")
+                                        .is_atom("blocked"));
+                    }
                     victim.kill9();
+                    shared().excuse_logged_pauses(backup.victim());
                     restart(victim);
                 }
                 wait_until_gone(programs);

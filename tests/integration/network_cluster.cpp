@@ -132,20 +132,32 @@ void NetworkCluster::check_next_backup() {
     CHECK(check_listed_is_whole(files / "repository") == 1);
 }
 
+std::vector<std::string> NetworkCluster::logged_pauses(std::size_t node) {
+    static const std::regex pause("paused for ([0-9]+\\.[0-9] ms.*)");
+    const std::string log = cluster_.at(node).log();
+    return {std::sregex_token_iterator(log.begin(), log.end(), pause, 1),
+            std::sregex_token_iterator()};
+}
+
 void NetworkCluster::check_logged_pauses() {
-    static const std::regex pause("paused for ([0-9]+)\\.[0-9] ms.*");
     std::size_t count = 0;
     for (const auto number : all_nodes()) {
-        const std::string log = cluster_.at(number).log();
-        for (std::sregex_iterator found(log.begin(), log.end(), pause), end; found != end;
-             ++found) {
-            ++count;
-            INFO(cluster_.at(number).node() << " " << found->str());
-            CHECK(std::chrono::milliseconds(std::stoi((*found)[1])) <
-                  longest_pause + machine_.longest());
+        for (const std::string& pause : logged_pauses(number)) {
+            if (!excused_.contains(pause)) {
+                ++count;
+                INFO(cluster_.at(number).node() << " paused for " << pause);
+                CHECK(std::chrono::milliseconds(std::stoi(pause)) <
+                      longest_pause + machine_.longest());
+            }
         }
     }
     CHECK(count > 0);
+}
+
+void NetworkCluster::excuse_logged_pauses(std::size_t node) {
+    for (const std::string& pause : logged_pauses(node)) {
+        excused_.insert(pause);
+    }
 }
 
 MachineWatch::MachineWatch()

@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -60,8 +61,13 @@ public:
     void check_next_backup();
     // No stop in the logs of the nodes was longer than allowed.
     void check_logged_pauses();
+    // Of a node that the test itself has held by a signal: it logs that time as its pause.
+    void excuse_logged_pauses(std::size_t node);
 
 private:
+    std::vector<std::string> logged_pauses(std::size_t node);
+
+    std::set<std::string> excused_;
     MachineWatch machine_;
     harness::BrokerOptions options_;
     harness::Network network_;
