@@ -5,6 +5,7 @@
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/management/support.hpp"
+#include "tests/repository/needed_byte.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -164,20 +165,8 @@ TEST_CASE("a ticket is good for one download of one backup, for a minute") {
 
 TEST_CASE("damage ends a download before its announced length") {
     const Scene scene;
-    const auto packs = scene.broker.repository() / "packs";
-    std::filesystem::path pack;
-    for (const auto& entry : std::filesystem::directory_iterator(packs)) {
-        if (pack.empty() || entry.file_size() > std::filesystem::file_size(pack)) {
-            pack = entry.path();
-        }
-    }
     const auto flip = [&] {
-        std::fstream file(pack, std::ios::in | std::ios::out | std::ios::binary);
-        const auto middle = static_cast<std::streamoff>(std::filesystem::file_size(pack) / 2);
-        file.seekg(middle);
-        const auto byte = static_cast<char>(file.get() ^ 1);
-        file.seekp(middle);
-        file.put(byte);
+        repository_test::flip_needed_bit(scene.broker.repository(), scene.id);
     };
     flip();
     harness::HttpDownload download(scene.client, scene.path());

@@ -1,5 +1,6 @@
 // Restore drills of a whole cluster that goes on meanwhile: `verify --boot` of its backup.
 #include "tests/harness/wait.hpp"
+#include "tests/repository/needed_byte.hpp"
 #include "tests/sandbox/named_cluster.hpp"
 #include "tests/sandbox/sockets.hpp"
 
@@ -184,11 +185,7 @@ TEST_CASE("damaged bytes of a part are not booted, and its node is named") {
     auto& filled = filled_cluster();
     const TempDir copy;
     std::filesystem::copy(filled.own(1), copy / "own", std::filesystem::copy_options::recursive);
-    for (const auto& pack : std::filesystem::directory_iterator(copy / "own/packs")) {
-        auto content = read_file(pack.path());
-        content[content.size() / 2] = static_cast<char>(content[content.size() / 2] ^ 1);
-        write_file(pack.path(), content);
-    }
+    repository_test::flip_needed_bit(copy / "own", filled.in_own);
     const TempDir scratch;
     CHECK_THAT(error_of(drill(filled.own(0), filled.in_own, scratch.path(),
                               {"--with", copy / "own", "--with", filled.own(2)}),

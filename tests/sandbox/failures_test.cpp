@@ -1,5 +1,6 @@
 // Restore drills that cannot be held, or are cut off: what is said, and that nothing stays.
 #include "tests/harness/wait.hpp"
+#include "tests/repository/needed_byte.hpp"
 #include "tests/sandbox/support.hpp"
 
 #include <catch2/catch.hpp>
@@ -87,11 +88,7 @@ TEST_CASE("damaged bytes are not booted") {
     auto& node = backed_up_node();
     const TempDir files;
     fs::copy(node.repository(), files / "repository", fs::copy_options::recursive);
-    for (const auto& pack : fs::directory_iterator(files / "repository/packs")) {
-        std::string content = read_file(pack.path());
-        content[content.size() / 2] = static_cast<char>(content[content.size() / 2] ^ 1);
-        write_file(pack.path(), content);
-    }
+    repository_test::flip_needed_bit(files / "repository", node.backup);
     const TempDir scratch;
     error_of(drill(files / "repository", node.backup, scratch.path()), 3);
     CHECK(names_in(scratch.path()).empty());
