@@ -17,25 +17,29 @@ const xxh3_functions& xxh3() {
 #endif
 }
 
+constexpr std::string_view hex_digits = "0123456789abcdef";
+
+// By a table: the digits of a digest are random, and a branch on them is mispredicted.
 int hex_value(char digit) {
-    if (digit >= '0' && digit <= '9') {
-        return digit - '0';
-    }
-    if (digit >= 'a' && digit <= 'f') {
-        return digit - 'a' + 10;
-    }
-    return -1;
+    static constexpr auto values = [] {
+        std::array<int, 256> table{};
+        table.fill(-1);
+        for (std::size_t value = 0; value < hex_digits.size(); ++value) {
+            table[static_cast<unsigned char>(hex_digits[value])] = static_cast<int>(value);
+        }
+        return table;
+    }();
+    return values[static_cast<unsigned char>(digit)];
 }
 
 }  // namespace
 
 std::string Digest::hex() const {
-    constexpr std::string_view digits = "0123456789abcdef";
     std::string text;
     text.reserve(2 * bytes.size());
     for (const unsigned byte : bytes) {
-        text += digits[byte >> 4U];
-        text += digits[byte & 15U];
+        text += hex_digits[byte >> 4U];
+        text += hex_digits[byte & 15U];
     }
     return text;
 }

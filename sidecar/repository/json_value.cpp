@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstring>
 #include <forward_list>
 
 namespace hot_backup {
@@ -15,6 +16,24 @@ std::optional<Number> whole_number_in(std::string_view text) {
     const char* end = text.data() + text.size();
     const auto [stop, error] = std::from_chars(text.data(), end, number);
     return error == std::errc{} && stop == end ? std::optional(number) : std::nullopt;
+}
+
+// Whether all of it is ASCII without control characters and escapes. Looks at eight bytes at once.
+bool is_plain(std::string_view text) {
+    constexpr std::uint64_t each_byte = 0x0101010101010101;
+    constexpr std::uint64_t blanks = ' ' * each_byte;
+    std::uint64_t seen = 0;
+    const auto look = [&](std::size_t at, std::size_t size) {
+        std::uint64_t word = blanks;
+        std::memcpy(&word, text.data() + at, size);
+        seen |= word | (word - blanks);  // a byte below the blank gets its highest bit
+    };
+    std::size_t at = 0;
+    for (; at + sizeof seen <= text.size(); at += sizeof seen) {
+        look(at, sizeof seen);
+    }
+    look(at, text.size() - at);
+    return (seen & 0x80 * each_byte) == 0 && text.find('\\') == std::string_view::npos;
 }
 
 }  // namespace
@@ -88,21 +107,16 @@ private:
 
     // From behind its first quotation mark.
     bool read_text(std::string_view& text) {
-        bool is_plain = true;
-        std::size_t size = 0;
-        for (; size < rest_.size() && rest_[size] != '"'; ++size) {
-            const auto byte = static_cast<unsigned char>(rest_[size]);
-            if (byte == '\\' || byte < 0x20 || byte >= 0x80) [[unlikely]] {
-                is_plain = false;
-                size += byte == '\\' ? 1 : 0;
-            }
+        std::size_t size = is_plain_ ? rest_.find('"') : 0;
+        while (size < rest_.size() && rest_[size] != '"') {
+            size += rest_[size] == '\\' ? 2U : 1U;
         }
         if (size >= rest_.size()) {
             return false;
         }
         text = rest_.substr(0, size);
         rest_.remove_prefix(size + 1);
-        return is_plain || decode(text);
+        return is_plain_ || is_plain(text) || decode(text);
     }
 
     bool decode(std::string_view& text) {
@@ -127,6 +141,7 @@ private:
     }
 
     const std::string line_;
+    const bool is_plain_ = is_plain(line_);
     std::string_view rest_;
     std::vector<Value> values_;
     std::forward_list<std::string> decoded_;
