@@ -1,11 +1,14 @@
 #include "sidecar/cli/list_stamp.hpp"
 
 #include "sidecar/repository/checksum.hpp"
+#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/parallel.hpp"
 
 #include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <cstdint>
+#include <thread>
 #include <vector>
 
 namespace hot_backup {
@@ -16,6 +19,8 @@ using namespace std::chrono_literals;
 
 // A file gets its name a moment after its time.
 constexpr nanoseconds slack = 1min;
+// Where a disk's times have fractions of a second, they advance at least so often.
+constexpr nanoseconds longest_tick = 20ms;
 
 std::vector<Path> directories_of(const Repository& repository) {
     return {repository.manifests(), repository.cluster_manifests(), repository.marks()};
@@ -43,20 +48,26 @@ std::vector<std::string> split(const std::string& text) {
 
 }  // namespace
 
-ListStamp::ListStamp(const Repository& repository)
-    : repository_(repository),
-      protected_(digest_of_protected(repository)),
-      text_(repository.id() + "." + protected_) {
+ListStamp::ListStamp(const Repository& repository) : repository_(repository) {
     const nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
+    std::string times;
+    bool recent = false;
     bool settled = true;
     for (const Path& directory : directories_of(repository)) {
         const auto changed = repository.file_system().names_changed(directory);
-        text_ += "." + std::to_string(changed.count());
-        settled = settled && changed < now - 1s;
+        times += "." + std::to_string(changed.count());
+        if (changed >= now - 1s) {
+            recent = true;
+            settled = settled && changed <= now && changed % 1s != 0s && !is_in_store(directory);
+        }
     }
     if (!settled) {
-        text_ += "." + std::to_string(now.count());
+        times += "." + std::to_string(now.count());
+    } else if (recent) {
+        std::this_thread::sleep_for(longest_tick);
     }
+    protected_ = digest_of_protected(repository);
+    text_ = repository.id() + "." + protected_ + times;
 }
 
 std::optional<std::set<std::string>> ListStamp::changed_since(const std::string& known) const {
@@ -77,12 +88,16 @@ std::optional<std::set<std::string>> ListStamp::changed_since(const std::string&
         if (!file_system.status(directories[index])) {
             continue;
         }
-        for (const auto& name : file_system.list(directories[index])) {
+        const auto names = file_system.list(directories[index]);
+        std::mutex mutex;
+        for_each_index(names.size(), file_system.reads_at_once(), [&](std::size_t number) {
+            const std::string& name = names[number];
             const auto file = file_system.status(directories[index] / name);
             if (file && file->changed >= nanoseconds(then) - slack) {
+                const std::lock_guard lock(mutex);
                 changed.insert(name.substr(0, name.find('Z') + 1));
             }
-        }
+        });
     }
     return changed;
 }

@@ -1,9 +1,9 @@
 // What a program remembers of a list of backups, to be told later what has changed: docs/json.md,
 // "list --unless".
 //
-// Whatever changes the list makes a name in one of three directories, or takes one away. File
-// systems may round times to seconds, so a change may still come that leaves the time of one just
-// made. Until that cannot be, no two stamps are the same.
+// Whatever changes the list makes a name in one of three directories, or takes one away. Their
+// times advance in steps, so a change may still come that leaves the time of one just made. A step
+// of milliseconds is waited for. While one of a second lasts, no two stamps are the same.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"

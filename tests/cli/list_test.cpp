@@ -187,4 +187,14 @@ TEST_CASE("the list says where the manifests are") {
     CHECK(found == 2);
 }
 
+TEST_CASE("a change is told once where times have fractions of a second") {
+    const harness::TempDir files;
+    const auto r = files / "r";
+    make_backup(r);
+    const auto known = list_unless("none", r);
+    CHECK_FALSE(list_unless(known.stamp, r).changed);
+    make_backup(r);
+    CHECK(list_unless(known.stamp, r).backups == 2);
+}
+
 }  // namespace list_cases
