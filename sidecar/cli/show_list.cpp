@@ -209,7 +209,7 @@ void list_log(const Backup& backup, Output& output) {
         backup, std::move(events), log_columns,
         [](const LogEvent& event) -> const std::string& { return event.text; },
         [&](const LogEvent& event) {
-            output.line(to_text(event.when) + "  " + pad(printable(event.event), 12) +
+            output.line(to_text(event.when) + "  " + pad(printable(event.event) + " ", 12) +
                         printable(event.text));
             output.message(typed("event", to_json(event)));
         },
