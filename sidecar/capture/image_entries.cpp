@@ -18,23 +18,31 @@ void add_entries(WatchedTree& tree, const Directory& directory, std::chrono::nan
     entries.push_back({path, "directory", 0, origin_of(origin, directory.status), {}, {}});
     for (const auto& [name, file] : directory.files) {
         const FileCopy& copy = *file->copy;
-        FileEntry& entry = entries.emplace_back(
-            file_entry(path + "/" + file->name, origin + "/" + file->name, copy));
+        FileEntry& entry =
+            entries.emplace_back(file_entry(path_in(path, name), path_in(origin, name), copy));
         if (is_known_kind(entry.path) && tree.is_local(copy.status, WatchedTree::path_of(*file))) {
             entry.state = state_of(copy, settled);
         }
     }
     for (const auto& [name, link] : directory.links) {
-        entries.push_back({path + "/" + name,
+        entries.push_back({path_in(path, name),
                            "symlink",
                            0,
-                           origin_of(origin + "/" + name, link.status),
+                           origin_of(path_in(origin, name), link.status),
                            {},
                            link.target});
     }
     for (const auto& [name, child] : directory.directories) {
         add_entries(tree, *child, settled, entries);
     }
+}
+
+std::size_t count_entries(const Directory& directory) {
+    std::size_t count = 1 + directory.files.size() + directory.links.size();
+    for (const auto& [name, child] : directory.directories) {
+        count += count_entries(*child);
+    }
+    return count;
 }
 
 }  // namespace
@@ -51,6 +59,7 @@ FileEntry file_entry(std::string path, std::string origin, const FileCopy& copy)
 void add_entries(WatchedTree& tree, std::chrono::nanoseconds settled,
                  std::vector<FileEntry>& entries) {
     for (const auto& root : tree.roots()) {
+        entries.reserve(entries.size() + count_entries(*root));
         add_entries(tree, *root, settled, entries);
     }
 }

@@ -50,7 +50,7 @@ using StoreBlock = std::function<Extent(std::string_view bytes)>;
 
 // What an earlier backup of the node has of its files. A file that is still as it was then is not
 // read, and of others only what differs is stored: docs/consistency.md, "What has not changed".
-// Called by the conducting thread, while everything is listed for the first time.
+// Called by the conducting thread, when everything has been listed for the first time.
 struct EarlierFiles {
     // By the place in the image; null where there was none. An extent whose digest is that of
     // nothing, Digest{}, is not to be used any more: it only says where one was.
@@ -59,6 +59,8 @@ struct EarlierFiles {
     bool trusted = false;
     // Whether a file that looks unchanged is read and compared all the same. None: no file is.
     std::function<bool(std::string_view image_path)> is_doubted;
+    // Whether `find` can answer without waiting; waits a moment for that. None: it can.
+    std::function<bool()> is_ready = {};
 };
 
 struct CopyOptions {
@@ -167,8 +169,8 @@ public:
     // Stores what the cut captured, and reads the tails. Afterwards entries() are the image.
     void finish(const PassListener& listener);
 
-    // The files, directories and symbolic links of the image, in no order, with `origin`. Once,
-    // after finish().
+    // The files, directories and symbolic links of the image, with `origin`. Mostly in order of
+    // path. Once, after finish(), in any thread.
     std::vector<FileEntry> take_entries();
 
     // How many directories the kernel gives no watch for.

@@ -51,7 +51,7 @@ NodeFileStatus to_status(const struct statx& from) {
     return status;
 }
 
-std::optional<NodeFileKind> kind_of(const dirent& entry) {
+std::optional<NodeFileKind> kind_of(const dirent64& entry) {
     switch (entry.d_type) {
         case DT_REG:
             return NodeFileKind::file;
@@ -84,6 +84,17 @@ std::string hint_for(int error, std::string_view path) {
     }
 }
 
+std::optional<NodeFileStatus> status_at(int directory, const char* name, const std::string& path) {
+    struct statx status {};
+    if (::statx(directory, name, AT_SYMLINK_NOFOLLOW, statx_fields, &status) < 0) {
+        if (is_gone(errno)) {
+            return {};
+        }
+        throw_read_error("read the status of", path, errno);
+    }
+    return to_status(status);
+}
+
 }  // namespace
 
 void throw_read_error(std::string_view action, std::string_view path, int error) {
@@ -94,14 +105,11 @@ void throw_read_error(std::string_view action, std::string_view path, int error)
 }
 
 std::optional<NodeFileStatus> status_of(const std::string& path) {
-    struct statx status {};
-    if (::statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW, statx_fields, &status) < 0) {
-        if (is_gone(errno)) {
-            return {};
-        }
-        throw_read_error("read the status of", path, errno);
-    }
-    return to_status(status);
+    return status_at(AT_FDCWD, path.c_str(), path);
+}
+
+std::optional<NodeFileStatus> status_in(const Descriptor& directory, const std::string& path) {
+    return status_at(directory.number(), path.c_str() + path.rfind('/') + 1, path);
 }
 
 NodeFileStatus status_of(const Descriptor& file, const std::string& path) {
@@ -162,36 +170,36 @@ std::string read_string(const Descriptor& file, const std::string& path, std::ui
     return bytes;
 }
 
-std::optional<std::vector<ListedName>> list_directory(const std::string& path) {
-    const std::unique_ptr<DIR, int (*)(DIR*)> directory(
-        [&] {
-            const int number =
-                ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-            return number < 0 ? nullptr : ::fdopendir(number);
-        }(),
-        &::closedir);
+// Without opendir(), which adds three calls and a large allocation for each queue.
+std::optional<ListedDirectory> list_directory(const std::string& path) {
+    Descriptor directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (!directory) {
         if (is_gone(errno) || errno == ELOOP) {
             return {};
         }
         throw_read_error("list", path, errno);
     }
+    const NodeFileStatus status = status_of(directory, path);
     std::vector<ListedName> names;
-    for (;;) {
-        errno = 0;
-        const dirent* entry = ::readdir(directory.get());
-        if (entry == nullptr) {
-            break;
-        }
-        const std::string_view name(entry->d_name);
-        if (name != "." && name != "..") {
-            names.push_back({std::string(name), kind_of(*entry)});
+    alignas(dirent64) std::array<char, std::size_t{32} << 10> buffer;
+    ssize_t size = 0;
+    while ((size = retry([&] {
+                return ::getdents64(directory.number(), buffer.data(),
+                                    buffer.size() - sizeof(dirent64));
+            })) > 0) {
+        for (const char* next = buffer.data(); next < buffer.data() + size;) {
+            const auto& entry = *reinterpret_cast<const dirent64*>(next);
+            const std::string_view name(entry.d_name);
+            if (name != "." && name != "..") {
+                names.push_back({std::string(name), kind_of(entry)});
+            }
+            next += entry.d_reclen;
         }
     }
-    if (errno != 0 && !is_gone(errno)) {
+    if (size < 0 && !is_gone(errno)) {
         throw_read_error("list", path, errno);
     }
-    return names;
+    return ListedDirectory{std::move(directory), status, std::move(names)};
 }
 
 std::optional<std::string> read_link(const std::string& path) {

@@ -64,8 +64,15 @@ struct ListedName {
     std::string name;
     std::optional<NodeFileKind> kind;  // where the file system says it in the listing
 };
+struct ListedDirectory {
+    Descriptor descriptor;
+    NodeFileStatus status;  // before it was listed
+    std::vector<ListedName> names;
+};
 // Nothing when there is no such directory.
-std::optional<std::vector<ListedName>> list_directory(const std::string& path);
+std::optional<ListedDirectory> list_directory(const std::string& path);
+// As status_of(path), for a name in a directory that is open: the kernel need not walk the path.
+std::optional<NodeFileStatus> status_in(const Descriptor& directory, const std::string& path);
 
 // Nothing when there is no such link.
 std::optional<std::string> read_link(const std::string& path);

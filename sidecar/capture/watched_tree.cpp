@@ -21,8 +21,14 @@ std::string printable(std::string_view name) {
     return text;
 }
 
+// The directory's path, with this name for its root.
+std::string below(const std::string& root, const Directory& directory) {
+    const auto rest = std::string_view(directory.path).substr(directory.root->resolved.size());
+    return rest.empty() ? root : path_in(root, rest.substr(1));
+}
+
 std::string image_path(const Directory& directory, std::string_view name) {
-    const std::string path = WatchedTree::image_path_of(directory).append("/").append(name);
+    std::string path = path_in(WatchedTree::image_path_of(directory), name);
     if (!is_path_in_backup(path)) {
         throw Error(ErrorCode::failed,
                     "cannot back up " + printable(directory.path + "/" + std::string(name)) +
@@ -54,6 +60,7 @@ WatchedTree::WatchedTree(const std::vector<CaptureRoot>& roots, const CopyOption
         }
         roots_.push_back(std::move(directory));
     }
+    compare_with_earlier();
     // What comes from here on is new, or has just been moved.
     earlier_ = {};
 }
@@ -77,20 +84,23 @@ void WatchedTree::drop_inner_roots() {
 
 // Names.
 
-std::string WatchedTree::child_path(const Directory& directory, std::string_view name) {
-    return std::string(directory.path).append("/").append(name);
+std::string path_in(std::string_view directory, std::string_view name) {
+    std::string path;
+    path.reserve(directory.size() + 1 + name.size());
+    path.append(directory).append(1, '/').append(name);
+    return path;
 }
 
 std::string WatchedTree::path_of(const NodeFile& file) {
-    return child_path(*file.directory, file.name);
+    return path_in(file.directory->path, file.name);
 }
 
 std::string WatchedTree::image_path_of(const Directory& directory) {
-    return directory.root->name + directory.path.substr(directory.root->resolved.size());
+    return below(directory.root->name, directory);
 }
 
 std::string WatchedTree::origin_of(const Directory& directory) {
-    return directory.root->path + directory.path.substr(directory.root->resolved.size());
+    return below(directory.root->path, directory);
 }
 
 CopyTask WatchedTree::task_for(const NodeFile& file) {
@@ -181,7 +191,7 @@ void WatchedTree::throw_root_lost(const Directory& root) {
 void WatchedTree::look(Directory& directory, const std::string& name,
                        std::optional<NodeFileKind> kind) {
     if (!kind) {
-        const auto status = status_of(child_path(directory, name));
+        const auto status = status_of(path_in(directory.path, name));
         if (!status) {
             forget(directory, name);
             return;
@@ -204,7 +214,7 @@ void WatchedTree::look(Directory& directory, const std::string& name,
             break;
         case NodeFileKind::other:
             throw Error(ErrorCode::failed,
-                        "cannot back up " + printable(child_path(directory, name)) +
+                        "cannot back up " + printable(path_in(directory.path, name)) +
                             ": it is neither a file nor a directory nor a symbolic link",
                         "RabbitMQ makes no such file: move it out of the node's directories.");
     }
@@ -222,18 +232,21 @@ std::unique_ptr<Directory> WatchedTree::make_directory(const Root& root, Directo
 
 bool WatchedTree::open_directory(Directory& directory) {
     set_watch(directory, watch(directory));
-    const auto status = status_of(directory.path);
-    auto names = list_directory(directory.path);
-    if (!status || !names) {
+    auto listing = list_directory(directory.path);
+    if (!listing) {
         return false;
     }
-    directory.status = *status;
+    directory.status = listing->status;
+    if (auto descriptor = std::move(listing->descriptor); earlier_.find) {
+        directory.descriptor = std::move(descriptor);
+    }
     // The order of all that is done with them later: memory is then read as it lies.
-    std::ranges::sort(*names, {}, &ListedName::name);
-    for (const ListedName& listed : *names) {
+    std::ranges::sort(listing->names, {}, &ListedName::name);
+    for (const ListedName& listed : listing->names) {
         step();
         look(directory, listed.name, listed.kind);
     }
+    directory.descriptor = {};
     return true;
 }
 
@@ -241,7 +254,7 @@ void WatchedTree::add_directory(Directory& parent, const std::string& name) {
     image_path(parent, name);
     Directory& directory =
         *parent.directories
-             .emplace(name, make_directory(*parent.root, &parent, child_path(parent, name)))
+             .emplace(name, make_directory(*parent.root, &parent, path_in(parent.path, name)))
              .first->second;
     if (!open_directory(directory)) {
         forget(parent, name);
@@ -254,7 +267,7 @@ void WatchedTree::add_file(Directory& directory, const std::string& name) {
         mark(known->second);
         return;
     }
-    const std::string path = image_path(directory, name);
+    std::string path = image_path(directory, name);
     const CopyRule rule = rule_for(path);
     if (rule == CopyRule::left_out) {
         return;
@@ -270,35 +283,49 @@ void WatchedTree::add_file(Directory& directory, const std::string& name) {
     if (rule == CopyRule::combine_in_flight) {
         combining_.insert(file.get());
     }
-    if (!take_over(path, *file)) {
-        mark(file);
+    if (earlier_.find && rule != CopyRule::combine_in_flight) {
+        const std::int64_t read_at_ns = wall_clock_ns();
+        const std::string place = path_of(*file);
+        const auto status = status_in(directory.descriptor, place);
+        // Or it is gone again, and that will be reported.
+        if (status && status->kind == NodeFileKind::file) {
+            const bool trusted =
+                earlier_.trusted && is_known_kind(path) && local_.has(*status, place);
+            seen_.push_back({file, std::move(path), {rule, *status, read_at_ns, trusted}});
+            return;
+        }
+    }
+    mark(file);
+}
+
+void WatchedTree::compare_with_earlier() {
+    while (earlier_.is_ready && !earlier_.is_ready()) {
+        step();
+    }
+    for (; !seen_.empty(); seen_.pop_front()) {
+        step();
+        if (!take_over(seen_.front())) {
+            mark(seen_.front().file);
+        }
     }
 }
 
-bool WatchedTree::take_over(const std::string& image_path, NodeFile& file) {
-    const FileEntry* earlier = earlier_.find ? earlier_.find(image_path) : nullptr;
-    if (earlier == nullptr || earlier->kind != "data" || file.rule == CopyRule::combine_in_flight) {
+bool WatchedTree::take_over(const SeenFile& seen) {
+    const FileEntry* earlier = earlier_.find(seen.image_path);
+    if (earlier == nullptr || earlier->kind != "data") {
         return false;
     }
-    const std::int64_t read_at_ns = wall_clock_ns();
-    const std::string path = path_of(file);
-    const auto status = status_of(path);
-    if (!status || status->kind != NodeFileKind::file) {
-        return false;  // It is gone again, and that will be reported.
-    }
-    const auto copy = earlier_copy(
-        *earlier, {file.rule, *status, read_at_ns,
-                   earlier_.trusted && is_known_kind(image_path) && local_.has(*status, path)});
-    if (copy->up_to_date && earlier_.is_doubted && earlier_.is_doubted(image_path)) {
+    const auto copy = earlier_copy(*earlier, seen.now);
+    if (copy->up_to_date && earlier_.is_doubted && earlier_.is_doubted(seen.image_path)) {
         copy->up_to_date = copy->extendable = false;
         copy->doubted = true;
     }
-    file.copy = copy;
+    seen.file->copy = copy;
     if (!copy->up_to_date) {
         return false;
     }
-    if (status->names > 1) {
-        note_names(*status);
+    if (seen.now.status.names > 1) {
+        note_names(seen.now.status);
     }
     ++unchanged_files_;
     return true;
@@ -306,7 +333,7 @@ bool WatchedTree::take_over(const std::string& image_path, NodeFile& file) {
 
 void WatchedTree::add_link(Directory& directory, const std::string& name) {
     image_path(directory, name);
-    const std::string path = child_path(directory, name);
+    const std::string path = path_in(directory.path, name);
     const auto status = status_of(path);
     auto target = read_link(path);
     if (!status || !target) {

@@ -40,13 +40,17 @@ struct Directory {
     Directory* parent = nullptr;  // none of a root
     std::string path;
     int watch = Inotify::none;
+    Descriptor descriptor;  // open only within the first walk
     NodeFileStatus status;
     // By name. The names of files and directories are their own.
-    std::unordered_map<std::string_view, NodeFilePtr> files;
+    std::map<std::string_view, NodeFilePtr> files;
     std::map<std::string, std::unique_ptr<Directory>, std::less<>> directories;
     std::map<std::string, SymbolicLink, std::less<>> links;
     std::set<std::uint64_t> store_numbers;  // of its message store's files
 };
+
+// "directory/name", in one allocation.
+std::string path_in(std::string_view directory, std::string_view name);
 
 class WatchedTree {
 public:
@@ -110,6 +114,13 @@ public:
     const std::vector<std::unique_ptr<Directory>>& roots() const noexcept { return roots_; }
 
 private:
+    // A file of the first walk. The earlier backup is read meanwhile.
+    struct SeenFile {
+        NodeFilePtr file;
+        std::string image_path;
+        FileNow now;
+    };
+
     void drop_inner_roots();
     // Does nothing outside of walks.
     void step();
@@ -135,8 +146,10 @@ private:
     bool open_directory(Directory& directory);
     void add_directory(Directory& parent, const std::string& name);
     void add_file(Directory& directory, const std::string& name);
+    // Marks those of `seen_` that the earlier backup does not have as they are.
+    void compare_with_earlier();
     // False when the file is to be read.
-    bool take_over(const std::string& image_path, NodeFile& file);
+    bool take_over(const SeenFile& seen);
     void add_link(Directory& directory, const std::string& name);
 
     void forget(Directory& directory, std::string_view name);
@@ -147,7 +160,6 @@ private:
     int watch(const Directory& directory);
     void set_watch(Directory& directory, int watch);
 
-    static std::string child_path(const Directory& directory, std::string_view name);
     [[noreturn]] static void throw_root_lost(const Directory& root);
     static bool is_same(const Directory& directory);
     bool rescan(Directory& directory);
@@ -158,6 +170,7 @@ private:
     bool compare_named(const Directory& directory, LiveCopy::Clock::time_point deadline);
 
     EarlierFiles earlier_;
+    std::deque<SeenFile> seen_;
     LocalFileSystems local_;
     std::uint64_t unchanged_files_ = 0;
     Inotify inotify_;

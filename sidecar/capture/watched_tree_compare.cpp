@@ -78,17 +78,17 @@ bool WatchedTree::rescan(Directory& directory) {
 }
 
 void WatchedTree::reconcile(Directory& directory, bool mark_all) {
-    const auto status = status_of(directory.path);
-    const auto names = list_directory(directory.path);
-    if (!status || !names) {
+    auto listing = list_directory(directory.path);
+    if (!listing) {
         if (directory.parent == nullptr) {
             throw_root_lost(directory);
         }
         return;  // Its parent says the rest.
     }
-    directory.status = *status;
-    forget_unlisted(directory, *names);
-    for (const ListedName& listed : *names) {
+    listing->descriptor = {};
+    directory.status = listing->status;
+    forget_unlisted(directory, listing->names);
+    for (const ListedName& listed : listing->names) {
         step();
         reconcile_name(directory, listed.name, mark_all);
     }
@@ -116,7 +116,7 @@ void WatchedTree::forget_unlisted(Directory& directory, const std::vector<Listed
 }
 
 void WatchedTree::reconcile_name(Directory& directory, const std::string& name, bool mark_all) {
-    const auto status = status_of(child_path(directory, name));
+    const auto status = status_of(path_in(directory.path, name));
     const auto file = directory.files.find(name);
     if (status && status->kind == NodeFileKind::file && file != directory.files.end()) {
         if (mark_all || is_changed(*file->second, *status)) {

@@ -57,6 +57,7 @@ Copying::Copying(Chain& chain, const std::vector<CaptureRoot>& roots,
     : chain_(chain), stored_before_(chain.store_.bytes()) {
     CopyOptions options = chain.options;
     options.earlier = chain.entries_.files(chain.trusted, chain.is_doubted);
+    options.earlier.is_ready = chain.is_ready;
     copy_ = std::make_unique<LiveCopy>(roots, files, chain.store_.store_block(), options);
 }
 

@@ -55,6 +55,7 @@ public:
     hot_backup::CopyOptions options;
     bool trusted = true;
     std::function<bool(std::string_view)> is_doubted;
+    std::function<bool()> is_ready;
 
 private:
     friend class Copying;

@@ -387,4 +387,23 @@ TEST_CASE("before a copy it is known how much of it is there already") {
     CHECK(left.known_bytes == 8 * block);
 }
 
+TEST_CASE("what changes while the earlier backup is still being read is copied") {
+    const Node node;
+    for (const char* name : {"0.qi", "1.qi", "2.qi"}) {
+        node.write(queue + name, bytes_of(block));
+    }
+    OneAfterTheOther copies;
+    copies.copy(node);
+    int asked = 0;
+    copies->is_ready = [&] {
+        if (++asked == 2) {
+            node.write(queue + "0.qi", std::string(block, 'x'));
+            std::filesystem::rename(node.path(queue + "1.qi"), node.path(queue + "3.qi"));
+        }
+        return asked == 3;
+    };
+    CHECK(copies.copy(node).read == 2 * block);
+    CHECK(asked == 3);
+}
+
 }  // namespace earlier_files_cases
