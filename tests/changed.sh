@@ -1,11 +1,16 @@
 #!/bin/sh
 # Prints a regular expression for the tests that a change can touch, by folder: of what is not committed, and of all commits that the
-# branch it will go to does not have (its upstream; else main).
+# branch it will go to does not have (its upstream; else main). With --files, the changed files instead.
 set -eu
 cd "$(dirname "$0")/.."
 
 base=$(git merge-base HEAD '@{upstream}' 2> /dev/null || git merge-base HEAD main 2> /dev/null || git rev-parse HEAD)
-{ git diff --name-only "$base"; git ls-files --others --exclude-standard; } | sort -u | while read -r file; do
+files=$({ git diff --name-only "$base"; git ls-files --others --exclude-standard; } | sort -u)
+if [ "${1:-}" = --files ]; then
+    echo "$files"
+    exit
+fi
+echo "$files" | while read -r file; do
     case $file in
         erlang_port/*) echo 'erlang_port|engine|integration\.(backup|session)' ;;
         sidecar/repository/*) echo 'repository|engine|cli' ;;

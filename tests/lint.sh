@@ -1,6 +1,6 @@
 #!/bin/sh
-# What the linters of the field say of the whole tree, tests too. Silent when they find nothing. The compiler's warnings, xref and dialyzer
-# are in the build and its tests.
+# What the linters of the field say of the whole tree, tests too, or of some files: sh tests/lint.sh [PATH_FROM_THE_TOP...]
+# Silent when they find nothing. The compiler's warnings, xref and dialyzer are in the build and its tests.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 failed=0
@@ -9,31 +9,34 @@ found() {
     failed=1
 }
 
-sources=$(git ls-files '*.cpp' '*.c')
-headers=$(git ls-files '*.hpp')
-scripts=$(git ls-files '*.sh' .ci)
-# These lists are meant to be split into words: the names of our files have no blanks.
-# shellcheck disable=SC2086
-clang-format --dry-run -Werror $sources $headers || found clang-format
+files=$(git ls-files --cached --others --exclude-standard -- "$@" | while read -r file; do [ ! -f "$file" ] || echo "$file"; done)
+# check PATTERN LINTER ARGUMENT...: on the files whose names match, if there are any.
+check() {
+    pattern=$1
+    shift
+    echo "$files" | grep -E "$pattern" | xargs -r "$@" || found "$1"
+}
+
+check '[.](c|cpp|hpp)$' clang-format --dry-run -Werror
 
 # SC2016: a script within a script is in single quotes on purpose.
-# shellcheck disable=SC2086
-shellcheck --exclude=SC2016 $scripts || found shellcheck
+check '[.]sh$|^[.]ci/' shellcheck --external-sources --exclude=SC2016
 
 # Catch2's macros, which it cannot follow, as plain C++. What is suppressed it gets wrong: views into objects that live on, values that
 # are moved on, literals and lists that it does not know yet.
-# shellcheck disable=SC2086
-cppcheck --quiet --error-exitcode=1 --std=c++20 -I . -j "$(nproc)" --inline-suppr \
+check '[.](c|cpp)$' cppcheck --quiet --error-exitcode=1 --std=c++20 -I . -j "$(nproc)" --inline-suppr \
     --enable=warning,performance,portability \
     '-DTEST_CASE(...)=static void test_case()' '-DSECTION(...)=if(true)' '-DGENERATE(...)=1' \
     --suppress=returnDanglingLifetime --suppress=invalidLifetime \
-    --suppress=syntaxError --suppress=cppcheckError --suppress=passedByValue \
-    $sources || found cppcheck
+    --suppress=syntaxError --suppress=cppcheckError --suppress=passedByValue
 
-mkdir -p build/lint
-cp tests/ui/package.json tests/ui/package-lock.json build/lint/
-(cd build/lint && sh ../../tests/ui/packages.sh "$(command -v node)" "$(command -v npm)" > /dev/null) || found npm
-NODE_PATH=build/lint/node_modules build/lint/node_modules/.bin/eslint \
-    --config tests/ui/eslint.config.js plugin/page/*.js tests/ui/*.js || found eslint
+page='^(plugin/page|tests/ui)/[^/]*[.]js$'
+if echo "$files" | grep -Eq "$page"; then
+    mkdir -p build/lint
+    cp tests/ui/package.json tests/ui/package-lock.json build/lint/
+    (cd build/lint && sh ../../tests/ui/packages.sh "$(command -v node)" "$(command -v npm)" > /dev/null) || found npm
+    export NODE_PATH=build/lint/node_modules
+    check "$page" "$NODE_PATH/.bin/eslint" --config tests/ui/eslint.config.js
+fi
 
 exit "$failed"

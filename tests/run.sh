@@ -76,16 +76,18 @@ run_tests() {
     # The list is meant to be split into words.
     # shellcheck disable=SC2086
     cmake --build --preset "$preset" -j "$processors" --target $targets
-    ctest --test-dir "build/$preset" --output-on-failure --no-tests=error "$@" || {
+    # Tests wait for a good part of their time.
+    ctest --test-dir "build/$preset" -j $((processors * 3 / 2)) --output-on-failure --no-tests=error "$@" || {
         code=$?
         sh tests/failures.sh "build/$preset"
         return "$code"
     }
 }
 
-if [ -z "$filter" ] || [ "$changed" = yes ]; then
+if [ "$changed" = yes ]; then
+    sh tests/changed.sh --files | xargs sh tests/lint.sh
+elif [ -z "$filter" ]; then
     sh tests/lint.sh
 fi
-run_tests debug unit_tests -L '^unit$' -j "$processors"
-# Tests with brokers wait half of their time.
-[ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$' -j $((processors * 3 / 2))
+run_tests debug unit_tests -L '^unit$'
+[ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$'

@@ -11,7 +11,7 @@ esac
 case $* in
     "start rabbitmq-server")
         # One that runs stays.
-        rabbitmqctl await_startup --timeout 1 > /dev/null 2>&1 && exit 0
+        pgrep -u rabbitmq beam > /dev/null && rabbitmqctl await_startup --timeout 1 > /dev/null 2>&1 && exit 0
         cd /var/lib/rabbitmq || exit
         : > /tmp/node.log
         setsid setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups env -i PATH="$PATH" LC_ALL=C.UTF-8 HOME=/var/lib/rabbitmq \
