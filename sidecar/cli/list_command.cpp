@@ -30,32 +30,121 @@ std::string row(const std::array<std::string, columns>& cells) {
     return text;
 }
 
-// A manifest of the repository, as it was read: one of the three.
+// What is said of one manifest.
 struct Entry {
     std::string id;
-    std::optional<Summary> summary;
-    std::optional<ClusterManifest> cluster;
-    std::optional<Error> error;
-    Marks marks;
+    std::string line;                  // for people or for programs; empty: it is no backup
+    std::vector<PlacedPart> parts;     // of a cluster's backup
+    std::optional<std::string> whole;  // of a part: its cluster's backup
+    std::string node;                  // of a part
+    std::optional<ErrorCode> error;
 };
 
-Entry read_entry(const Repository& repository, const std::string& id, bool is_cluster) {
-    Entry entry;
-    entry.id = id;
-    try {
-        if (is_cluster) {
-            entry.cluster = repository.read_cluster(id);
-        } else {
-            entry.summary = repository.read_manifest(id).summary();
+// Reads manifests and puts them into words, in any thread.
+class Describer {
+public:
+    Describer(const Repository& repository, const Output& output)
+        : repository_(repository), at_hand_{repository}, output_(output) {
+        try {
+            marks_.emplace(repository);
+        } catch (const SystemError&) {
+            // Backups are listed even where their marks cannot be.
         }
-    } catch (const Error& error) {
-        entry.error = error;
     }
-    if (!entry.summary || !entry.summary->part) {
-        entry.marks = read_marks(repository, id);
+
+    Entry describe(const std::string& id, bool is_cluster) const {
+        Entry entry;
+        entry.id = id;
+        try {
+            is_cluster ? describe_cluster(entry) : describe_node(entry);
+        } catch (const Error& error) {
+            // Or it was deleted since it was listed.
+            if (error.code() != ErrorCode::not_found) {
+                describe_unreadable(entry, error);
+            }
+        }
+        return entry;
     }
-    return entry;
-}
+
+private:
+    Marks marks_of(const Entry& entry) const {
+        return marks_ ? marks_->read(entry.id) : read_marks(repository_, entry.id);
+    }
+
+    std::chrono::seconds age_of(Timestamp instant) const {
+        return std::chrono::floor<std::chrono::seconds>(now_ - instant);
+    }
+
+    void describe_node(Entry& entry) const {
+        const ManifestReader manifest(repository_.file_system(),
+                                      repository_.manifest_path(entry.id), entry.id);
+        const Summary& summary = manifest.summary();
+        if (summary.part) {
+            entry.whole = summary.part->cluster_backup;
+            entry.node = summary.node;
+        } else if (output_.json()) {
+            for_programs(entry, to_json(entry.id, summary), manifest.path(), summary.instant);
+        } else {
+            for_people(entry, summary, new_bytes(summary),
+                       summary.cut ? format_pause(summary.cut->pause_us) : "-", summary.node);
+        }
+    }
+
+    void describe_cluster(Entry& entry) const {
+        const auto manifest = repository_.read_cluster(entry.id);
+        const auto& summary = manifest.summary;
+        entry.parts = place_parts(at_hand_, entry.id, manifest);
+        if (output_.json()) {
+            auto json = to_json(entry.id, manifest);
+            add_states(json, entry.parts);
+            for_programs(entry, std::move(json), repository_.cluster_path(entry.id),
+                         summary.instant);
+        } else {
+            for_people(
+                entry, summary, summary.new_bytes, format_pause(summary.stop.pause_us),
+                "cluster of " + std::to_string(manifest.parts.size()) + ": " + summary.cluster);
+        }
+    }
+
+    // It is listed and not left out: it takes space, and the operator has to know.
+    void describe_unreadable(Entry& entry, const Error& error) const {
+        entry.whole = repository_.cluster_of(entry.id);
+        if (entry.whole) {
+            entry.node = entry.id;  // nobody can tell the node
+            return;
+        }
+        entry.error = error.code();
+        OrderedJson json{{"backup", entry.id}, {"unreadable", error.what()}};
+        add_marks(json, marks_of(entry));
+        entry.line = output_.json() ? output_.summary_line(std::move(json))
+                                    : entry.id + "  UNREADABLE: " + printable(error.what());
+    }
+
+    // `summary`: of a node or of a cluster.
+    void for_people(Entry& entry, const auto& summary, std::uint64_t new_bytes,
+                    const std::string& pause, const std::string& node) const {
+        const Marks marks = marks_of(entry);
+        entry.line =
+            row({entry.id, format_age(age_of(summary.instant)), format_bytes(summary.bytes),
+                 format_bytes(new_bytes), pause, std::to_string(summary.counts.queues),
+                 messages_text(summary.messages), describe_checks(marks, now_),
+                 marks.protection ? "yes" : "-", printable(node)});
+    }
+
+    void for_programs(Entry& entry, OrderedJson json, const Path& manifest,
+                      Timestamp instant) const {
+        json["manifest"] = manifest.string();
+        json["age_seconds"] = age_of(instant).count();
+        add_marks(json, marks_of(entry));
+        entry.line = output_.summary_line(std::move(json));
+    }
+
+    const Repository& repository_;
+    const std::vector<Repository> at_hand_;
+    const Output& output_;
+    const Timestamp now_ = now();
+    std::optional<MarkIndex> marks_;
+};
 
 // Goes through the manifests of a repository, the oldest first, and says what there is.
 class Listing {
@@ -71,16 +160,17 @@ public:
         auto ids = only.value_or(std::vector<std::string>());
         if (!only) {
             ids = repository_.list_manifests();
-            ids.insert(ids.end(), clusters_.begin(), clusters_.end());
-            std::ranges::sort(ids);
+            const auto added = ids.insert(ids.end(), clusters_.begin(), clusters_.end());
+            std::inplace_merge(ids.begin(), added, ids.end());
         }
+        const Describer describer(repository_, output_);
         constexpr std::size_t at_once = 1000;  // what is read is some kilobytes each
         for (std::size_t begin = 0; begin < ids.size(); begin += at_once) {
             std::vector<Entry> entries(std::min(at_once, ids.size() - begin));
             for_each_index(entries.size(), repository_.file_system().reads_at_once(),
                            [&](std::size_t index) {
                                const auto& id = ids[begin + index];
-                               entries[index] = read_entry(repository_, id, is_cluster(id));
+                               entries[index] = describer.describe(id, is_cluster(id));
                            });
             std::ranges::for_each(entries, [&](const Entry& entry) { print(entry); });
         }
@@ -105,87 +195,24 @@ private:
     }
 
     void print(const Entry& entry) {
-        if (entry.error && entry.error->code() == ErrorCode::not_found) {
-            return;  // deleted since it was listed
+        if (entry.whole && !is_cluster(*entry.whole)) {
+            doubtful_[*entry.whole].push_back({entry.node, entry.id});
         }
-        const auto whole = entry.summary && entry.summary->part
-                               ? std::optional(entry.summary->part->cluster_backup)
-                           : entry.error ? repository_.cluster_of(entry.id)
-                                         : std::nullopt;
-        if (whole) {
-            if (!is_cluster(*whole)) {
-                // Where nobody can tell the node, the ID says which part it is.
-                doubtful_[*whole].push_back(
-                    {entry.summary ? entry.summary->node : entry.id, entry.id});
-            }
+        if (entry.line.empty()) {
             return;
         }
         if (backups_++ == 0) {
             output_.line(row({"ID", "AGE", "SIZE", "NEW", "PAUSE", "QUEUES", "MESSAGES", "VERIFIED",
                               "PROTECTED", "NODE"}));
         }
-        if (entry.summary) {
-            print_node(entry);
-        } else if (entry.cluster) {
-            print_cluster(entry);
-        } else {
-            print_unreadable(entry);
+        output_.json() ? output_.json_line(entry.line) : output_.line(entry.line);
+        if (with_parts_ && !entry.parts.empty()) {
+            print_parts(entry.parts, output_);
         }
-    }
-
-    void print_node(const Entry& entry) {
-        const auto& summary = *entry.summary;
-        const auto time = now();
-        const auto age = std::chrono::floor<std::chrono::seconds>(time - summary.instant);
-        output_.line(row({entry.id, format_age(age), format_bytes(summary.bytes),
-                          format_bytes(new_bytes(summary)),
-                          summary.cut ? format_pause(summary.cut->pause_us) : "-",
-                          std::to_string(summary.counts.queues), messages_text(summary.messages),
-                          describe_checks(entry.marks, time), entry.marks.protection ? "yes" : "-",
-                          printable(summary.node)}));
-        if (output_.json()) {
-            summarize(entry, to_json(entry.id, summary), repository_.manifest_path(entry.id), age);
-        }
-    }
-
-    void print_cluster(const Entry& entry) {
-        const auto& summary = entry.cluster->summary;
-        const auto time = now();
-        const auto age = std::chrono::floor<std::chrono::seconds>(time - summary.instant);
-        output_.line(row({entry.id, format_age(age), format_bytes(summary.bytes),
-                          format_bytes(summary.new_bytes), format_pause(summary.stop.pause_us),
-                          std::to_string(summary.counts.queues), messages_text(summary.messages),
-                          describe_checks(entry.marks, time), entry.marks.protection ? "yes" : "-",
-                          "cluster of " + std::to_string(entry.cluster->parts.size()) + ": " +
-                              printable(summary.cluster)}));
-        const std::vector<Repository> at_hand{repository_};
-        const auto parts = place_parts(at_hand, entry.id, *entry.cluster);
-        if (with_parts_) {
-            print_parts(parts, output_);
-        }
-        auto json = to_json(entry.id, *entry.cluster);
-        add_states(json, parts);
-        summarize(entry, std::move(json), repository_.cluster_path(entry.id), age);
-    }
-
-    void summarize(const Entry& entry, OrderedJson json, const Path& manifest,
-                   std::chrono::seconds age) {
-        json["manifest"] = manifest.string();
-        json["age_seconds"] = age.count();
-        add_marks(json, entry.marks);
-        output_.summary(std::move(json));
-    }
-
-    // It is listed and not left out: it takes space, and the operator has to know.
-    void print_unreadable(const Entry& entry) {
-        ++unreadable_;
-        if (entry.error->code() == ErrorCode::damaged) {
+        unreadable_ += entry.error ? 1U : 0U;
+        if (entry.error == ErrorCode::damaged) {
             code_ = ErrorCode::damaged;
         }
-        output_.line(entry.id + "  UNREADABLE: " + printable(entry.error->what()));
-        OrderedJson json{{"backup", entry.id}, {"unreadable", entry.error->what()}};
-        add_marks(json, entry.marks);
-        output_.summary(std::move(json));
     }
 
     // They take space, and somebody has to settle them.

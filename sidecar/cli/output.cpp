@@ -108,20 +108,33 @@ void Output::line(std::string_view text) {
     }
 }
 
-void Output::summary(OrderedJson object) {
-    OrderedJson typed{{"message_type", "summary"}};
+std::string Output::summary_line(OrderedJson object) const {
+    auto typed = OrderedJson::object();
+    // It would copy all of its members whenever it grows.
+    typed.get_ref<OrderedJson::object_t&>().reserve(object.size() + 2);
+    typed["message_type"] = "summary";
     for (const auto& [key, value] : object.items()) {
         typed[key] = std::move(value);
     }
     if (!repository_.empty()) {
         typed["repository"] = repository_;
     }
-    message(typed);
+    return to_line(typed);
+}
+
+void Output::summary(OrderedJson object) {
+    json_line(summary_line(std::move(object)));
 }
 
 void Output::message(const OrderedJson& object) {
     if (json_) {
-        std::cout << to_line(object) << '\n';
+        json_line(to_line(object));
+    }
+}
+
+void Output::json_line(std::string_view line) {
+    if (json_) {
+        std::cout << line << '\n';
     }
 }
 

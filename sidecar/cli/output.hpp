@@ -50,6 +50,9 @@ public:
     void line(std::string_view text);
     // A line for programs; nothing without --json. Adds "message_type":"summary".
     void summary(OrderedJson object);
+    // The same in two steps, for thousands of them: the first is safe in any thread.
+    std::string summary_line(OrderedJson object) const;
+    void json_line(std::string_view line);
     // The same for an object that has its "message_type".
     void message(const OrderedJson& object);
     // What a command has decided, for people: beside its result, which may go to a program.

@@ -2,6 +2,7 @@
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/engine/interrupt.hpp"
+#include "sidecar/repository/cluster_parts.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/parallel.hpp"
 #include "sidecar/repository/removal.hpp"
@@ -19,10 +20,11 @@ namespace {
 // A backup, what is known of it and what is decided.
 struct Candidate {
     RetentionBackup backup;
-    std::uint64_t pack_bytes = 0;  // what a deletion frees
-    std::string problem;           // why its manifest cannot be read
-    bool is_gone = false;          // deleted since it was listed
-    RetentionReasons reasons;      // why it is kept
+    std::uint64_t pack_bytes = 0;        // what it added to the repository
+    std::vector<std::string> manifests;  // its own, or those of its parts here
+    std::string problem;                 // why its manifest cannot be read
+    bool is_gone = false;                // deleted since it was listed
+    RetentionReasons reasons;            // why it is kept
 
     bool kept() const noexcept { return !reasons.empty(); }
 };
@@ -41,6 +43,7 @@ void read(const Repository& repository, Candidate& candidate) {
         backup.node = summary.node;
         backup.instant = summary.instant;
         candidate.pack_bytes = bytes_of(summary.packs);
+        candidate.manifests = {backup.id};
         return;
     }
     // One backup, whichever nodes it is of: no rule of one node counts it. One that lacks nodes
@@ -51,11 +54,10 @@ void read(const Repository& repository, Candidate& candidate) {
         backup.node += (&missing == &manifest.missing.front() ? " without " : ", ") + missing.node;
     }
     backup.instant = manifest.summary.instant;
-    for (const auto& part : manifest.parts) {
-        const bool is_here = part.repository == repository.id()
-                                 ? repository.has_manifest(part.backup)
-                                 : repository.has_part(part);
-        if (is_here) {
+    const std::vector<Repository> at_hand{repository};
+    for (const auto& [part, state, place] : place_parts(at_hand, backup.id, manifest)) {
+        if (state == PartState::here) {
+            candidate.manifests.push_back(part.backup);
             candidate.pack_bytes += bytes_of(repository.read_manifest(part.backup).summary().packs);
         }
     }
@@ -170,39 +172,27 @@ void report_all(const std::vector<Candidate>& candidates, const PruneArguments& 
     }
 }
 
-// The oldest first. A backup that is protected since it was looked at stays.
-std::vector<const Candidate*> remove(Removal& removal, const std::vector<Candidate>& candidates,
-                                     Output& output) {
-    std::vector<const Candidate*> removed;
+// The oldest first.
+std::vector<std::string> ids_to_remove(const std::vector<Candidate>& candidates) {
+    std::vector<std::string> ids;
     for (const auto& candidate : candidates) {
-        if (candidate.kept()) {
-            continue;
-        }
-        throw_if_interrupted();
-        if (removal.withdraw(candidate.backup.id)) {
-            removed.push_back(&candidate);
-        } else {
-            output.warning("backup " + candidate.backup.id + " stays: it was protected just now");
+        if (!candidate.kept()) {
+            ids.push_back(candidate.backup.id);
         }
     }
-    return removed;
+    return ids;
 }
 
-void summarize(const std::vector<Candidate>& candidates,
-               const std::vector<const Candidate*>& removed, std::uint64_t bytes,
-               const PruneArguments& prune, Output& output) {
+void summarize(const std::vector<Candidate>& candidates, const std::vector<std::string>& removed,
+               std::uint64_t bytes, const PruneArguments& prune, Output& output) {
     output.line(plural(removed.size(), "backup", "backups") +
                 (prune.dry_run ? " would be removed, " : " removed, ") +
                 std::to_string(candidates.size() - removed.size()) + " kept, " +
                 format_bytes(bytes) + (prune.dry_run ? " would be freed" : " freed"));
-    auto ids = OrderedJson::array();
-    for (const auto* candidate : removed) {
-        ids.push_back(candidate->backup.id);
-    }
     output.summary({{"dry_run", prune.dry_run},
                     {"time_zone", prune.utc ? "utc" : "local"},
                     {"kept", candidates.size() - removed.size()},
-                    {"removed", std::move(ids)},
+                    {"removed", removed},
                     {"bytes_freed", bytes}});
 }
 
@@ -210,15 +200,14 @@ void dry_run(const Repository& repository, const PruneArguments& prune, Output& 
     auto candidates = read_candidates(repository);
     decide(repository, candidates, prune);
     report_all(candidates, prune, output);
-    std::vector<const Candidate*> removed;
-    std::uint64_t bytes = 0;
+    std::set<std::string> manifests;
     for (const auto& candidate : candidates) {
         if (!candidate.kept()) {
-            removed.push_back(&candidate);
-            bytes += candidate.pack_bytes;
+            manifests.insert(candidate.manifests.begin(), candidate.manifests.end());
         }
     }
-    summarize(candidates, removed, bytes, prune, output);
+    summarize(candidates, ids_to_remove(candidates), bytes_freed_without(repository, manifests),
+              prune, output);
 }
 
 }  // namespace
@@ -235,7 +224,13 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
     decide(repository, candidates, prune);
     report_all(candidates, prune, output);
     Removal removal(repository, *lock);
-    const auto removed = remove(removal, candidates, output);
+    const auto ids = ids_to_remove(candidates);
+    const auto removed = removal.withdraw(ids, throw_if_interrupted);
+    for (const std::string& id : ids) {
+        if (!std::ranges::binary_search(removed, id)) {
+            output.warning("backup " + id + " stays: it was protected just now");
+        }
+    }
     // Also what an earlier one, that was interrupted, has left.
     const auto swept = removal.finish();
     summarize(candidates, removed, swept.bytes, prune, output);

@@ -16,6 +16,7 @@
 #include "sidecar/repository/names.hpp"
 
 #include <chrono>
+#include <future>
 #include <map>
 #include <memory>
 #include <optional>
@@ -180,7 +181,8 @@ struct Work {
     ProgressMeter& progress;
     std::vector<std::string>& warnings;
     MakingLog& log;
-    const EarlierFiles& earlier;
+    const Foundation& foundation;
+    const std::vector<KnownBackup>& known;
     Part* part;  // null: it is no cluster's
     const std::optional<OriginalNode>& original;
 };
@@ -228,16 +230,19 @@ void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& sum
                       .policies = standing[Category::policies]};
 }
 
-// The part of a backup that is of one instant: the node's files, its metadata and its counts.
-void write_instant(const Work& work, Summary& summary) {
-    auto& broker = work.broker;
+std::unique_ptr<LiveCopy> begin_copy(const Work& work) {
     CopyOptions options;
     options.rate_limit = work.plan.rate_limit;
-    options.look_up = [&] { broker.look_up(); };
-    options.earlier = work.earlier;
-    LiveCopy copy(
+    options.look_up = [&] { work.broker.look_up(); };
+    options.earlier = work.foundation.files(work.known);
+    return std::make_unique<LiveCopy>(
         work.plan.roots, single_files_of(work.plan.node),
         [&](std::string_view bytes) { return work.writer.store(bytes); }, options);
+}
+
+// The part of a backup that is of one instant: the node's files, its metadata and its counts.
+void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
+    auto& broker = work.broker;
     const auto all = copy.remainder();
     work.space.check(all.memory_bytes + all.tail_bytes - all.known_bytes);
     // Before the instant: what a queue counts that was not used for a while is then exact, whatever
@@ -256,6 +261,7 @@ void write_instant(const Work& work, Summary& summary) {
         calls.ready = [&](const Remainder& left) { return work.part->ready(left); };
     }
     const auto image = take_image(broker, copy, work.plan.max_pause, calls, work.log);
+    auto entries = std::async([&copy] { return copy.take_entries(); });
     summary.instant = image.instant;
     summary.cut = image.cut;
     if (summary.part) {
@@ -267,10 +273,10 @@ void write_instant(const Work& work, Summary& summary) {
     broker.end_checkpoint();
     write_statistics(work.writer, counted, summary);
 
-    for (auto& entry : copy.take_entries()) {
+    for (auto& entry : entries.get()) {
         work.writer.add_entry(std::move(entry));
     }
-    work.log.built(copy.unchanged_files(), bool(work.earlier.find));
+    work.log.built(copy.unchanged_files(), work.foundation.backup() != nullptr);
     for (const auto& path : copy.changed_unseen()) {
         work.warnings.push_back(
             path +
@@ -287,6 +293,8 @@ void write_instant(const Work& work, Summary& summary) {
 
 Summary write_and_publish(const Work& work) {
     work.log.begun(work.plan.node.identity, work.plan.max_pause, work.plan.rate_limit);
+    auto copy = begin_copy(work);
+    work.writer.build_upon(work.foundation.backup());
     write_configuration(work.writer, work.plan.node.configuration, work.plan.named_files,
                         work.warnings);
     work.log.configuration(work.plan.node.configuration.size());
@@ -295,7 +303,9 @@ Summary write_and_publish(const Work& work) {
         summary.kind = part_kind;
         summary.part = {work.part->order().cluster_backup, summary.node, false};
     }
-    write_instant(work, summary);
+    write_instant(work, *copy, summary);
+    // Giving up thousands of watches takes as long as publishing.
+    const auto given_up = std::async([&copy] { copy.reset(); });
     if (work.original) {
         summary.data_dir = work.original->data_dir;
         summary.instant = work.original->instant;
@@ -384,19 +394,18 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
             options.cluster_backup = request.part->cluster_backup;
         }
         const auto started = now();
-        const Foundation foundation(repository, plan.node.identity.node, started, request.full);
-        const auto earlier = foundation.files(job.known);
-        options.earlier = foundation.backup();
         BackupWriter writer(repository, *lock, started, options);
+        const Foundation foundation(repository, writer.swept(), plan.node.identity.node, started,
+                                    request.full);
 
         BackupResult result;
         result.id = writer.id();
         if (request.original) {
             result.warnings = request.original->warnings;
         }
-        result.summary =
-            write_and_publish({broker, plan, writer, self_check, space, progress, result.warnings,
-                               log, earlier, part ? &*part : nullptr, request.original});
+        result.summary = write_and_publish({broker, plan, writer, self_check, space, progress,
+                                            result.warnings, log, foundation, job.known,
+                                            part ? &*part : nullptr, request.original});
         if (part) {
             progress("waiting for the other nodes", 0);
             // Whether it becomes a backup is no longer decided here.

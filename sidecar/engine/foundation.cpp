@@ -43,6 +43,27 @@ std::unordered_map<std::string, bool> find_left_packs(const Repository& reposito
     return left;
 }
 
+// Null when it cannot be read.
+std::shared_ptr<const EarlierBackup> read_what_is_of_use(const Repository& repository,
+                                                         ManifestReader manifest, Timestamp started,
+                                                         Turns turns) {
+    std::shared_ptr<EarlierBackup> backup;
+    try {
+        backup = std::make_shared<EarlierBackup>(std::move(manifest));
+    } catch (const Error&) {
+        return nullptr;
+    }
+    const auto left = find_left_packs(repository, *backup, started);
+    backup->leave([&](const FileEntry& file, const Extent& extent) {
+        const auto found = left.find(extent.pack.text());
+        return found != left.end() &&
+               (found->second ||
+                (started - time_of_backup(backup_of_pack(found->first)) > oldest_extent &&
+                 turns.includes(file.path)));
+    });
+    return backup;
+}
+
 }  // namespace
 
 bool Turns::includes(std::string_view path) const {
@@ -58,37 +79,48 @@ bool Turns::includes(std::string_view path) const {
     return passed >= whole || (since > std::chrono::microseconds{0} && since <= passed);
 }
 
-Foundation::Foundation(const Repository& repository, std::string_view node, Timestamp started,
-                       bool full)
+Foundation::Foundation(const Repository& repository, const Repository::Swept& swept,
+                       std::string_view node, Timestamp started, bool full)
     : turns_(started, started) {
-    const auto backup = EarlierBackup::newest_of(repository, node);
-    if (!backup) {
+    const auto newest = newest_of_node(repository, swept.manifests, node);
+    if (!newest) {
         return;
     }
-    damaged_ = find_damaged(repository, *backup, node);
+    damaged_ = find_damaged(repository, swept.once_damaged, *newest, node);
     if (damaged_ || full) {
         return;
     }
-    turns_ = Turns(time_of_backup(backup->id()), started);
-    const auto left = find_left_packs(repository, *backup, started);
-    backup->leave([&](const FileEntry& file, const Extent& extent) {
-        const auto found = left.find(extent.pack.text());
-        return found != left.end() &&
-               (found->second ||
-                (started - time_of_backup(backup_of_pack(found->first)) > oldest_extent &&
-                 turns_.includes(file.path)));
-    });
-    backup_ = backup;
+    turns_ = Turns(time_of_backup(*newest), started);
+    try {
+        // Shared: where no thread can be had, std::async takes its arguments a second time.
+        const auto manifest = std::make_shared<ManifestReader>(repository.read_manifest(*newest));
+        identity_ = {*newest, manifest->digest().hex()};
+        const auto read = [&repository, manifest, started, turns = turns_] {
+            return read_what_is_of_use(repository, std::move(*manifest), started, turns);
+        };
+        backup_ = std::async(read);
+    } catch (const Error&) {
+        // `verify` says what is wrong with it.
+    }
+}
+
+std::shared_ptr<const EarlierBackup> Foundation::backup() const {
+    return backup_.valid() ? backup_.get() : nullptr;
 }
 
 EarlierFiles Foundation::files(const std::vector<KnownBackup>& known) const {
-    if (!backup_) {
+    if (!backup_.valid()) {
         return {};
     }
-    const KnownBackup own{backup_->id(), backup_->digest().hex()};
-    return {[backup = backup_](std::string_view path) { return backup->find(path); },
-            std::ranges::find(known, own) != known.end(),
-            [turns = turns_](std::string_view path) { return turns.includes(path); }};
+    return {[backup = backup_](std::string_view path) {
+                return backup.get() ? backup.get()->find(path) : nullptr;
+            },
+            std::ranges::find(known, identity_) != known.end(),
+            [turns = turns_](std::string_view path) { return turns.includes(path); },
+            [backup = backup_] {
+                return backup.wait_for(std::chrono::milliseconds(10)) !=
+                       std::future_status::timeout;
+            }};
 }
 
 }  // namespace hot_backup

@@ -4,8 +4,10 @@
 
 #include "sidecar/capture/live_copy.hpp"
 #include "sidecar/engine/broker.hpp"
+#include "sidecar/repository/earlier_backup.hpp"
 #include "sidecar/repository/healing.hpp"
 
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,11 +35,11 @@ public:
     // left out: stored anew they do not keep a pack from being removed, and nothing is so old that
     // nobody remembers how it was written. A backup that may share damage is no foundation, and a
     // `full` backup has none.
-    Foundation(const Repository& repository, std::string_view node, Timestamp started,
-               bool full = false);
+    Foundation(const Repository& repository, const Repository::Swept& swept, std::string_view node,
+               Timestamp started, bool full = false);
 
-    // Null: there is none.
-    const std::shared_ptr<const EarlierBackup>& backup() const noexcept { return backup_; }
+    // Null: there is none. Waits for the thread that reads its list of files.
+    std::shared_ptr<const EarlierBackup> backup() const;
     // Valid as long as the backup. Its states count only where the node knows that backup: a node
     // that was set back or copied, with its disk, may show the same states with other bytes.
     EarlierFiles files(const std::vector<KnownBackup>& known) const;
@@ -46,7 +48,8 @@ public:
     const std::optional<DamagedBackup>& damaged() const noexcept { return damaged_; }
 
 private:
-    std::shared_ptr<const EarlierBackup> backup_;
+    std::shared_future<std::shared_ptr<const EarlierBackup>> backup_;
+    KnownBackup identity_;
     std::optional<DamagedBackup> damaged_;
     Turns turns_;
 };

@@ -14,7 +14,7 @@ constexpr auto mistake_hint = "Report this: it is a mistake in rabbitmq-hot-back
 
 // Of a new backup, after what earlier ones left is gone.
 std::string choose_id(const Repository& repository, const Lock& lock, Timestamp started,
-                      const std::string& cluster_backup) {
+                      const std::string& cluster_backup, Repository::Swept& swept) {
     if (!lock.group().empty() && lock.group() != cluster_backup) {
         throw Error(ErrorCode::failed,
                     "the repository is locked for parts of cluster backup " + lock.group(),
@@ -24,17 +24,24 @@ std::string choose_id(const Repository& repository, const Lock& lock, Timestamp 
     lock.exclusively([&] {
         // Leases first: who gives one up meanwhile has published its manifest by then.
         const std::string chosen = lock.last_chosen_by_others();
-        const std::string last = repository.sweep(lock).last_id;
+        swept = repository.sweep(lock);
         if (!cluster_backup.empty() && repository.has_backup(cluster_backup)) {
             throw Error(ErrorCode::failed,
                         "repository " + repository.directory().string() +
                             " has a backup with the ID of the cluster backup, " + cluster_backup,
                         "Make the backup again: it gets another ID.");
         }
-        id = next_backup_id(started, std::max({last, cluster_backup, chosen}));
+        id = next_backup_id(started, std::max({swept.last_id, cluster_backup, chosen}));
         lock.choose(id);
     });
     return id;
+}
+
+Error unusable_path(const std::string& path) {
+    return {ErrorCode::failed,
+            "cannot store \"" + path + "\": it is not a name for a file of a backup, or is taken",
+            "A file of the node needs a name in UTF-8 that no other one has: rename it, "
+            "then make the backup again."};
 }
 
 constexpr std::uint64_t longest_streamed_extent = std::uint64_t{4} << 20;
@@ -148,7 +155,7 @@ BackupWriter::BackupWriter(const Repository& repository, const Lock& lock, Times
       lock_(lock),
       started_(started),
       options_(std::move(options)),
-      id_(choose_id(repository, lock, started, options_.cluster_backup)),
+      id_(choose_id(repository, lock, started, options_.cluster_backup, swept_)),
       packs_(file_system_, repository.packs(), id_, options_.pack_size) {}
 
 BackupWriter::~BackupWriter() {
@@ -164,12 +171,14 @@ BackupWriter::~BackupWriter() {
 FileWriter BackupWriter::add_file(std::string path, std::string kind,
                                   std::optional<Origin> origin) {
     Step step(*this, State::idle);
-    check_path(path);
+    if (!is_path_in_backup(path) || files_.contains(path)) {
+        throw unusable_path(path);
+    }
     FileEntry entry;
     entry.path = std::move(path);
     entry.kind = std::move(kind);
     entry.origin = std::move(origin);
-    const FileEntry* earlier = options_.earlier ? options_.earlier->find(entry.path) : nullptr;
+    const FileEntry* earlier = earlier_ ? earlier_->find(entry.path) : nullptr;
     step.done(State::writing_file);
     return {*this, std::move(entry), earlier};
 }
@@ -195,23 +204,20 @@ Extent BackupWriter::store(std::string_view bytes) {
 
 void BackupWriter::add_entry(FileEntry entry) {
     Step step(*this, State::idle);
-    check_path(entry.path);
     if (const std::string problem = problem_of(entry, id_); !problem.empty()) {
+        if (!is_path_in_backup(entry.path)) {
+            throw unusable_path(entry.path);
+        }
         throw Error(ErrorCode::failed, "cannot store \"" + entry.path + "\": " + problem,
                     mistake_hint);
     }
-    files_.insert(std::move(entry));
-    step.done(State::idle);
-}
-
-void BackupWriter::check_path(const std::string& path) const {
-    if (!is_path_in_backup(path) || files_.contains(path)) {
-        throw Error(
-            ErrorCode::failed,
-            "cannot store \"" + path + "\": it is not a name for a file of a backup, or is taken",
-            "A file of the node needs a name in UTF-8 that no other one has: rename it, "
-            "then make the backup again.");
+    const std::size_t before = files_.size();
+    const auto added = files_.insert(after_last_entry_, std::move(entry));
+    if (files_.size() == before) {
+        throw unusable_path(added->path);
     }
+    after_last_entry_ = std::next(added);
+    step.done(State::idle);
 }
 
 void BackupWriter::append(FileWriter& file, std::string_view bytes) {
@@ -267,7 +273,7 @@ Summary BackupWriter::publish(Summary summary, Timestamp finished,
     repository_.raise_version(lock_);
     lock_.throw_unless_held();
     manifest_may_be_visible_ = true;
-    publish_manifest(repository_, id_, options_.earlier ? options_.earlier->id() : "", [&] {
+    publish_manifest(repository_, id_, earlier_ ? earlier_->id() : "", [&] {
         after_sync();
         lock_.throw_unless_held();
     });
@@ -319,12 +325,11 @@ void BackupWriter::fill_in(Summary& summary) const {
 
 void BackupWriter::write_lists(const std::function<void()>& after_sync) {
     FileList list;
-    const auto next =
-        write_next_list(files_, options_.earlier.get(), id_, [&](std::string_view lines) {
-            list.extents.push_back(Packed(lines, Compression::zstd).store(packs_));
-        });
-    if (options_.earlier) {
-        const auto& earlier = options_.earlier->lists();
+    const auto next = write_next_list(files_, earlier_.get(), id_, [&](std::string_view lines) {
+        list.extents.push_back(Packed(lines, Compression::zstd).store(packs_));
+    });
+    if (earlier_) {
+        const auto& earlier = earlier_->lists();
         lists_.assign(earlier.begin(), earlier.begin() + static_cast<std::ptrdiff_t>(next.kept));
     }
     list.lines = next.lines;

@@ -79,9 +79,6 @@ public:
         // The ID of the cluster backup that this is a part of; empty: it is a backup of its own.
         std::string cluster_backup = {};
         Compression compression = Compression::none;
-        // Of files that are streamed, the extents that this backup has, too, are named again
-        // instead of stored. Null: all is stored.
-        std::shared_ptr<const EarlierBackup> earlier = {};
     };
 
     // Sweeps the repository and chooses the ID, of a part one above that of the cluster backup.
@@ -95,6 +92,10 @@ public:
     BackupWriter& operator=(const BackupWriter&) = delete;
 
     const std::string& id() const noexcept { return id_; }
+    const Repository::Swept& swept() const noexcept { return swept_; }
+    // Its lists, and of files that are streamed its extents, are named again where they are the
+    // same. Before the first file. Null: all is stored.
+    void build_upon(std::shared_ptr<const EarlierBackup> earlier) { earlier_ = std::move(earlier); }
 
     // Begins a file. The one before is closed. Error failed when the path is no path of a backup or
     // is taken.
@@ -130,7 +131,6 @@ private:
     enum class State { idle, writing_file, failed, published, withdrawn };
     class Step;
 
-    void check_path(const std::string& path) const;
     void append(FileWriter& file, std::string_view bytes);
     void append_extent(FileWriter& file, std::string_view bytes);
     void close(FileWriter& file);
@@ -152,9 +152,12 @@ private:
     const Lock& lock_;
     Timestamp started_;
     Options options_;
+    std::shared_ptr<const EarlierBackup> earlier_;
+    Repository::Swept swept_;
     std::string id_;
     PackWriter packs_;
     FileSet files_;
+    FileSet::const_iterator after_last_entry_ = files_.end();  // where the next one mostly belongs
     std::vector<FileList> lists_;
     std::mutex store_mutex_;  // of packs_ and state_, while store() runs
     State state_ = State::idle;

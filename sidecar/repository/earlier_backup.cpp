@@ -5,31 +5,27 @@
 namespace hot_backup {
 
 EarlierBackup::EarlierBackup(ManifestReader manifest)
-    : id_(manifest.backup_id()), digest_(manifest.digest()), lists_(manifest.lists()) {
-    listed_.reserve(manifest.summary().files);
+    : id_(manifest.backup_id()), lists_(manifest.lists()) {
+    // With room for those that are gone.
+    listed_.reserve(manifest.summary().files * 5 / 4);
     while (auto file = manifest.next_listed()) {
         listed_.push_back(std::move(*file));
     }
 }
 
-std::shared_ptr<EarlierBackup> EarlierBackup::newest_of(const Repository& repository,
-                                                        std::string_view node) {
-    const auto ids = repository.list_manifests();
-    for (auto id = ids.rbegin(); id != ids.rend(); ++id) {
+std::optional<std::string> newest_of_node(const Repository& repository,
+                                          const std::vector<std::string>& manifests,
+                                          std::string_view node) {
+    for (auto id = manifests.rbegin(); id != manifests.rend(); ++id) {
         const auto found = repository.node_of(*id);
         if (found.empty()) {
-            return nullptr;
+            break;
         }
         if (found == node) {
-            try {
-                return std::shared_ptr<EarlierBackup>(
-                    new EarlierBackup(repository.read_manifest(*id)));
-            } catch (const Error&) {
-                return nullptr;  // `verify` says what is wrong with it
-            }
+            return *id;
         }
     }
-    return nullptr;
+    return std::nullopt;
 }
 
 void EarlierBackup::leave(const std::function<bool(const FileEntry&, const Extent&)>& is_left) {

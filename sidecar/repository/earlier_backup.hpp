@@ -2,7 +2,7 @@
 //
 // A backup takes extents only from the newest backup of its node that is in the repository when it
 // begins. So whoever names an extent is one of a run of consecutive backups of that node, and what
-// a deletion sets free can be told from its two neighbours.
+// a deletion sets free can be told from the next one.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
@@ -15,20 +15,22 @@
 
 namespace hot_backup {
 
+// Among all `manifests`, the newest backup of the node, or part of one. Nothing when there is none,
+// or one that may be newer cannot be read: to build on an older one would break the run.
+std::optional<std::string> newest_of_node(const Repository& repository,
+                                          const std::vector<std::string>& manifests,
+                                          std::string_view node);
+
 class EarlierBackup {
 public:
-    // The newest backup of the node, or part of one. Null when there is none, and when it cannot be
-    // read, or one that may be newer: to build on an older one would break the run. To be called by
-    // who holds the lock, so that it stays. Memory: some 400 bytes a file.
-    static std::shared_ptr<EarlierBackup> newest_of(const Repository& repository,
-                                                    std::string_view node);
+    // Reads all of it; errors as of ManifestReader. Needs the lock, so that the backup stays.
+    // Memory: some 700 bytes a file.
+    explicit EarlierBackup(ManifestReader manifest);
     // Extents that are not to be used any more get the digest of nothing, Digest{}, which no
     // content has. To be called before the backup is shared.
     void leave(const std::function<bool(const FileEntry&, const Extent&)>& is_left);
 
     const std::string& id() const noexcept { return id_; }
-    // In the seal of its manifest: no other backup has this one.
-    const Digest& digest() const noexcept { return digest_; }
     // Null when it does not have the file. Safe in any thread.
     const FileEntry* find(std::string_view path) const;
     // By path, with those that its lists say to be gone.
@@ -36,10 +38,7 @@ public:
     const std::vector<FileList>& lists() const noexcept { return lists_; }
 
 private:
-    explicit EarlierBackup(ManifestReader manifest);
-
     std::string id_;
-    Digest digest_;
     std::vector<FileList> lists_;
     std::vector<ListedFile> listed_;
 };

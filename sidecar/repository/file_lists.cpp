@@ -1,10 +1,6 @@
 #include "sidecar/repository/file_lists.hpp"
 
 #include "sidecar/repository/json_fields.hpp"
-#include "sidecar/repository/parallel.hpp"
-
-#include <array>
-#include <deque>
 
 namespace hot_backup {
 
@@ -22,13 +18,10 @@ public:
     }
 
     // Null at the end.
-    const std::string* path() const {
-        return files_.empty() ? nullptr : &files_.front().entry.path;
-    }
+    const std::string* path() const { return file_ ? &file_->entry.path : nullptr; }
 
     ListedFile take() {
-        ListedFile taken = std::move(files_.front());
-        files_.pop_front();
+        ListedFile taken = std::move(*file_);
         advance();
         if (path() != nullptr && *path() <= taken.entry.path) {
             throw BadField("\"" + *path() + "\" is out of order");
@@ -38,36 +31,24 @@ public:
 
 private:
     void advance() {
-        if (!files_.empty()) {
+        file_.reset();
+        if (rest_.empty() && next_extent_ < list_.extents.size()) {
+            text_ = read_next_extent();
+            rest_ = text_;
+        }
+        if (rest_.empty()) {
+            if (lines_ != list_.lines) {
+                throw BadField("a list of files has another number of lines than it should");
+            }
             return;
         }
-        if (next_extent_ < list_.extents.size()) {
-            parse_lines(read_next_extent());
-        } else if (lines_ != list_.lines) {
-            throw BadField("a list of files has another number of lines than it should");
+        const std::size_t end = rest_.find('\n');
+        if (end == std::string_view::npos) {
+            throw BadField("a list of files ends within a line");
         }
-    }
-
-    void parse_lines(std::string_view text) {
-        constexpr std::size_t worth_a_thread = 500;
-        std::vector<std::string_view> lines;
-        while (!text.empty()) {
-            const std::size_t end = text.find('\n');
-            if (end == std::string_view::npos) {
-                throw BadField("a list of files ends within a line");
-            }
-            lines.push_back(text.substr(0, end));
-            text.remove_prefix(end + 1);
-        }
-        lines_ += lines.size();
-        files_.resize(lines.size());
-        const unsigned shares = lines.size() < worth_a_thread ? 1 : threads;
-        for_each_index(shares, shares, [&](std::size_t share) {
-            const std::size_t end = lines.size() * (share + 1) / shares;
-            for (std::size_t index = lines.size() * share / shares; index < end; ++index) {
-                files_[index] = parse(lines[index], names_.at(share));
-            }
-        });
+        file_ = parse(rest_.substr(0, end));
+        rest_.remove_prefix(end + 1);
+        ++lines_;
     }
 
     std::string read_next_extent() {
@@ -87,7 +68,7 @@ private:
         return std::string(open_pack_(extent.pack).read_content(extent));
     }
 
-    ListedFile parse(std::string_view line, PackNames& names) const {
+    ListedFile parse(std::string_view line) {
         const Fields fields = parse_object(line);
         ListedFile file;
         file.list = number_;
@@ -95,22 +76,22 @@ private:
             file.gone = true;
             file.entry.path = fields.text("gone");
         } else {
-            file.entry = parse_file_line(fields, backup_id_, names);
+            file.entry = parse_file_line(fields, backup_id_, names_);
         }
         return file;
     }
-
-    static constexpr unsigned threads = 2;
 
     std::string& damage_;
     const OpenPack open_pack_;
     const FileList list_;
     const std::size_t number_;
     const std::string backup_id_;
-    std::array<PackNames, threads> names_;
+    PackNames names_;
     std::size_t next_extent_ = 0;
     std::uint64_t lines_ = 0;
-    std::deque<ListedFile> files_;  // what is left of the last extent
+    std::string text_;  // of the last extent
+    std::string_view rest_;
+    std::optional<ListedFile> file_;
 };
 
 FileListsReader::FileListsReader(OpenPack open_pack, std::vector<FileList> lists,
@@ -137,11 +118,11 @@ std::optional<ListedFile> FileListsReader::next() {
     if (first == nullptr) {
         return std::nullopt;
     }
-    const std::string path = *first;
     std::optional<ListedFile> found;
     for (const auto& cursor : cursors_) {
-        if (cursor->path() != nullptr && *cursor->path() == path) {
+        if (cursor->path() != nullptr && *cursor->path() == *first) {
             found = cursor->take();
+            first = &found->entry.path;
         }
     }
     return found;

@@ -1,6 +1,7 @@
 #include "sidecar/repository/file_system.hpp"
 
 #include "sidecar/repository/descriptor.hpp"
+#include "sidecar/repository/parallel.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -76,12 +77,17 @@ std::chrono::nanoseconds since_1970(const timespec& time) {
     return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
+std::uint64_t allocated(const struct stat& status) {
+    return static_cast<std::uint64_t>(status.st_blocks) * 512;
+}
+
 FileStatus to_status(const struct stat& status) {
     FileStatus result;
     result.type = S_ISREG(status.st_mode)   ? FileStatus::Type::file
                   : S_ISDIR(status.st_mode) ? FileStatus::Type::directory
                                             : FileStatus::Type::other;
     result.size = static_cast<std::uint64_t>(status.st_size);
+    result.holes = result.size - std::min(result.size, allocated(status));
     result.identity = {status.st_dev, status.st_ino};
     result.changed = S_ISDIR(status.st_mode)
                          ? since_1970(status.st_mtim)
@@ -95,6 +101,30 @@ int open_descriptor(const Path& path, int flags, std::string_view action) {
         fail(action, path);
     }
     return number;
+}
+
+// In no order.
+std::vector<std::string> names_in(const Path& directory) {
+    const std::unique_ptr<DIR, int (*)(DIR*)> stream(::opendir(directory.c_str()), ::closedir);
+    if (!stream) {
+        fail("list", directory);
+    }
+    std::vector<std::string> names;
+    for (;;) {
+        errno = 0;
+        const dirent* entry = ::readdir(stream.get());
+        if (entry == nullptr) {
+            break;
+        }
+        const std::string_view name = entry->d_name;
+        if (name != "." && name != "..") {
+            names.emplace_back(name);
+        }
+    }
+    if (errno != 0) {
+        fail("list", directory);
+    }
+    return names;
 }
 
 class PosixFile final : public OpenFile {
@@ -278,25 +308,7 @@ public:
     }
 
     std::vector<std::string> list(const Path& directory) override {
-        const std::unique_ptr<DIR, int (*)(DIR*)> stream(::opendir(directory.c_str()), ::closedir);
-        if (!stream) {
-            fail("list", directory);
-        }
-        std::vector<std::string> names;
-        for (;;) {
-            errno = 0;
-            const dirent* entry = ::readdir(stream.get());
-            if (entry == nullptr) {
-                break;
-            }
-            const std::string_view name = entry->d_name;
-            if (name != "." && name != "..") {
-                names.emplace_back(name);
-            }
-        }
-        if (errno != 0) {
-            fail("list", directory);
-        }
+        auto names = names_in(directory);
         std::sort(names.begin(), names.end());
         return names;
     }
@@ -384,17 +396,18 @@ public:
 
     // A file may have holes.
     std::uint64_t used(const Path& directory) override {
-        std::uint64_t bytes = 0;
         if (!status(directory)) {
-            return bytes;
+            return 0;
         }
         const Descriptor place(open_descriptor(directory, O_RDONLY | O_DIRECTORY, "list"));
-        for (const std::string& name : list(directory)) {
+        const auto names = names_in(directory);
+        std::atomic<std::uint64_t> bytes = 0;
+        for_each_index(names.size(), reads_at_once(), [&](std::size_t index) {
             struct stat status {};
-            if (::fstatat(place.number(), name.c_str(), &status, 0) == 0) {
-                bytes += static_cast<std::uint64_t>(status.st_blocks) * 512;
+            if (::fstatat(place.number(), names[index].c_str(), &status, 0) == 0) {
+                bytes += allocated(status);
             }
-        }
+        });
         return bytes;
     }
 

@@ -43,6 +43,9 @@ struct FileStatus {
     FileIdentity identity;
     // When it was written or got its name last; of a directory when a name in it came or went.
     std::chrono::nanoseconds changed{};  // since 1970
+    std::uint64_t holes = 0;             // of `size`, bytes that take no space
+
+    std::uint64_t taken() const noexcept { return size > holes ? size - holes : 0; }
 };
 
 // Of the file system that holds something.

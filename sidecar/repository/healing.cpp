@@ -160,24 +160,31 @@ std::string manifest_of_node(const Repository& repository, const std::string& ba
     return {};
 }
 
+bool may_share(const Repository& repository, const std::string& newer, const std::string& older) {
+    try {
+        const auto uses = repository.read_manifest(newer).uses();
+        return !uses.empty() && backup_of_pack(uses.front().pack) <= older;
+    } catch (const Error&) {
+        return true;
+    }
+}
+
 }  // namespace
 
-std::optional<DamagedBackup> find_damaged(const Repository& repository, const EarlierBackup& newest,
-                                          std::string_view node) {
-    // Earlier programs did not note damage for list_once_damaged().
-    for (const auto& checked :
-         {newest.id(), repository.cluster_of(newest.id()).value_or(newest.id())}) {
+std::optional<DamagedBackup> find_damaged(const Repository& repository,
+                                          const std::vector<std::string>& once_damaged,
+                                          const std::string& newest, std::string_view node) {
+    // Earlier programs left no mark for `once_damaged`.
+    for (const auto& checked : {newest, repository.cluster_of(newest).value_or(newest)}) {
         if (was_found_damaged(repository, checked)) {
-            return DamagedBackup{newest.id(), checked};
+            return DamagedBackup{newest, checked};
         }
     }
-    const auto suspects = list_once_damaged(repository);
-    for (const std::string& checked : std::views::reverse(suspects)) {
+    for (const std::string& checked : std::views::reverse(once_damaged)) {
         const auto own = manifest_of_node(repository, checked, node);
         if (!own.empty() && was_found_damaged(repository, checked)) {
-            const auto uses = repository.read_manifest(newest.id()).uses();
-            const bool shares = !uses.empty() && backup_of_pack(uses.front().pack) <= own;
-            return shares ? std::optional(DamagedBackup{own, checked}) : std::nullopt;
+            return may_share(repository, newest, own) ? std::optional(DamagedBackup{own, checked})
+                                                      : std::nullopt;
         }
     }
     return std::nullopt;

@@ -5,7 +5,7 @@
 // these bytes, and with it all backups that share it.
 #pragma once
 
-#include "sidecar/repository/earlier_backup.hpp"
+#include "sidecar/repository/repository.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -19,8 +19,9 @@ struct DamagedBackup {
 };
 
 // The last backup of the node that was found damaged, if its newest one may share bytes with that.
-std::optional<DamagedBackup> find_damaged(const Repository& repository, const EarlierBackup& newest,
-                                          std::string_view node);
+std::optional<DamagedBackup> find_damaged(const Repository& repository,
+                                          const std::vector<std::string>& once_damaged,
+                                          const std::string& newest, std::string_view node);
 
 struct Healing {
     std::uint64_t healed = 0;  // extents

@@ -2,9 +2,9 @@
 
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/json_fields.hpp"
-#include "sidecar/repository/names.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <stdexcept>
 
 namespace hot_backup {
@@ -22,13 +22,6 @@ struct CheckWords {
 CheckWords words_of(CheckKind kind) {
     return kind == CheckKind::verified ? CheckWords{"verified", "intact", "damaged"}
                                        : CheckWords{"booted", "same", "differs"};
-}
-
-// The marks/ directory exists from the first mark on.
-std::vector<std::string> list_directory(const Repository& repository) {
-    auto& file_system = repository.file_system();
-    return file_system.status(repository.marks()) ? file_system.list(repository.marks())
-                                                  : std::vector<std::string>{};
 }
 
 // Most marks are not there, and a list of thousands of backups cannot afford an exception for each.
@@ -53,18 +46,6 @@ std::optional<Protection> read_protection(const Repository& repository,
     }
 }
 
-// For who only looks.
-std::optional<Protection> look_for_protection(const Repository& repository,
-                                              std::string_view backup_id) {
-    try {
-        return has_mark(repository, backup_id, protected_mark)
-                   ? read_protection(repository, backup_id)
-                   : std::nullopt;
-    } catch (const SystemError&) {
-        return Protection{};
-    }
-}
-
 Check check_of(const Fields& fields, CheckKind kind) {
     const auto words = words_of(kind);
     Check check;
@@ -81,25 +62,39 @@ Check check_of(const Fields& fields, CheckKind kind) {
     return check;
 }
 
-std::optional<Check> read_check(const Repository& repository, std::string_view backup_id,
-                                CheckKind kind) {
-    try {
-        if (!has_mark(repository, backup_id, words_of(kind).mark)) {
-            return std::nullopt;
+// `has`: whether there is a mark of that name.
+Marks read_those(const Repository& repository, std::string_view backup_id,
+                 const std::function<bool(std::string_view mark)>& has) {
+    const auto read_check = [&](CheckKind kind) -> std::optional<Check> {
+        try {
+            if (const auto mark = words_of(kind).mark; has(mark)) {
+                return check_of(read_mark(repository, backup_id, mark).front(), kind);
+            }
+        } catch (const std::runtime_error&) {
+            // One that cannot be read is none.
         }
-        const auto lines = read_mark(repository, backup_id, words_of(kind).mark);
-        return check_of(lines.front(), kind);
-    } catch (const std::runtime_error&) {
-        return std::nullopt;  // it cannot be read
+        return std::nullopt;
+    };
+    Marks marks{{}, read_check(CheckKind::verified), read_check(CheckKind::booted)};
+    try {
+        if (has(protected_mark)) {
+            marks.protection = read_protection(repository, backup_id);
+        }
+    } catch (const SystemError&) {
+        marks.protection.emplace();
     }
+    return marks;
+}
+
+std::string_view backup_of_mark(std::string_view name) {
+    return name.substr(0, name.find('Z') + 1);
 }
 
 }  // namespace
 
 Marks read_marks(const Repository& repository, std::string_view backup_id) {
-    return {look_for_protection(repository, backup_id),
-            read_check(repository, backup_id, CheckKind::verified),
-            read_check(repository, backup_id, CheckKind::booted)};
+    return read_those(repository, backup_id,
+                      [&](std::string_view mark) { return has_mark(repository, backup_id, mark); });
 }
 
 bool is_protected(const Repository& repository, std::string_view backup_id) {
@@ -107,7 +102,7 @@ bool is_protected(const Repository& repository, std::string_view backup_id) {
 }
 
 Error protected_error(const Repository& repository, std::string_view backup_id) {
-    const auto protection = look_for_protection(repository, backup_id);
+    const auto protection = read_marks(repository, backup_id).protection;
     const bool has_reason = protection && !protection->reason.empty();
     return {ErrorCode::kept,
             "backup " + std::string(backup_id) + " is protected" +
@@ -165,13 +160,6 @@ void record_check(const Repository& repository, std::string_view backup_id, Chec
     write_mark(repository, lock, backup_id, words.mark, lines);
 }
 
-std::vector<std::string> list_once_damaged(const Repository& repository) {
-    auto& file_system = repository.file_system();
-    return file_system.status(repository.marks())
-               ? list_by_suffix(file_system, repository.marks(), mark_name("", damaged_mark))
-               : std::vector<std::string>();
-}
-
 std::vector<Json> read_findings(const Repository& repository, std::string_view backup_id,
                                 CheckKind kind) {
     try {
@@ -198,22 +186,48 @@ std::vector<std::string> list_marks(const Repository& repository, std::string_vi
     return names;
 }
 
-void sweep_marks(const Repository& repository, const std::vector<std::string>& backup_ids) {
-    std::vector<std::string> stray = list_directory(repository);
-    std::erase_if(stray, [&](const std::string& name) {
-        const auto id = std::string_view(name).substr(0, name.find('Z') + 1);
-        const bool left_over = name.ends_with(unfinished_mark) ||
-                               !std::binary_search(backup_ids.begin(), backup_ids.end(), id);
-        return !left_over || !is_backup_id(id);
+MarkIndex::MarkIndex(const Repository& repository) : repository_(repository) {
+    // The directory exists from the first mark on.
+    if (repository.file_system().status(repository.marks())) {
+        names_ = repository.file_system().list(repository.marks());
+    }
+}
+
+Marks MarkIndex::read(std::string_view backup_id) const {
+    const auto own = std::ranges::equal_range(names_, backup_id, {}, [&](std::string_view name) {
+        return name.substr(0, backup_id.size());
+    });
+    return read_those(repository_, backup_id, [&](std::string_view mark) {
+        return std::ranges::find(own, mark_name(backup_id, mark)) != own.end();
+    });
+}
+
+std::vector<std::string> MarkIndex::once_damaged() const {
+    const auto suffix = mark_name("", damaged_mark);
+    std::vector<std::string> ids;
+    for (const std::string& name : names_) {
+        if (name.ends_with(suffix)) {
+            ids.emplace_back(backup_of_mark(name));
+        }
+    }
+    return ids;
+}
+
+void MarkIndex::sweep(const std::vector<std::string_view>& backup_ids) const {
+    std::vector<std::string> stray;
+    std::ranges::copy_if(names_, std::back_inserter(stray), [&](const std::string& name) {
+        const auto id = backup_of_mark(name);
+        return (name.ends_with(unfinished_mark) || !std::ranges::binary_search(backup_ids, id)) &&
+               is_backup_id(id);
     });
     if (stray.empty()) {
         return;
     }
     try {
         // Who writes a mark just now has such a temporary file.
-        const MarksLock lock(repository, std::chrono::milliseconds{0});
+        const MarksLock lock(repository_, std::chrono::milliseconds{0});
         for (const std::string& name : stray) {
-            repository.file_system().remove(repository.marks() / name);
+            repository_.file_system().remove(repository_.marks() / name);
         }
     } catch (const Error& error) {
         if (error.code() != ErrorCode::locked) {

@@ -64,15 +64,26 @@ inline constexpr std::size_t most_kept_findings = 1000;
 std::vector<Json> read_findings(const Repository& repository, std::string_view backup_id,
                                 CheckKind kind);
 
-// The backups that a verification has ever found damaged, oldest first. Nobody has to read the
-// marks of ten thousand others to find them.
-std::vector<std::string> list_once_damaged(const Repository& repository);
-
 // The names of the marks that a backup has, such as "ID.protected".
 std::vector<std::string> list_marks(const Repository& repository, std::string_view backup_id);
 
-// Removes marks of backups other than `backup_ids` and those that were never finished; leaves it to
-// the next sweep when a mark is being written just now. For who holds the Lock.
-void sweep_marks(const Repository& repository, const std::vector<std::string>& backup_ids);
+// The marks that there were at one moment, by one listing: for work on all backups.
+class MarkIndex {
+public:
+    explicit MarkIndex(const Repository& repository);
+
+    // As read_marks(), without asking for those that are not there. Safe in any thread.
+    Marks read(std::string_view backup_id) const;
+    // The backups that a verification has ever found damaged, oldest first.
+    std::vector<std::string> once_damaged() const;
+    // Removes marks of backups other than `backup_ids`, which are in order, and those that were
+    // never finished. Leaves it to the next sweep when a mark is being written just now. Needs the
+    // Lock.
+    void sweep(const std::vector<std::string_view>& backup_ids) const;
+
+private:
+    const Repository& repository_;
+    std::vector<std::string> names_;
+};
 
 }  // namespace hot_backup

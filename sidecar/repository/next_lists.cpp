@@ -17,18 +17,17 @@ std::string_view day_of(const FileList& list) {
     return backup_of_pack(list.extents.front().pack.text()).substr(0, day_size);
 }
 
-// Calls `take(path, now, before)` for each file that is in one of the two; null where it is not.
+// Calls `take(now, before)` for each file that is in one of the two; null where it is not.
 template <class Take>
 void compare(const FileSet& files, const std::vector<ListedFile>& earlier, Take take) {
     auto now = files.begin();
     auto before = earlier.begin();
     while (now != files.end() || before != earlier.end()) {
-        const bool only_now =
-            before == earlier.end() || (now != files.end() && now->path < before->entry.path);
-        const bool only_before =
-            now == files.end() || (before != earlier.end() && before->entry.path < now->path);
-        const FileEntry* file = only_before ? nullptr : &*now;
-        const ListedFile* listed = only_now ? nullptr : &*before;
+        const int order = before == earlier.end() ? -1
+                          : now == files.end()    ? 1
+                                                  : now->path.compare(before->entry.path);
+        const FileEntry* file = order > 0 ? nullptr : &*now;
+        const ListedFile* listed = order < 0 ? nullptr : &*before;
         take(file, listed);
         now = file == nullptr ? now : std::next(now);
         before = listed == nullptr ? before : std::next(before);

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <exception>
 #include <mutex>
+#include <system_error>
 #include <thread>
 #include <vector>
 
@@ -37,8 +38,12 @@ void for_each_index(std::size_t count, unsigned at_once, const Work& work) {
     const std::size_t useful = at_once > 0
                                    ? std::min<std::size_t>(at_once, count)
                                    : std::min({processors, most_threads, count / worth_a_thread});
-    for (std::size_t number = 1; number < useful; ++number) {
-        threads.emplace_back(run);
+    try {
+        for (std::size_t number = 1; number < useful; ++number) {
+            threads.emplace_back(run);
+        }
+    } catch (const std::system_error&) {
+        // The limit of threads is reached: those that run do the work.
     }
     run();
     threads.clear();

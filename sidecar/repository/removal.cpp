@@ -24,6 +24,17 @@ std::optional<std::uint64_t> whole_pack_size(const Repository& repository,
     return std::nullopt;
 }
 
+void note_uses(const Repository& repository, const std::string& manifest_id,
+               std::map<std::string, std::uint64_t>& most) {
+    try {
+        for (const PackUse& use : repository.read_manifest(manifest_id).uses()) {
+            most[use.pack] = std::max(most[use.pack], use.bytes);
+        }
+    } catch (const Error&) {
+        // What it had to itself goes with its packs.
+    }
+}
+
 }  // namespace
 
 Removal::Removal(const Repository& repository, const Lock& lock)
@@ -50,15 +61,34 @@ std::vector<std::string> Removal::manifests_of(const std::string& backup_id) {
     return parts;
 }
 
-bool Removal::withdraw(std::string_view backup_id) {
-    auto& file_system = repository_.file_system();
-    const auto manifests = manifests_of(std::string(backup_id));
-    // From the look at the mark until the manifest is gone, nobody protects the backup.
-    const MarksLock marks_lock(repository_);
-    if (is_protected(repository_, backup_id)) {
-        return false;
+std::vector<std::string> Removal::withdraw(const std::vector<std::string>& backup_ids,
+                                           const std::function<void()>& before_each) {
+    // In a store the lock of the marks costs more than a deletion; but others wait for it.
+    constexpr std::size_t under_one_lock = 20;
+    std::vector<std::string> withdrawn;
+    for (auto next = backup_ids.begin(); next != backup_ids.end();) {
+        std::vector<std::pair<std::string, std::vector<std::string>>> batch;
+        for (; next != backup_ids.end() && batch.size() < under_one_lock; ++next) {
+            for (const std::string& id : batch.emplace_back(*next, manifests_of(*next)).second) {
+                note_uses(repository_, id, used_);
+            }
+        }
+        // From the look at the mark until the manifest is gone, nobody protects the backup.
+        const MarksLock marks_lock(repository_);
+        for (const auto& [id, manifests] : batch) {
+            before_each();
+            if (!is_protected(repository_, id)) {
+                remove_manifests(id, manifests);
+                withdrawn.push_back(id);
+            }
+        }
     }
-    std::ranges::for_each(manifests, [this](const std::string& id) { note_uses(id); });
+    return withdrawn;
+}
+
+void Removal::remove_manifests(const std::string& backup_id,
+                               const std::vector<std::string>& manifests) {
+    auto& file_system = repository_.file_system();
     lock_.throw_unless_held();
     if (repository_.has_cluster(backup_id)) {
         // First, and for good: what is left without its parts must not look like a backup.
@@ -68,23 +98,11 @@ bool Removal::withdraw(std::string_view backup_id) {
     for (const std::string& id : manifests) {
         file_system.remove(repository_.manifest_path(id));
     }
-    return true;
 }
 
-void Removal::note_uses(const std::string& manifest_id) {
-    try {
-        for (const PackUse& use : repository_.read_manifest(manifest_id).uses()) {
-            auto& most = used_[use.pack];
-            most = std::max(most, use.bytes);
-        }
-    } catch (const Error&) {
-        // What it had to itself goes with its packs.
-    }
-}
-
-std::optional<std::uint64_t> Removal::punch_holes() const {
+std::optional<std::uint64_t> Removal::punch_holes(const std::vector<std::string>& manifests) const {
     auto& file_system = repository_.file_system();
-    NeededPacks needed(repository_, repository_.list_manifests());
+    NeededPacks needed(repository_, manifests);
     // With several histories, as many bytes may be other ones.
     const bool one_history = repository_.version() <= usual_repository_version;
     std::vector<std::string> packs;
@@ -113,9 +131,37 @@ std::optional<std::uint64_t> Removal::punch_holes() const {
 
 Repository::Swept Removal::finish() {
     auto swept = repository_.sweep(lock_);
-    const auto punched = repository_.file_system().has_holes() ? punch_holes() : std::nullopt;
+    const auto punched =
+        repository_.file_system().has_holes() ? punch_holes(swept.manifests) : std::nullopt;
     swept.bytes += punched ? *punched : thin_out(repository_, lock_);
     return swept;
+}
+
+std::uint64_t bytes_freed_without(const Repository& repository,
+                                  const std::set<std::string>& manifests) {
+    std::map<std::string, std::uint64_t> used;
+    for (const std::string& id : manifests) {
+        note_uses(repository, id, used);
+    }
+    auto left = repository.list_manifests();
+    std::erase_if(left, [&](const std::string& id) { return manifests.contains(id); });
+    NeededPacks needed(repository, left);
+    std::uint64_t bytes = 0;
+    for (const auto& [pack, most] : used) {
+        if (std::binary_search(left.begin(), left.end(), backup_of_pack(pack))) {
+            continue;
+        }
+        const auto answer = needed.ask(pack);
+        if (answer == NeededPacks::Answer::no) {
+            bytes += repository.file_system()
+                         .status(repository.pack_path(pack))
+                         .value_or(FileStatus())
+                         .taken();
+        } else if (answer == NeededPacks::Answer::yes) {
+            bytes += most - std::min(most, needed.bytes_of(pack));
+        }
+    }
+    return bytes;
 }
 
 }  // namespace hot_backup

@@ -55,13 +55,6 @@ std::string repository_description(const RepositoryBirth& birth,
                                    unsigned version = usual_repository_version,
                                    bool encrypted = false);
 
-// A part of a cluster backup that has its manifest in a repository.
-struct PartHere {
-    std::string backup;          // its own ID
-    std::string cluster_backup;  // that of the whole
-    bool operator==(const PartHere&) const = default;
-};
-
 // The IDs of parts, oldest first, by the ID of their cluster backup.
 using PartsByCluster = std::map<std::string, std::vector<std::string>>;
 
@@ -141,8 +134,6 @@ public:
     std::optional<std::string> cluster_of(std::string_view backup_id) const;
     // The node that the manifest is of; empty when it cannot be read.
     std::string node_of(std::string_view backup_id) const;
-    // The parts in doubt, oldest first.
-    std::vector<PartHere> in_doubt() const;
     // Makes the parts that `text` (of to_text()) names a backup. Nothing is done when it is there
     // already with the same bytes. Error failed: a part that should be here is not as named, the ID
     // is taken, or other bytes are there; damaged: it is no manifest of this cluster backup.
@@ -157,9 +148,12 @@ public:
 
     struct Swept {
         std::uint64_t packs = 0;   // removed
-        std::uint64_t bytes = 0;   // their length
+        std::uint64_t bytes = 0;   // the space that they took
         std::uint64_t kept = 0;    // only because a manifest that cannot be read may name them
         std::string last_id = {};  // the highest of a backup, a part or a pack that is left
+        // What it saw, oldest first: a backup need not list ten thousand names again.
+        std::vector<std::string> manifests = {};
+        std::vector<std::string> once_damaged = {};  // as MarkIndex has them
     };
     // Removes what unfinished backups left: temporary files, and packs and marks of no backup.
     // Parts in doubt stay, and what others of the lock's group write. Error locked, here and below:

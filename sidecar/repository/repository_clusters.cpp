@@ -83,11 +83,14 @@ bool Repository::is_named_by_cluster(std::string_view backup_id,
 }
 
 std::optional<std::string> Repository::cluster_of(std::string_view backup_id) const {
-    if (!has_manifest(backup_id)) {
+    if (!is_backup_id(backup_id)) {
         return std::nullopt;
     }
     if (const auto head = read_manifest_head(backup_id)) {
         return head->cluster_backup.empty() ? std::nullopt : std::optional(head->cluster_backup);
+    }
+    if (!has_manifest(backup_id)) {
+        return std::nullopt;
     }
     // A part whose manifest is damaged is still no backup of its own.
     for (const std::string& cluster_id : clusters()) {
@@ -125,19 +128,6 @@ PartsByCluster Repository::parts_by_cluster() const {
             parts[*wholes[index]].push_back(ids[index]);
         }
     }
-    return parts;
-}
-
-std::vector<PartHere> Repository::in_doubt() const {
-    std::vector<PartHere> parts;
-    for (const auto& [cluster_id, ids] : parts_by_cluster()) {
-        if (!has_cluster(cluster_id)) {
-            for (const std::string& id : ids) {
-                parts.push_back({id, cluster_id});
-            }
-        }
-    }
-    std::ranges::sort(parts, {}, &PartHere::backup);
     return parts;
 }
 

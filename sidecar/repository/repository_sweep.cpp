@@ -43,7 +43,7 @@ std::vector<std::string> tidy(FileSystem& file_system, const Path& directory,
 Repository::Swept Repository::sweep(const Lock& lock) const {
     lock.throw_unless_held();
     const std::string spared = lock.begin_of_others();
-    const auto ids = tidy(*file_system_, manifests(), manifest_suffix, spared);
+    auto ids = tidy(*file_system_, manifests(), manifest_suffix, spared);
     const auto of_clusters = file_system_->status(cluster_manifests())
                                  ? tidy(*file_system_, cluster_manifests(), cluster_suffix, spared)
                                  : std::vector<std::string>();
@@ -51,18 +51,21 @@ Repository::Swept Repository::sweep(const Lock& lock) const {
     if (spared.empty()) {
         file_system_->forget_unfinished(directory_);
     }
-    std::vector<std::string> all;
+    std::vector<std::string_view> all;
     std::ranges::merge(ids, of_clusters, std::back_inserter(all));
-    sweep_marks(*this, all);
+    const MarkIndex marks(*this);
+    marks.sweep(all);
 
-    Swept swept{.last_id = all.empty() ? "" : all.back()};
+    Swept swept{.last_id = std::string(all.empty() ? "" : all.back()),
+                .once_damaged = marks.once_damaged()};
     NeededPacks needed(*this, ids);
+    auto next_id = ids.begin();  // both are in order
     for (const std::string& name : names) {
         const auto owner = backup_of_pack(name);
-        const auto answer =
-            is_spared(name, spared) || std::binary_search(ids.begin(), ids.end(), owner)
-                ? NeededPacks::Answer::yes
-                : needed.ask(name);
+        next_id = std::find_if(next_id, ids.end(), [&](const auto& id) { return id >= owner; });
+        const auto answer = is_spared(name, spared) || (next_id != ids.end() && *next_id == owner)
+                                ? NeededPacks::Answer::yes
+                                : needed.ask(name);
         if (answer != NeededPacks::Answer::no) {
             swept.kept += answer == NeededPacks::Answer::unknown ? 1U : 0U;
             if (owner > swept.last_id) {
@@ -75,14 +78,15 @@ Repository::Swept Repository::sweep(const Lock& lock) const {
         lock.throw_unless_held();
         file_system_->remove(pack_path(name));
         swept.packs += 1;
-        swept.bytes += status ? status->size : 0;
+        swept.bytes += status ? status->taken() : 0;
     }
+    swept.manifests = std::move(ids);
     return swept;
 }
 
 Repository::Swept Repository::remove(const Lock& lock, std::string_view backup_id) const {
     Removal removal(*this, lock);
-    if (!removal.withdraw(backup_id)) {
+    if (removal.withdraw({std::string(backup_id)}).empty()) {
         throw protected_error(*this, backup_id);
     }
     return removal.finish();

@@ -4,6 +4,7 @@
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/marks.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <map>
 #include <ranges>
@@ -36,11 +37,21 @@ std::string intact_before(const Repository& repository, const std::string& backu
     return {};
 }
 
+// Two extents with the same one are checked by the same reads and comparisons.
+Digest fingerprint_of(const Extent& extent) {
+    return checksum(extent.pack.text() + ' ' + std::to_string(extent.offset) + ' ' +
+                    std::to_string(extent.size) + ' ' + std::to_string(extent.stored_size()) + ' ' +
+                    extent.digest.hex() + extent.stored_digest().hex());
+}
+
 class Verification {
 public:
     Verification(const Repository& repository, const std::string& backup_id,
-                 const VerifyCallbacks& callbacks, std::string believed)
-        : repository_(repository), callbacks_(callbacks), believed_(std::move(believed)) {
+                 const VerifyCallbacks& callbacks, std::string believed, WholeExtents* just_read)
+        : repository_(repository),
+          callbacks_(callbacks),
+          believed_(std::move(believed)),
+          just_read_(just_read) {
         report_.backup_id = backup_id;
     }
 
@@ -48,6 +59,11 @@ public:
         try {
             ManifestReader manifest = repository_.read_manifest(report_.backup_id);
             total_ = manifest.summary().stored_bytes;
+            if (just_read_ != nullptr) {
+                whole_now_ = &(*just_read_)[repository_.directory() / manifest.summary().node];
+                whole_before_.swap(*whole_now_);
+                std::ranges::sort(whole_before_, {}, &Digest::bytes);
+            }
             check_made_packs(manifest.summary().packs);
             check_copies(manifest.lists());
             while (const auto entry = manifest.next_file()) {
@@ -142,7 +158,7 @@ private:
                 done_ += extent.stored_size();
                 continue;
             }
-            const std::string problem = check_extent(extent);
+            const std::string problem = check_once(extent);
             report_.bytes += problem.empty() ? extent.stored_size() : 0;
             if (!problem.empty() && ++finding.extents == 1) {
                 finding.pack = extent.pack;
@@ -171,6 +187,22 @@ private:
                 repository_.file_system().status(repository_.pack_path(pack)).has_value();
         }
         return known->second;
+    }
+
+    std::string check_once(const Extent& extent) {
+        if (whole_now_ == nullptr) {
+            return check_extent(extent);
+        }
+        const Digest fingerprint = fingerprint_of(extent);
+        // The header of each pack is looked at all the same.
+        const bool known =
+            (checked_.contains(extent.pack) || open_pack(extent.pack) != nullptr) &&
+            std::ranges::binary_search(whole_before_, fingerprint.bytes, {}, &Digest::bytes);
+        std::string problem = known ? "" : check_extent(extent);
+        if (problem.empty()) {
+            whole_now_->push_back(fingerprint);
+        }
+        return problem;
     }
 
     // What is wrong with it; empty when nothing is.
@@ -204,6 +236,9 @@ private:
     const Repository& repository_;
     const VerifyCallbacks& callbacks_;
     const std::string believed_;  // packs up to this ID are not read
+    WholeExtents* just_read_;
+    std::vector<Digest> whole_before_;
+    std::vector<Digest>* whole_now_ = nullptr;
     std::map<std::string, bool> is_there_;
     VerifyReport report_;
     std::uint64_t done_ = 0;
@@ -216,9 +251,10 @@ private:
 }  // namespace
 
 VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
-                           const VerifyCallbacks& callbacks, BelievedSince since) {
+                           const VerifyCallbacks& callbacks, Believed believed) {
     return Verification(repository, backup_id, callbacks,
-                        since ? intact_before(repository, backup_id, *since) : "")
+                        believed.since ? intact_before(repository, backup_id, *believed.since) : "",
+                        believed.just_read)
         .run();
 }
 

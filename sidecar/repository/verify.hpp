@@ -37,14 +37,21 @@ struct VerifyCallbacks {
     std::function<void()> interrupt;
 };
 
-// A verification that was no earlier than this is believed: when it found the node's backup before
-// intact, what that one shares is not read again. Nothing: all is read.
-using BelievedSince = std::optional<Timestamp>;
+// Of each node, fingerprints of the extents that were whole in the backup that was verified last.
+using WholeExtents = std::map<std::string, std::vector<Digest>>;
+
+// What is not read again.
+struct Believed {
+    // What the node's backup before shares, if a verification found it intact since then.
+    std::optional<Timestamp> since = {};
+    // For several backups in a row: what they share is read once, and counted for each.
+    WholeExtents* just_read = nullptr;
+};
 
 // Damage is a finding, and the verification goes on to the end. Throws Error where it cannot tell:
 // no such backup (not_found, also when it is deleted meanwhile), one of a newer version, no
-// permission to read. Memory: one extent and one file's line.
+// permission to read. Memory: one extent and one file's line; with `just_read` 32 bytes an extent.
 VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
-                           const VerifyCallbacks& callbacks = {}, BelievedSince since = {});
+                           const VerifyCallbacks& callbacks = {}, Believed believed = {});
 
 }  // namespace hot_backup

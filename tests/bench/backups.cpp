@@ -135,9 +135,26 @@ double run(const Series& series, std::vector<std::string> arguments) {
     return result.wall.count();
 }
 
+double create(const harness::Broker& broker, const fs::path& repository) {
+    const auto result = harness::create_backup(broker, repository);
+    bench::check(result, "the backup");
+    return result.wall.count();
+}
+
+void measure_create(const harness::Broker& broker, const Series& series, const Options& options) {
+    const harness::TempDir other;
+    std::vector<double> among_few;
+    std::vector<double> among_all;
+    for (std::size_t round = 0; round < 3 * options.rounds; ++round) {
+        among_few.push_back(create(broker, other.path()));
+        among_all.push_back(create(broker, series.directory()));
+    }
+    tell("create in a new repository", bench::median(among_few));
+    tell("create in this one", bench::median(among_all));
+}
+
 // What the page asks for its first view.
-void measure_page(const Series& series, const Options& options) {
-    const harness::Broker broker({.plugins = {"rabbitmq_management"}});
+void measure_page(const harness::Broker& broker, const Series& series, const Options& options) {
     broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"" +
                 series.directory().string() + "\").");
     // What changed within a minute of the last change is read again: by a schedule one backup,
@@ -159,7 +176,8 @@ void measure_page(const Series& series, const Options& options) {
     };
     tell("the page, before the node has read the list", view());
     tell("the page", median_of(options.rounds, view));
-    tell("the page after a change", median_of(options.rounds, [&] {
+    tell("the page after a backup", median_of(options.rounds, [&] {
+             create(broker, series.directory());
              run(series, {"verify", "latest"});
              return view();
          }));
@@ -168,17 +186,15 @@ void measure_page(const Series& series, const Options& options) {
 void measure_backups(const Options& options) {
     Node node(10);
     Series series(node, options.repository);
-    std::vector<double> times;
     for (std::size_t backup = 0; backup < options.backups; ++backup) {
         node.write(backup % 10);
-        times.push_back(series.back_up());
+        series.back_up();
     }
-    const auto edge = static_cast<std::ptrdiff_t>(std::min<std::size_t>(100, times.size()));
-    tell("one of the first backups", bench::median({times.begin(), times.begin() + edge}));
-    tell("one of the last", bench::median({times.end() - edge, times.end()}));
     tell("list", median_of(options.rounds, [&] { return run(series, {"list"}); }));
     tell("list --json", median_of(options.rounds, [&] { return run(series, {"list", "--json"}); }));
-    measure_page(series, options);
+    const harness::Broker broker({.plugins = {"rabbitmq_management"}});
+    measure_page(broker, series, options);
+    measure_create(broker, series, options);
     tell("delete", median_of(options.rounds, [&] { return run(series, {"delete", "latest"}); }));
     const auto left =
         hot_backup::Repository::open(hot_backup::posix_file_system(), series.directory())

@@ -6,6 +6,7 @@
 #include "tests/harness/cli.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
+#include "tests/repository/upon_newest.hpp"
 
 #include <unistd.h>
 #include <CLI/CLI.hpp>
@@ -37,9 +38,8 @@ std::string random_bytes(std::size_t size, std::uint64_t seed) {
 // A hundred files. Of them `changed` has another content than the first time.
 void back_up(const Repository& repository, std::size_t megabytes, std::size_t changed) {
     const Lock lock(repository.file_system(), repository.directory(), "create");
-    BackupWriter::Options options;
-    options.earlier = EarlierBackup::newest_of(repository, "rabbit@bench");
-    BackupWriter writer(repository, lock, now(), options);
+    BackupWriter writer(repository, lock, now());
+    repository_test::build_upon_newest(repository, writer, "rabbit@bench");
     constexpr std::size_t files = 100;
     for (std::size_t i = 0; i < files; ++i) {
         FileWriter file = writer.add_file("data/" + std::to_string(1000 + i), "data");

@@ -12,6 +12,7 @@
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
+#include "tests/repository/upon_newest.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -273,12 +274,10 @@ TEST_CASE("a released backup is built upon, and may go then") {
     std::string id;
     std::uint64_t files = 0;
     {
-        const auto earlier = EarlierBackup::newest_of(repository, node);
-        REQUIRE(earlier);
         const Lock lock(posix_file_system(), repository.directory(), "create");
-        BackupWriter::Options options;
-        options.earlier = earlier;
-        BackupWriter writer(repository, lock, now(), options);
+        BackupWriter writer(repository, lock);
+        const auto earlier = repository_test::build_upon_newest(repository, writer, node);
+        REQUIRE(earlier);
         for (const ListedFile& file : earlier->listed()) {
             writer.add_entry(file.entry);
             ++files;

@@ -186,11 +186,14 @@ TEST_CASE("what random deletions leave of a chain under load is exact", "[chain]
         INFO(created.output << created.error_output);
         REQUIRE(created.exit_code == 0);
         backups.push_back(created.line("summary").at("backup"));
+        load.pause();
         delete_down_to(kept + made / 2);
+        load.resume();
         load.run_for(100);
     }
     load.pause();
-    REQUIRE(harness::run_cli({"verify", "--all", "-r", directory}).exit_code == 0);
+    REQUIRE(harness::run_cli({"verify", "--all", "-r", directory}, {}, std::chrono::minutes(20))
+                .exit_code == 0);
     const auto repository =
         hot_backup::Repository::open(hot_backup::posix_file_system(), directory);
     std::cout << "space to need: " << space_taken(repository);

@@ -7,6 +7,7 @@
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
+#include "tests/repository/upon_newest.hpp"
 
 #include <catch2/catch.hpp>
 #include <random>
@@ -61,7 +62,7 @@ TEST_CASE("any backups of a chain may be deleted, in any order") {
                 for (auto backup = backups.begin(); backup != backups.end();) {
                     const bool goes = random() % 4 == 0;
                     if (goes) {
-                        REQUIRE(removal.withdraw(backup->first));
+                        REQUIRE(removal.withdraw({backup->first}).size() == 1);
                     }
                     backup = goes ? backups.erase(backup) : std::next(backup);
                 }
@@ -95,9 +96,7 @@ TEST_CASE("what no backup needs any more is given back, also within packs") {
     {
         const Lock lock(disk, "/r", "prune");
         Removal removal(repository, lock);
-        for (std::size_t i = 1; i + 1 < ids.size(); ++i) {
-            removal.withdraw(ids[i]);
-        }
+        removal.withdraw({ids.begin() + 1, ids.end() - 1});
         CHECK(removal.finish().bytes > 0);
     }
     // What is not zero is needed, but for what was never named.
@@ -152,9 +151,8 @@ TEST_CASE("space comes back with holes and without, and a power cut meanwhile ha
         const Repository repository = Repository::open_or_create(disk, "/r");
         const auto back_up = [&](const Files& files) {
             const Lock lock(disk, "/r", "create");
-            BackupWriter::Options options;
-            options.earlier = EarlierBackup::newest_of(repository, sample_summary().node);
-            BackupWriter writer(repository, lock, sample_time(), options);
+            BackupWriter writer(repository, lock, sample_time());
+            build_upon_newest(repository, writer, sample_summary().node);
             for (const auto& [path, content] : files) {
                 auto file = writer.add_file(path, "data");
                 file.append(content);
@@ -198,7 +196,7 @@ TEST_CASE("what a backup shares is left unread only after a recent, good verific
         node.put("data/new" + std::to_string(n), sample_bytes(1000, n));
         ids.push_back(node.back_up(repository, sample_time() + std::chrono::minutes(n), false));
     }
-    const auto verify = [&] { return verify_backup(repository, ids[2], {}, sample_time()); };
+    const auto verify = [&] { return verify_backup(repository, ids[2], {}, {sample_time()}); };
     const auto mark = [&](const std::string& id, Timestamp when, std::uint64_t findings) {
         record_check(repository, id, CheckKind::verified, {when, findings, 1, 1, "0.1.0", ""});
     };
@@ -255,6 +253,58 @@ TEST_CASE("a deletion takes nothing from a backup that cannot be read just now")
     repository.remove(lock, repository.list().front());
     disk.content(repository.manifest_path(second))[300] ^= 1;
     CHECK((read_backup(repository, second) == expected));
+}
+
+TEST_CASE("what deletions will free is known before, and is not what others share") {
+    std::mt19937 random(GENERATE(1U, 2U, 3U));
+    MemoryFileSystem disk;
+    const Repository repository = Repository::open_or_create(disk, "/r");
+    ChangingNode node("rabbit@a", random);
+    std::vector<std::string> going;
+    std::uint64_t added = 0;
+    for (unsigned i = 0; i < 50; ++i) {
+        const auto id = node.back_up(repository, sample_time() + std::chrono::minutes(i), false);
+        node.change();
+        if (i % 10 != 3) {
+            going.push_back(id);
+            const auto summary = repository.read_manifest(id).summary();
+            added += new_bytes(summary) + summary.packs.size() * pack_header_size;
+        }
+    }
+    const auto foreseen = bytes_freed_without(repository, {going.begin(), going.end()});
+    const Lock lock(disk, "/r", "prune");
+    Removal removal(repository, lock);
+    CHECK(removal.withdraw(going) == going);
+    CHECK(removal.finish().bytes == foreseen);
+    CHECK(foreseen > 0);
+    CHECK(foreseen < added);
+}
+
+TEST_CASE(
+    "backups that are verified in a row read once what they share, and each finds its damage") {
+    std::mt19937 random(5);
+    MemoryFileSystem disk;
+    FaultyFileSystem counting(disk, {.calls = {Call::read}});
+    const Repository repository = Repository::open_or_create(counting, "/r");
+    ChangingNode node("rabbit@a", random);
+    std::vector<std::string> ids;
+    for (unsigned n = 0; n < 6; ++n) {
+        node.put("data/new" + std::to_string(n), sample_bytes(100, n));
+        ids.push_back(node.back_up(repository, sample_time() + std::chrono::minutes(n), false));
+    }
+    const Extent shared = repository.find_file(ids[2], "data/new2").extents.at(0);
+    disk.give_back(repository.pack_path(shared.pack.text()), {{shared.offset, 4}});
+
+    WholeExtents just_read;
+    for (std::size_t n = 0; n < ids.size(); ++n) {
+        const auto before = counting.counted();
+        const auto alone = verify_backup(repository, ids[n]);
+        const auto between = counting.counted();
+        const auto in_a_row = verify_backup(repository, ids[n], {}, {.just_read = &just_read});
+        CHECK(in_a_row.findings.size() == (n >= 2 ? 1 : 0));
+        CHECK(in_a_row.bytes == alone.bytes);
+        CHECK((counting.counted() - between < (between - before) / 2) == (n > 0));
+    }
 }
 
 }  // namespace chain_cases

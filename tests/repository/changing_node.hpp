@@ -2,6 +2,7 @@
 #pragma once
 
 #include "tests/repository/sample.hpp"
+#include "tests/repository/upon_newest.hpp"
 
 #include <map>
 #include <random>
@@ -12,7 +13,6 @@ namespace repository_test {
 
 using hot_backup::checksum;
 using hot_backup::Compression;
-using hot_backup::EarlierBackup;
 using hot_backup::FileEntry;
 using hot_backup::Lock;
 using hot_backup::Summary;
@@ -52,11 +52,8 @@ public:
         BackupWriter::Options options;
         options.pack_size = 400;
         options.compression = pick(2) == 0 ? Compression::zstd : Compression::none;
-        if (!full) {
-            options.earlier = EarlierBackup::newest_of(repository, name_);
-        }
-        const auto earlier = options.earlier;
         BackupWriter writer(repository, lock, time, options);
+        const auto earlier = full ? nullptr : build_upon_newest(repository, writer, name_);
         for (const auto& [name, content] : files_) {
             FileEntry entry;
             entry.path = name;

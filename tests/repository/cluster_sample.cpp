@@ -106,4 +106,14 @@ std::vector<ClusterPart> write_cluster(const Repository& repository,
     return parts;
 }
 
+std::vector<std::string> in_doubt(const Repository& repository) {
+    std::vector<std::string> parts;
+    for (const auto& [cluster_id, ids] : repository.parts_by_cluster()) {
+        if (!repository.has_cluster(cluster_id)) {
+            parts.insert(parts.end(), ids.begin(), ids.end());
+        }
+    }
+    return parts;
+}
+
 }  // namespace repository_test

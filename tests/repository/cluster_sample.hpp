@@ -41,4 +41,7 @@ void publish_sample(const Repository& repository, const std::vector<hot_backup::
 std::vector<hot_backup::ClusterPart> write_cluster(
     const Repository& repository, const std::string& cluster_id = sample_cluster_id);
 
+// The IDs of the parts whose cluster backup has no manifest here.
+std::vector<std::string> in_doubt(const Repository& repository);
+
 }  // namespace repository_test

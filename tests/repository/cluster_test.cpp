@@ -53,7 +53,7 @@ TEST_CASE("a cluster backup is one backup, and its parts are none", "[plain]") {
     CHECK(repository.list() == std::vector{before, cid, after});
     CHECK(repository.clusters() == std::vector{cid});
     CHECK(repository.parts_here(cid) == ids_of(parts));
-    CHECK(repository.in_doubt().empty());
+    CHECK(in_doubt(repository).empty());
     CHECK(repository.has_backup(cid));
     CHECK(repository.cluster_of(parts[1].backup) == cid);
     CHECK_FALSE(repository.cluster_of(after));
@@ -89,7 +89,8 @@ TEST_CASE("a part without its cluster manifest is in doubt: neither listed nor s
     const auto part = write_part(repository, "rabbit@a", true);
     CHECK(part.backup > cid);
     CHECK(repository.list().empty());
-    CHECK(repository.in_doubt() == std::vector<PartHere>{{part.backup, cid}});
+    CHECK(in_doubt(repository) == std::vector{part.backup});
+    CHECK(repository.cluster_of(part.backup) == cid);
     CHECK(error_of([&] { repository.resolve("latest"); }).code() == ErrorCode::not_found);
     CHECK(error_of([&] { repository.resolve(cid); }).code() == ErrorCode::not_found);
     CHECK(place.sweep().packs == 0);
@@ -100,13 +101,13 @@ TEST_CASE("a part without its cluster manifest is in doubt: neither listed nor s
     SECTION("published later, it is a backup") {
         publish_sample(repository, {part});
         CHECK(repository.list().front() == cid);
-        CHECK(repository.in_doubt().empty());
+        CHECK(in_doubt(repository).empty());
     }
     SECTION("it goes when the cluster backup is known to have failed") {
         CHECK(place.locked([&](const Lock& lock) { return repository.discard_doubtful(lock, cid); })
                   .packs > 0);
         CHECK_FALSE(repository.has_backup(part.backup));
-        CHECK(repository.in_doubt().empty());
+        CHECK(in_doubt(repository).empty());
         CHECK(repository.list().size() == 1);
     }
     SECTION("it is deleted by the ID of the cluster backup, or by its own") {
@@ -114,12 +115,12 @@ TEST_CASE("a part without its cluster manifest is in doubt: neither listed nor s
             if (!repository.has_backup(part.backup)) {
                 write_part(repository, "rabbit@a", true);
             }
-            const auto doubtful = repository.in_doubt();
+            const auto doubtful = in_doubt(repository);
             REQUIRE(doubtful.size() == 1);
-            const auto& name = id == cid ? cid : doubtful[0].backup;
+            const auto& name = id == cid ? cid : doubtful[0];
             CHECK(place.locked([&](const Lock& lock) { return repository.remove(lock, name); })
                       .packs > 0);
-            CHECK(repository.in_doubt().empty());
+            CHECK(in_doubt(repository).empty());
         }
         CHECK(repository.list().size() == 1);
     }
@@ -137,11 +138,11 @@ TEST_CASE("a published part can be withdrawn until the cluster manifest is there
     file.close();
     CHECK_THROWS_AS(writer.withdraw(), Error);
     writer.publish(sample_part_summary("rabbit@a", true));
-    REQUIRE(repository.in_doubt().size() == 1);
+    REQUIRE(in_doubt(repository).size() == 1);
 
     SECTION("before") {
         writer.withdraw();
-        CHECK(repository.in_doubt().empty());
+        CHECK(in_doubt(repository).empty());
         CHECK(place.disk.list(repository.packs()).empty());
         CHECK_THROWS_AS(writer.withdraw(), Error);
     }
@@ -257,9 +258,9 @@ TEST_CASE("a deletion removes the cluster manifest first, then the parts, and no
             CHECK_THROWS_AS(broken.remove(lock, cid), Error);
         }
         CHECK(repository.list() == std::vector{other});
-        CHECK(repository.in_doubt().size() == 3);
+        CHECK(in_doubt(repository).size() == 3);
         place.locked([&](const Lock& l) { repository.remove(l, cid); });
-        CHECK(repository.in_doubt().empty());
+        CHECK(in_doubt(repository).empty());
     }
     SECTION("also one whose manifests cannot be read") {
         place.disk.content(repository.cluster_path(cid))[10] ^= 1;
@@ -329,7 +330,7 @@ TEST_CASE("a power cut or a failure while a cluster manifest is published leaves
         if (repository.has_cluster(cid)) {
             CHECK(repository.read_cluster(cid).parts.size() == 1);
         } else {
-            CHECK(repository.in_doubt().size() == 1);
+            CHECK(in_doubt(repository).size() == 1);
             // It can be published after all.
             publish_sample(repository, {part});
             CHECK(repository.list() == std::vector{cid});

@@ -72,7 +72,7 @@ void remove_some(const Repository& repository, Contents& all, std::mt19937& rand
     for (auto backup = all.begin(); backup != all.end();) {
         const bool goes = random() % 4 == 0;
         if (goes) {
-            REQUIRE(removal.withdraw(backup->first));
+            REQUIRE(removal.withdraw({backup->first}).size() == 1);
         }
         backup = goes ? all.erase(backup) : std::next(backup);
     }
@@ -362,7 +362,7 @@ TEST_CASE("a cluster's backup comes with the parts that the source has, and othe
         CHECK(target.has_part(part));
         CHECK(read_backup(target, part.backup).size() >= sample_files().size() - 1);
     }
-    CHECK(target.in_doubt().empty());
+    CHECK(in_doubt(target).empty());
     remove(target, sample_cluster_id);
     CHECK(target.list_manifests().empty());
     CHECK(disk.list(target.packs()).empty());
@@ -377,7 +377,7 @@ TEST_CASE("a cluster's backup comes with the parts that the source has, and othe
     remove(third, own);
     CHECK(error_of([&] { copy(third, target, third.list()); }).code() == ErrorCode::failed);
     CHECK(target.list() == std::vector<std::string>{sample_cluster_id});
-    CHECK(target.in_doubt().empty());
+    CHECK(in_doubt(target).empty());
     remove(target, sample_cluster_id);
 
     // A part that is lost is damage.

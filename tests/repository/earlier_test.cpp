@@ -1,6 +1,7 @@
 // What an earlier backup of the node has of a streamed file is not stored again.
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
+#include "tests/repository/upon_newest.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -34,9 +35,8 @@ struct Place {
     std::uint64_t write(const std::string& path, const std::string& content,
                         Compression compression = Compression::none) {
         BackupWriter writer(repository, lock, sample_time(),
-                            {.extent_size = extent_size,
-                             .compression = compression,
-                             .earlier = EarlierBackup::newest_of(repository, "rabbit@here")});
+                            {.extent_size = extent_size, .compression = compression});
+        build_upon_newest(repository, writer, "rabbit@here");
         auto file = writer.add_file(path, "metadata");
         for (std::size_t at = 0; at < content.size(); at += 777) {
             file.append(std::string_view(content).substr(at, 777));

@@ -106,10 +106,10 @@ TEST_CASE("two parts are written at once, each with its own ID and packs") {
     CHECK(repository.sweep(*first_lock).packs == 0);
     CHECK(verify_backup(repository, first.id()).whole());
     CHECK(verify_backup(repository, second.id()).whole());
-    CHECK(repository.in_doubt().size() == 2);
+    CHECK(in_doubt(repository).size() == 2);
 
     second.withdraw();
-    CHECK(repository.in_doubt().size() == 1);
+    CHECK(in_doubt(repository).size() == 1);
     ClusterPart part;
     part.node = "rabbit@a";
     part.backup = first.id();
@@ -254,10 +254,10 @@ TEST_CASE("many processes that write parts into a fresh directory at once all ge
         CHECK(child.wait() == 0);
     }
     const auto repository = Repository::open(posix_file_system(), directory);
-    const auto parts = repository.in_doubt();
+    const auto parts = in_doubt(repository);
     REQUIRE(parts.size() == writers);
     for (const auto& part : parts) {
-        CHECK(verify_backup(repository, part.backup).whole());
+        CHECK(verify_backup(repository, part).whole());
     }
     CHECK(std::filesystem::is_empty(directory / "writers"));
 }
@@ -281,7 +281,7 @@ TEST_CASE("whatever fails while a part is begun and written, nothing is left tha
         // Also where its removal failed: this process wrote it.
         const Lock lock(disk, "/r", "delete");
         healthy.sweep(lock);
-        CHECK(healthy.in_doubt().size() == (done ? 1 : 0));
+        CHECK(in_doubt(healthy).size() == (done ? 1 : 0));
         CHECK(disk.list(healthy.packs()).empty() != done);
         if (!faulty.struck()) {
             CHECK(done);

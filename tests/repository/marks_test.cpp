@@ -84,7 +84,7 @@ TEST_CASE("the last writer of a mark wins") {
     protect(repository, id, {sample_time(), ""});
     CHECK(read_marks(repository, id).verified == later);
     CHECK(read_marks(repository, id).protection == Protection{sample_time(), ""});
-    CHECK(list_once_damaged(repository) == std::vector<std::string>{id});
+    CHECK(MarkIndex(repository).once_damaged() == std::vector<std::string>{id});
     CHECK(disk.list("/r/marks").size() == 4);
 }
 
@@ -158,7 +158,7 @@ TEST_CASE("a protected backup is not deleted, in one clear error") {
     CHECK(error.code() == ErrorCode::kept);
     CHECK(error.what() == "backup " + std::string(id) + " is protected: audit");
     CHECK(has(error.hint(), "unprotect " + std::string(id)));
-    CHECK_FALSE(Removal(repository, lock).withdraw(id));
+    CHECK(Removal(repository, lock).withdraw({id}).empty());
     CHECK(verify_backup(repository, id).whole());
 
     CHECK(unprotect(repository, id));

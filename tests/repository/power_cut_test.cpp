@@ -187,9 +187,7 @@ TEST_CASE("the power goes while several backups are pruned") {
         [&](FileSystem& disk) {
             const Repository repository = Repository::open(disk, "/r");
             const Lock lock(disk, "/r", "prune");
-            Removal(repository, lock).withdraw(first);
-            Removal(repository, lock).withdraw(second);
-            Removal(repository, lock).withdraw(third);
+            Removal(repository, lock).withdraw({first, second, third});
             repository.sweep(lock);
         },
         [&](MemoryFileSystem& disk, bool done) {

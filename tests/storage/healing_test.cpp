@@ -6,6 +6,7 @@
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
+#include "tests/repository/upon_newest.hpp"
 #include "tests/storage/memory_store.hpp"
 
 #include <catch2/catch.hpp>
@@ -17,9 +18,13 @@ using namespace repository_test;
 using namespace storage_test;
 
 std::string back_up(const Repository& repository, const std::map<std::string, std::string>& files,
-                    BackupWriter::Options options = {}) {
+                    bool full = false) {
     const Lock lock(repository.file_system(), repository.directory(), "create");
-    BackupWriter writer(repository, lock, sample_time(), std::move(options));
+    BackupWriter writer(repository, lock, sample_time(),
+                        {.extent_size = full ? 7000 : default_extent_size});
+    if (!full) {
+        build_upon_newest(repository, writer, sample_summary().node);
+    }
     for (const auto& [path, content] : files) {
         auto file = writer.add_file(path, "data");
         file.append(content);
@@ -52,9 +57,7 @@ TEST_CASE("a flipped bit is healed from a file that has grown since") {
     const std::string log = sample_bytes(300'000);
     const auto first =
         back_up(repository, {{"data/gone", sample_bytes(200'000, 2)}, {"data/log", log}});
-    const auto second =
-        back_up(repository, {{"data/log", log}},
-                {.earlier = EarlierBackup::newest_of(repository, sample_summary().node)});
+    const auto second = back_up(repository, {{"data/log", log}});
     if (cut_down) {
         repository.remove(Lock(repository.file_system(), root, "delete"), first);
     }
@@ -69,7 +72,7 @@ TEST_CASE("a flipped bit is healed from a file that has grown since") {
     record_check(repository, second, CheckKind::verified, {now(), 1, 1, 1, "0", ""},
                  {{{"what", "file"}, {"name", "data/log"}}});
     const auto heal_from = [&](const std::string& content) {
-        const auto fresh = back_up(repository, {{"data/log", content}}, {.extent_size = 7000});
+        const auto fresh = back_up(repository, {{"data/log", content}}, true);
         return heal(repository, Lock(repository.file_system(), root, "create"), {second, second},
                     fresh, [] {});
     };
