@@ -27,7 +27,11 @@ std::optional<std::uint64_t> whole_pack_size(const Repository& repository,
 void note_uses(const Repository& repository, const std::string& manifest_id,
                std::map<std::string, std::uint64_t>& most) {
     try {
-        for (const PackUse& use : repository.read_manifest(manifest_id).uses()) {
+        auto manifest = repository.read_manifest(manifest_id);
+        for (const PackSize& made : manifest.summary().packs) {
+            most.try_emplace(made.name);  // it may need nothing of it
+        }
+        for (const PackUse& use : manifest.uses()) {
             most[use.pack] = std::max(most[use.pack], use.bytes);
         }
     } catch (const Error&) {
