@@ -31,6 +31,8 @@ constexpr std::uint64_t most_passes = 12;
 // So often the backup looks for a moment in which nobody changes metadata. Then writers have to
 // wait for it.
 constexpr std::uint64_t polite_attempts = 4;
+// The plugin lets them wait no longer.
+constexpr auto longest_lock = 1s;
 // How long what is done before a stop serves the next attempts, too.
 constexpr std::chrono::seconds prepared_for{3};
 
@@ -85,7 +87,9 @@ public:
         converge();
         for (;;) {
             prepare_stop();
-            image_.checkpoint = broker_.begin_checkpoint(wait_until_ready());
+            const bool lock = wait_until_ready();
+            checkpoint_begun_ = LiveCopy::Clock::now();
+            image_.checkpoint = broker_.begin_checkpoint(lock);
             catch_up_with_checkpoint();
             if (const auto miss = stop_while_checkpoint_holds()) {
                 broker_.end_checkpoint();
@@ -313,16 +317,24 @@ private:
         converge();
     }
 
+    std::string hint_for_commits() const {
+        const auto taken = LiveCopy::Clock::now() - checkpoint_begun_;
+        if (taken > longest_lock) {
+            return "The node is overloaded: the last attempt took " + std::to_string(taken / 1ms) +
+                   " ms, and changes of metadata wait for a second at the most. Make the backup "
+                   "when its processors and its disk have less to do.";
+        }
+        return "Look for what changes metadata all the time (a plugin that writes to a durable "
+               "table of Mnesia, for one), and make the backup when it does less of that.";
+    }
+
     [[noreturn]] void give_up(Miss::Kind miss, const Stop& stop) const {
         const auto tries = std::to_string(misses_.at(miss));
         switch (miss) {
             case Miss::committed:
-                throw Error(
-                    ErrorCode::failed,
-                    "metadata was changed around each of " + tries + " stops of the node",
-                    "Look for what changes metadata all the time (a plugin that writes to a "
-                    "durable "
-                    "table of Mnesia, for one), and make the backup when it does less of that.");
+                throw Error(ErrorCode::failed,
+                            "metadata was changed around each of " + tries + " stops of the node",
+                            hint_for_commits());
             case Miss::combining:
                 throw Error(ErrorCode::failed,
                             "the message store was combining its files each of " + tries +
@@ -362,6 +374,7 @@ private:
     Cut cut_;
     bool committed_ = false;  // the log has what the checkpoint has not
     std::optional<LiveCopy::Clock::time_point> prepared_;
+    LiveCopy::Clock::time_point checkpoint_begun_;
     std::string phase_;
     std::uint64_t done_ = 0;
     std::array<std::uint64_t, Miss::kinds> misses_{};

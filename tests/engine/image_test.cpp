@@ -176,6 +176,13 @@ TEST_CASE("the engine gives up with an error that tells what to change") {
         behaviour.stops.assign(1000, "committed");
         CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("metadata was changed"));
     }
+    SECTION("the node needs longer than changes of metadata wait") {
+        behaviour.committed_unseen = true;
+        behaviour.before_stop = [stops = 0]() mutable {
+            std::this_thread::sleep_for(std::chrono::milliseconds(++stops == 20 ? 1001 : 0));
+        };
+        CHECK_THAT(failure_of(behaviour).hint(), Catch::Contains("The node is overloaded"));
+    }
     SECTION("metadata is in the log that nobody has counted") {
         behaviour.committed_unseen = true;
         CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("metadata was changed"));
