@@ -280,8 +280,8 @@ TEST_CASE("what deletions will free is known before, and is not what others shar
     CHECK(foreseen < added);
 }
 
-TEST_CASE(
-    "backups that are verified in a row read once what they share, and each finds its damage") {
+TEST_CASE("backups that are verified in a row read once what they share, and each finds its damage",
+          "[plain]") {
     std::mt19937 random(5);
     MemoryFileSystem disk;
     FaultyFileSystem counting(disk, {.calls = {Call::read}});
