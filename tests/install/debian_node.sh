@@ -26,11 +26,8 @@ await() {  # DESCRIPTION COMMAND...
     fail "$what"
 }
 start_node() {
-    : > /tmp/node.log
     as_rabbitmq rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
     node=$!
-    # Each call of rabbitmqctl takes as long as half a boot.
-    await "the node does not start" grep -q "Starting broker" /tmp/node.log
     await "the node does not start" rabbitmqctl await_startup --timeout 10
 }
 stop_node() {
