@@ -110,6 +110,9 @@ what_runs() ->
 %% it RabbitMQ's start. New connections mend that. Returns when this node and the others are in step.
 -spec meet_again([node()]) -> ok.
 meet_again(Others) ->
+    %% RabbitMQ forbids connections for a second when it sees a partial partition. If it is stopped
+    %% just then, they stay forbidden.
+    ok = application:unset_env(kernel, dist_auto_connect),
     Nodes = [node() | Others],
     case lists:all(fun(Node) -> is_in_step(Node, lists:delete(Node, Nodes)) end, Nodes) of
         true ->
