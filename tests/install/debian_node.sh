@@ -3,7 +3,8 @@
 set -eu
 export LC_ALL=C.UTF-8 HOME=/root
 cd /
-fail() { echo "FAILED: $*" >&2; exit 1; }
+# shellcheck source=tests/install/waiting.sh
+. /tmp/waiting.sh
 # What follows would take a real node away.
 [ "$(cat /proc/sys/kernel/hostname)" = own-system ] || fail "this is no system of its own"
 as_rabbitmq() { setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups env HOME=/var/lib/rabbitmq "$@"; }
@@ -14,20 +15,18 @@ chown rabbitmq:rabbitmq /var/lib/rabbitmq /var/log/rabbitmq
 # No service is started by an installation.
 printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d
 chmod 755 /usr/sbin/policy-rc.d
+# Nor is the index of manual pages made anew.
+rm -f /var/lib/man-db/auto-update
+# As Debian's epmd.socket does. Then a command needs no second VM to start one: with +V that ends at once.
+epmd -daemon
+export RABBITMQ_CTL_ERL_ARGS="-env ERL_ZFLAGS +V"
 
-await() {  # DESCRIPTION COMMAND...
-    what=$1; shift
-    deadline=$(($(date +%s) + 120))
-    while [ "$(date +%s)" -lt "$deadline" ]; do
-        if "$@" > /tmp/await 2>&1; then return; fi
-        sleep 0.1
-    done
-    cat /tmp/await /var/log/rabbitmq/*.log >&2 || true
-    fail "$what"
-}
+# Asking rabbitmqctl again and again would cost more than the boot.
+is_listening() { ss -Hltn 'sport = 5672' | grep -q .; }
 start_node() {
     as_rabbitmq rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
     node=$!
+    await "the node does not listen" is_listening
     await "the node does not start" rabbitmqctl await_startup --timeout 10
 }
 stop_node() {

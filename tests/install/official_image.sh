@@ -3,7 +3,8 @@
 set -eu
 export LC_ALL=C.UTF-8
 cd /
-fail() { echo "FAILED: $*" >&2; exit 1; }
+# shellcheck source=tests/install/waiting.sh
+. /tmp/waiting.sh
 [ "$(cat /proc/sys/kernel/hostname)" = own-system ] || fail "this is no system of its own"
 
 # The official image: a tarball's layout below /opt, and a user with a number of its own. Nothing of Debian's packages.
@@ -31,15 +32,4 @@ build_image() {
         esac
     done < Dockerfile
     cd /
-}
-
-await() {  # DESCRIPTION COMMAND...
-    what=$1; shift
-    deadline=$(($(date +%s) + 240))
-    while [ "$(date +%s)" -lt "$deadline" ]; do
-        if "$@" > /run/await 2>&1; then return; fi
-        sleep 0.2
-    done
-    cat /run/await /run/*.log /var/log/rabbitmq/*.log >&2 || true
-    fail "$what"
 }

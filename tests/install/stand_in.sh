@@ -17,11 +17,8 @@ case $* in
         setsid setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups env -i PATH="$PATH" LC_ALL=C.UTF-8 HOME=/var/lib/rabbitmq \
             RABBITMQ_SCHEDULER_BIND_TYPE=u \
             /usr/lib/rabbitmq/bin/rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
-        timeout 120 sh -c 'until grep -q "Starting broker" /tmp/node.log; do sleep 0.2; done'
-        for _ in $(seq 30); do
-            if rabbitmqctl await_startup --timeout 10 > /tmp/await 2>&1; then exit 0; fi
-        done
-        cat /tmp/await /tmp/node.log >&2
+        timeout 240 sh -c 'until grep -q "completed with" /tmp/node.log; do sleep 0.2; done' && rabbitmqctl await_startup > /dev/null && exit 0
+        cat /tmp/node.log >&2
         exit 1 ;;
     "stop rabbitmq-server")
         exec rabbitmqctl stop "/var/lib/rabbitmq/mnesia/rabbit@$(hostname -s).pid" > /dev/null ;;

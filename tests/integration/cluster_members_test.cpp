@@ -60,9 +60,12 @@ void join(Broker& broker) {
 }
 
 void leave(const Broker& broker) {
-    broker.rabbitmqctl({"stop_app"});
-    broker.rabbitmqctl({"reset"});
-    broker.rabbitmqctl({"start_app"});
+    broker.eval(
+        "rabbit:stop(), "
+        "Module = case erlang:function_exported(rabbit_db, reset, 0) of "
+        "true -> rabbit_db; false -> rabbit_mnesia end, "
+        "ok = Module:reset(), ok = rabbit:start().",
+        2min);
     wait_for_running(NetworkCluster::nodes);
 }
 

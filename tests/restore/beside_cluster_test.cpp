@@ -180,9 +180,7 @@ TEST_CASE("a node that has joined a cluster since its backup is not restored bes
     Broker first({.cookie = "TOGETHER"});
     Broker second({.cookie = "TOGETHER"});
     back_up(second, repository);
-    second.rabbitmqctl({"stop_app"});
-    second.rabbitmqctl({"join_cluster", first.node()});
-    second.rabbitmqctl({"start_app"});
+    harness::join(second, first.node());
     second.kill9();
     check_refused(restore(second, repository, {}), first, second);
 

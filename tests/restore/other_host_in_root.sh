@@ -13,8 +13,8 @@ name_machine() {
     printf '127.0.0.1 localhost\n127.0.1.1 %s\n' "$1" > /etc/hosts
 }
 await() { # NODE
-    for _ in $(seq 60); do
-        rabbitmqctl -q -n "$1" await_startup --timeout 60 > /dev/null 2>&1 && return
+    for _ in $(seq 240); do
+        ss -Hltn 'sport = 5672' | grep -q . && rabbitmqctl -q -n "$1" await_startup --timeout 60 > /dev/null 2>&1 && return
         sleep 1
     done
     fail "$1 does not start"

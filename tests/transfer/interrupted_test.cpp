@@ -25,7 +25,10 @@ using namespace transfer_tests;
 using namespace std::chrono_literals;
 using harness::AmqpClient;
 
+// More than the plugin leaves unconfirmed.
 constexpr std::size_t many = 20'000;
+// Where only what happens after the cut counts.
+constexpr std::size_t some = 10'000;
 
 struct CutOff {};
 
@@ -50,9 +53,9 @@ std::vector<std::string> bodies(const std::string& type, const std::string& queu
     return result;
 }
 
-std::vector<std::string> all_bodies() {
+std::vector<std::string> all_bodies(std::size_t messages = many) {
     std::vector<std::string> result;
-    for (std::size_t n = 0; n < many; ++n) {
+    for (std::size_t n = 0; n < messages; ++n) {
         result.push_back(body(n));
     }
     return result;
@@ -206,16 +209,16 @@ TEST_CASE("a target queue that its application deletes and declares anew gets al
         const harness::TempDir directory;
         const auto queue = "anew." + type;
         const auto journal = directory.path() / "journal";
-        fill(source_broker(), "/", queue, type, many);
+        fill(source_broker(), "/", queue, type, some);
         CHECK_THROWS_AS(
             transfer({"//" + queue}, {.journal = journal, .callbacks = cut_off_after(9000)}),
             CutOff);
         fill(target_broker(), "/", queue, type, 0);
-        fill(source_broker(), "/", queue, type, many);
+        fill(source_broker(), "/", queue, type, some);
         const auto outcome = transfer({"//" + queue}, {.journal = journal}).outcomes.at(0);
         CHECK(outcome.earlier == 0);
         CHECK(outcome.doubtful_begin == outcome.doubtful_end);
-        CHECK((bodies(type, queue, many) == all_bodies()));
+        CHECK((bodies(type, queue, some) == all_bodies(some)));
     }
 }
 
@@ -225,7 +228,7 @@ TEST_CASE("a restore that is cut off right after it declared a queue anew knows 
         const harness::TempDir directory;
         const auto queue = "declared." + type;
         const auto journal = directory.path() / "journal";
-        fill(source_broker(), "/", queue, type, many);
+        fill(source_broker(), "/", queue, type, some);
         CHECK_THROWS_AS(
             transfer({"//" + queue}, {.journal = journal, .callbacks = cut_off_after(9000)}),
             CutOff);
@@ -234,11 +237,11 @@ TEST_CASE("a restore that is cut off right after it declared a queue anew knows 
         CHECK_THROWS_AS(
             transfer({"//" + queue}, {.journal = journal, .declared = [] { throw CutOff{}; }}),
             CutOff);
-        fill(source_broker(), "/", queue, type, many);
+        fill(source_broker(), "/", queue, type, some);
         const auto outcome = transfer({"//" + queue}, {.journal = journal}).outcomes.at(0);
         CHECK(outcome.earlier == 0);
         CHECK(outcome.doubtful_begin == outcome.doubtful_end);
-        CHECK((bodies(type, queue, many) == all_bodies()));
+        CHECK((bodies(type, queue, some) == all_bodies(some)));
     }
 }
 
@@ -247,12 +250,12 @@ TEST_CASE("so does one that had all, and one whose delivery the target has forgo
     const auto journal = directory.path() / "journal";
     const auto fill_source = [] {
         for (const auto* queue : {"whole.a", "whole.b"}) {
-            fill(source_broker(), "/", queue, "quorum", many);
+            fill(source_broker(), "/", queue, "quorum", some);
         }
     };
     fill_source();
     CHECK_THROWS_AS(
-        transfer({"//whole.*"}, {.journal = journal, .callbacks = cut_off_after(many + 9000)}),
+        transfer({"//whole.*"}, {.journal = journal, .callbacks = cut_off_after(some + 9000)}),
         CutOff);
     forget_deliveries();
     for (const auto* queue : {"whole.a", "whole.b"}) {
@@ -261,7 +264,7 @@ TEST_CASE("so does one that had all, and one whose delivery the target has forgo
     fill_source();
     for (const auto& outcome : transfer({"//whole.*"}, {.journal = journal}).outcomes) {
         CHECK(outcome.earlier == 0);
-        CHECK((bodies("quorum", outcome.move.to.name, many) == all_bodies()));
+        CHECK((bodies("quorum", outcome.move.to.name, some) == all_bodies(some)));
     }
 }
 

@@ -6,8 +6,8 @@
 #include "tests/harness/wait.hpp"
 
 #include <memory>
-#include <set>
 #include <utility>
+#include <vector>
 
 namespace transfer_tests {
 
@@ -156,16 +156,15 @@ void fill(const harness::Broker& broker, const std::string& vhost, const std::st
 }
 
 void wait_for_confirms(harness::AmqpClient& client, std::uint64_t sent) {
-    std::set<std::uint64_t> confirmed;
-    while (confirmed.size() < sent) {
+    std::vector<bool> confirmed(sent + 1);
+    // All below it are confirmed.
+    for (std::uint64_t next = 1; next <= sent;) {
         const auto event = client.next_event(30s);
         const auto& confirm = std::get<harness::Confirm>(event.value());
-        if (confirm.multiple) {
-            for (std::uint64_t n = 1; n < confirm.number; ++n) {
-                confirmed.insert(n);
-            }
+        confirmed.at(confirm.number) = true;
+        while (next <= sent && (confirmed[next] || (confirm.multiple && next < confirm.number))) {
+            ++next;
         }
-        confirmed.insert(confirm.number);
     }
 }
 
