@@ -71,7 +71,12 @@ if(HOT_BACKUP_SANITIZE)
     # With sanitizers GCC takes what it cannot follow any more for uninitialized, std::regex for instance: its warnings count in the release build.
     add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
     target_compile_options(hot_backup_flags INTERFACE -Wno-error -Wno-maybe-uninitialized)
-    add_link_options(-fsanitize=address,undefined)
+    # At a fixed address a program starts without relocating the sanitizers' megabytes of tables.
+    add_link_options(-fsanitize=address,undefined $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
+    find_program(LLD_EXECUTABLE ld.lld)
+    if(LLD_EXECUTABLE)
+        add_link_options(-fuse-ld=lld)
+    endif()
 endif()
 
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)

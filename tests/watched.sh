@@ -6,6 +6,8 @@ set -u
 
 limit=$1
 shift
+# Noting the whole stack of each allocation takes a fifth of the time. A case that is run by hand shows it.
+export ASAN_OPTIONS="malloc_context_size=2:${ASAN_OPTIONS:-}"
 began=$(date +%s)
 # Sandboxes have niceness 10. Beside other tests at 0 they would get a tenth of a core.
 nice -n 8 timeout --kill-after=10 "$limit" "$@"

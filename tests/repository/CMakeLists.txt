@@ -24,8 +24,12 @@ endforeach()
 
 # The same promises of encrypted repositories. What is tagged as plain looks at bytes on the disk, or is finer than a block.
 foreach(name IN ITEMS chain cluster copy earlier marks power_cut)
+    if(name STREQUAL power_cut)
+        set(optimized OPTIMIZED)
+    endif()
     add_hot_backup_test(repository.encrypted_${name}
         LABEL unit
+        ${optimized}
         SOURCES ${name}_test.cpp encrypted_by_default.cpp
         WITHOUT plain)
     set_tests_properties(repository.encrypted_${name} PROPERTIES ENVIRONMENT HOT_BACKUP_TEST_ENCRYPTED=1)
