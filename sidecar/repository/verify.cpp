@@ -41,7 +41,8 @@ std::string intact_before(const Repository& repository, const std::string& backu
 Digest fingerprint_of(const Extent& extent) {
     return checksum(extent.pack.text() + ' ' + std::to_string(extent.offset) + ' ' +
                     std::to_string(extent.size) + ' ' + std::to_string(extent.stored_size()) + ' ' +
-                    extent.digest.hex() + extent.stored_digest().hex());
+                    extent.digest.hex() + extent.stored_digest().hex() +
+                    (extent.encoding ? extent.encoding->codec : ""));
 }
 
 class Verification {
