@@ -123,7 +123,9 @@ std::string Output::summary_line(OrderedJson object) const {
 }
 
 void Output::summary(OrderedJson object) {
-    json_line(summary_line(std::move(object)));
+    if (json_) {
+        json_line(summary_line(std::move(object)));
+    }
 }
 
 void Output::message(const OrderedJson& object) {
