@@ -1,13 +1,13 @@
 #!/bin/sh
 # Prints a regular expression for the tests that a change can touch, by folder: of what is not committed, and of all commits that the
-# branch it will go to does not have (its upstream; else main). With --files, the changed files instead.
+# branch it will go to does not have (its upstream; else main). With --files, the changed files that exist instead.
 set -eu
 cd "$(dirname "$0")/.."
 
 base=$(git merge-base HEAD '@{upstream}' 2> /dev/null || git merge-base HEAD main 2> /dev/null || git rev-parse HEAD)
 files=$({ git diff --name-only "$base"; git ls-files --others --exclude-standard; } | sort -u)
 if [ "${1:-}" = --files ]; then
-    echo "$files"
+    echo "$files" | while read -r file; do [ ! -e "$file" ] || echo "$file"; done
     exit
 fi
 echo "$files" | while read -r file; do

@@ -9,6 +9,9 @@ found() {
     failed=1
 }
 
+for path in "$@"; do
+    [ -e "$path" ] || { echo "lint.sh: there is no $path in $PWD" >&2; exit 2; }
+done
 files=$(git ls-files --cached --others --exclude-standard -- "$@" | while read -r file; do [ ! -f "$file" ] || echo "$file"; done)
 # check PATTERN LINTER ARGUMENT...: on the files whose names match, if there are any.
 check() {
@@ -22,10 +25,13 @@ check '[.](c|cpp|hpp)$' clang-format --dry-run -Werror
 # SC2016: a script within a script is in single quotes on purpose.
 check '[.]sh$|^[.]ci/' shellcheck --external-sources --exclude=SC2016
 
+# cppcheck keeps what it found in each file, by its content and that of its headers.
+cache=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/cppcheck
+mkdir -p "$cache"
 # Catch2's macros, which it cannot follow, as plain C++. What is suppressed it gets wrong: views into objects that live on, values that
 # are moved on, literals and lists that it does not know yet.
 check '[.](c|cpp)$' cppcheck --quiet --error-exitcode=1 --std=c++20 -I . -j "$(nproc)" --inline-suppr \
-    --enable=warning,performance,portability \
+    --enable=warning,performance,portability --cppcheck-build-dir="$cache" \
     '-DTEST_CASE(...)=static void test_case()' '-DSECTION(...)=if(true)' '-DGENERATE(...)=1' \
     --suppress=returnDanglingLifetime --suppress=invalidLifetime \
     --suppress=syntaxError --suppress=cppcheckError --suppress=passedByValue

@@ -51,6 +51,14 @@ if [ "$changed" = yes ]; then
 fi
 sh tests/packages.sh
 
+# took STEP: says how long it is since the step before.
+began=$(date +%s)
+took() {
+    now=$(date +%s)
+    echo "run.sh: $1 took $((now - began)) s"
+    began=$now
+}
+
 # target_of TEST: what has to be built for it.
 target_of() {
     case $1 in
@@ -76,18 +84,21 @@ run_tests() {
     # The list is meant to be split into words.
     # shellcheck disable=SC2086
     cmake --build --preset "$preset" -j "$processors" --target $targets
+    took "the $preset build"
     # Tests wait for a good part of their time.
-    ctest --test-dir "build/$preset" -j $((processors * 3 / 2)) --output-on-failure --no-tests=error "$@" || {
+    ctest --test-dir "build/$preset" -j $((processors * 2)) --output-on-failure --no-tests=error "$@" || {
         code=$?
         sh tests/failures.sh "build/$preset"
         return "$code"
     }
+    began=$(date +%s)
 }
 
 if [ "$changed" = yes ]; then
-    sh tests/changed.sh --files | xargs sh tests/lint.sh
+    sh tests/changed.sh --files | xargs -r sh tests/lint.sh
 elif [ -z "$filter" ]; then
     sh tests/lint.sh
+    took "the linters"
 fi
 run_tests debug unit_tests -L '^unit$'
 [ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$'
