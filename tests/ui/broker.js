@@ -121,9 +121,7 @@ class Broker {
             ...launched('sh', ['-c', rabbitmqctl, 'sh', '--node', this.settings.NODE,
                                ...command]),
             {env: {PATH: process.env.PATH, HOME: home, LANG: 'C.UTF-8',
-                   ERL_EPMD_PORT: this.settings.ERL_EPMD_PORT,
-                   // It does not spin, and starts no second VM (harness/quick_boot.cpp).
-                   ERL_FLAGS: '+sbwt none +sbwtdcpu none +sbwtdio none -env ERL_ZFLAGS +V'}},
+                   ERL_EPMD_PORT: this.settings.ERL_EPMD_PORT}},
             (error, output) => error ? reject(error) : resolve(output.trim())));
     }
 
