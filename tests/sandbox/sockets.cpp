@@ -32,7 +32,8 @@ std::vector<TcpSocket> sockets_of(pid_t process) {
                 fields >> skipped;
             }
             fields >> inode;
-            if (inodes.contains(inode)) {
+            // The kernel lists a socket twice when the table grows between two reads.
+            if (inodes.erase(inode) != 0) {
                 sockets.push_back({local, remote, state == "0A"});
             }
         }
