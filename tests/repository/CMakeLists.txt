@@ -24,6 +24,7 @@ endforeach()
 
 # The same promises of encrypted repositories. What is tagged as plain looks at bytes on the disk, or is finer than a block.
 foreach(name IN ITEMS chain cluster copy earlier marks power_cut)
+    unset(optimized)
     if(name STREQUAL power_cut)
         set(optimized OPTIMIZED)
     endif()

@@ -22,15 +22,15 @@ const Timestamp first_time = sample_time();
 const Timestamp second_time = sample_time() + std::chrono::hours{1};
 const Timestamp third_time = sample_time() + std::chrono::hours{2};
 
-// How the power goes: by chance, and in the second round with nothing left that was not synced.
+// How the power goes: once with nothing left that was not synced, then by chance.
 #ifdef __SANITIZE_ADDRESS__
-constexpr unsigned cuts = 1;  // the sanitizers make each run fifty times slower
+constexpr unsigned cuts = 2;  // the sanitizers make each run fifty times slower
 #else
 constexpr unsigned cuts = 12;
 #endif
 
 void cut(MemoryFileSystem& disk, unsigned number) {
-    if (number == 1) {
+    if (number == 0) {
         disk.cut_power();
     } else {
         std::mt19937 random(number);
