@@ -99,8 +99,8 @@ public:
 
     const std::string& node() const noexcept { return options_.node; }
 
-    // Whether it serves, together with so many nodes in all. What cannot be reached yet, or does
-    // not know the function yet, does not serve yet.
+    // Whether it serves with all its tables, in a cluster of so many nodes. A node that cannot be
+    // reached, or does not know a function yet, does not serve yet.
     bool is_serving(std::size_t nodes) {
         try {
             if (!connection_) {
@@ -112,7 +112,8 @@ public:
             }
             const auto running = ask("rabbit_hot_backup_compat", "running");
             const auto* list = std::get_if<erlang::List>(&running.value());
-            return list != nullptr && list->elements.size() == nodes;
+            return list != nullptr && list->elements.size() == nodes &&
+                   ask("rabbit_hot_backup_sandbox", "load_tables").is_atom("true");
         } catch (const Error& error) {
             if (error.code() != ErrorCode::unreachable) {
                 throw;

@@ -220,6 +220,10 @@ TEST_CASE("a queue that is lost in one part is found, with its node") {
 
 TEST_CASE("a node of a cluster that was backed up alone boots alone") {
     auto& filled = filled_cluster();
+    // `force_boot` does not load a plugin's table. It stays for the next case.
+    filled.cluster.at(0).eval(
+        "[{atomic, ok} = mnesia:create_table(of_a_plugin, [{disc_copies, [node() | nodes()]}]) || "
+        "rabbit_hot_backup_compat:metadata_store() =:= mnesia].");
     const TempDir files;
     const auto backup = filled.cluster.back_up(files / "repository", "this_node => true");
     const auto result = drill(files / "repository", backup, files.path());

@@ -8,7 +8,7 @@
 %% do nothing. Both have one argument, and hand it back, from 3.8 to 4.3.
 -module(rabbit_hot_backup_sandbox).
 
--export([boot/0]).
+-export([boot/0, load_tables/0]).
 
 -spec boot() -> ok.
 boot() ->
@@ -24,6 +24,20 @@ boot() ->
         _ -> _ = spawn(fun go_on_alone/0), ok
     end,
     rabbit:boot().
+
+-spec load_tables() -> Done :: boolean().
+%% Called until it is done, once all nodes of the sandbox serve. RabbitMQ waits only for its own
+%% tables, and `force_boot` forces only those. A plugin's table would wait for ever for a node that
+%% is not in the sandbox.
+load_tables() ->
+    Loading = [Table || mnesia:system_info(is_running) =:= yes,
+                        Table <- mnesia:system_info(local_tables),
+                        mnesia:table_info(Table, where_to_read) =:= nowhere],
+    _ = [spawn(mnesia, force_load_table, [Table])
+         || Table <- Loading,
+            mnesia:table_info(Table, load_by_force) =/= true,
+            mnesia:table_info(Table, all_nodes) -- mnesia:system_info(running_db_nodes) =/= []],
+    Loading =:= [].
 
 -spec revive(How :: string() | false, file:filename()) -> ok.
 %% Of a node that is not started from a backup, but from its files as they were left.

@@ -191,9 +191,11 @@ activate_now(Tables) ->
 %% Some of the nodes may have activated it.
 not_activated(Name, Reason) ->
     deactivate_everywhere(Name),
+    rabbit_hot_backup_compat:log(warning, "Mnesia refused a checkpoint: ~tp", [Reason]),
     {error, rabbit_hot_backup_protocol:error(
-              failed, "Mnesia could not activate a checkpoint: ~tp", [Reason],
-              "Check that the node is running and that all nodes of its cluster answer.")}.
+              failed, "Mnesia could not activate a checkpoint", [],
+              "Check that the node is running and that all nodes of its cluster answer. The "
+              "node's log has Mnesia's reason.")}.
 
 %% ------------------------------------------------------------------
 %% Transactions in flight

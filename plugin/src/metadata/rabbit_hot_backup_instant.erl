@@ -83,11 +83,22 @@ alone({held, #{outcome := Outcome}}) -> {verdict, 0, Outcome}.
 
 -spec start(at(), Session :: pid(), Lock :: boolean()) -> started().
 start(At, Session, Lock) ->
-    start(rabbit_hot_backup_compat:metadata_store(), At, Session, Lock).
+    case rabbit_hot_backup_compat:metadata_store() of
+        mnesia ->
+            case rabbit_hot_backup_metadata:await_tables() of
+                ok -> start_mnesia(At, Session, Lock);
+                {error, Error} -> {error, Error}
+            end;
+        khepri ->
+            case At(based) of
+                {flush, _, Leader} -> start_khepri(Leader =:= node());
+                Other -> not_started(Other)
+            end
+    end.
 
--spec start(mnesia | khepri, at(), pid(), Lock :: boolean()) -> started().
+-spec start_mnesia(at(), Session :: pid(), Lock :: boolean()) -> started().
 %% Only the node with the metadata is asked to lock, before the others count.
-start(mnesia, At, Session, Lock) ->
+start_mnesia(At, Session, Lock) ->
     Locks = lock(Lock, Session),
     Commits = rabbit_hot_backup_baseline:commits(),
     case At(based) of
@@ -98,11 +109,6 @@ start(mnesia, At, Session, Lock) ->
         Other ->
             ok = rabbit_hot_backup_table_locks:release(Locks),
             not_started(Other)
-    end;
-start(khepri, At, _, _) ->
-    case At(based) of
-        {flush, _, Leader} -> start_khepri(Leader =:= node());
-        Other -> not_started(Other)
     end.
 
 -spec lock(boolean(), Session :: pid()) -> rabbit_hot_backup_table_locks:locks().

@@ -8,7 +8,7 @@
 %% hands batches to (rabbit_hot_backup_stream:hand_over/0).
 -module(rabbit_hot_backup_metadata).
 
--export([tables/0, tables/1, run/2]).
+-export([tables/0, tables/1, await_tables/0, run/2]).
 
 %% Callbacks of mnesia:backup_checkpoint/3, and what they are given at first.
 -export([sink/1, open_write/1, write/2, commit_write/1, abort_write/1]).
@@ -29,6 +29,9 @@
 
 %% A longer batch is split between items.
 -define(LONGEST_PAYLOAD, 1024 * 1024).
+
+%% How long a backup waits for tables, in milliseconds. A cluster's conductor waits twice as long.
+-define(LOADING, 5000).
 
 -record(sink, {hand_over :: rabbit_hot_backup_stream:hand_over(),
                batch = [] :: [[term()]],  % newest first
@@ -61,6 +64,21 @@ tables(Nodes) ->
     Skipped = [skipped(Table, "the node has no such table") || Table <- Missing]
         ++ [skipped(Table, Reason) || {Table, {skip, Reason}} <- Judged],
     {Tables, Skipped}.
+
+-spec await_tables() -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% RabbitMQ serves as soon as its own tables are loaded. Those of plugins may come later.
+await_tables() ->
+    {Tables, _} = tables(),
+    Loading = [Table || Table <- Tables, mnesia:table_info(Table, where_to_read) =:= nowhere],
+    case Loading =/= [] andalso mnesia:wait_for_tables(Loading, ?LOADING) of
+        {timeout, [Table | _]} ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "Mnesia has not loaded the table ~ts yet", [Table],
+                      "Try it again when the node has been up for a while. If another node has a "
+                      "replica of the table and is down, Mnesia waits for that node: start it.")};
+        _ ->
+            ok
+    end.
 
 -spec own_tables() -> [table()].
 own_tables() ->
