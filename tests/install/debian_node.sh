@@ -3,10 +3,10 @@
 set -eu
 export LC_ALL=C.UTF-8 HOME=/root
 cd /
+# What follows would take a real node away.
+[ "$(cat /proc/sys/kernel/hostname)" = own-system ] || { echo "FAILED: this is no system of its own" >&2; exit 1; }
 # shellcheck source=tests/install/waiting.sh
 . /tmp/waiting.sh
-# What follows would take a real node away.
-[ "$(cat /proc/sys/kernel/hostname)" = own-system ] || fail "this is no system of its own"
 as_rabbitmq() { setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups env HOME=/var/lib/rabbitmq "$@"; }
 
 rm -rf /etc/rabbitmq/* /var/lib/rabbitmq/* /var/lib/rabbitmq/.erlang.cookie /var/log/rabbitmq/* /var/backups/rabbitmq
@@ -21,13 +21,10 @@ rm -f /var/lib/man-db/auto-update
 epmd -daemon
 export RABBITMQ_CTL_ERL_ARGS="-env ERL_ZFLAGS +V"
 
-# Asking rabbitmqctl again and again would cost more than the boot.
-is_listening() { ss -Hltn 'sport = 5672' | grep -q .; }
 start_node() {
     as_rabbitmq rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
     node=$!
-    await "the node does not listen" is_listening
-    await "the node does not start" rabbitmqctl await_startup --timeout 10
+    await_node
 }
 stop_node() {
     rabbitmqctl stop > /dev/null

@@ -3,9 +3,10 @@
 set -eu
 export LC_ALL=C.UTF-8
 cd /
+# What follows would take a real node away.
+[ "$(cat /proc/sys/kernel/hostname)" = own-system ] || { echo "FAILED: this is no system of its own" >&2; exit 1; }
 # shellcheck source=tests/install/waiting.sh
 . /tmp/waiting.sh
-[ "$(cat /proc/sys/kernel/hostname)" = own-system ] || fail "this is no system of its own"
 
 # The official image: a tarball's layout below /opt, and a user with a number of its own. Nothing of Debian's packages.
 mkdir -p /opt

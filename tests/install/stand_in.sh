@@ -7,6 +7,9 @@ case $(basename "$0") in
         exec sh -c "$*" ;;
 esac
 
+# shellcheck source=tests/install/waiting.sh
+. /tmp/waiting.sh
+
 # As RabbitMQ's unit does it.
 case $* in
     "start rabbitmq-server")
@@ -17,9 +20,8 @@ case $* in
         setsid setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups env -i PATH="$PATH" LC_ALL=C.UTF-8 HOME=/var/lib/rabbitmq \
             RABBITMQ_SCHEDULER_BIND_TYPE=u \
             /usr/lib/rabbitmq/bin/rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
-        timeout 240 sh -c 'until grep -q "completed with" /tmp/node.log; do sleep 0.2; done' && rabbitmqctl await_startup > /dev/null && exit 0
-        cat /tmp/node.log >&2
-        exit 1 ;;
+        await_node
+        exit ;;
     "stop rabbitmq-server")
         exec rabbitmqctl stop "/var/lib/rabbitmq/mnesia/rabbit@$(hostname -s).pid" > /dev/null ;;
 esac

@@ -32,6 +32,5 @@ add_hot_backup_test(restore.beside_cluster
     SOURCES beside_cluster_test.cpp needed_files_test.cpp
     LIBRARIES integration_support)
 
-add_test(NAME restore.other_host
-    COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/other_host.sh ${CMAKE_BINARY_DIR})
-set_tests_properties(restore.other_host PROPERTIES LABELS integration TIMEOUT 600)
+add_watched_test(restore.other_host integration 600
+    sh ${CMAKE_CURRENT_SOURCE_DIR}/other_host.sh ${CMAKE_BINARY_DIR})
