@@ -1,5 +1,7 @@
 #include "sidecar/sandbox/sandbox_configuration.hpp"
 
+#include "sidecar/engine/self_check.hpp"
+#include "sidecar/rabbitmq_version.hpp"
 #include "sidecar/restore/erlang_text.hpp"
 
 #include <algorithm>
@@ -98,6 +100,21 @@ std::string rabbitmq_conf(const SandboxPlan& plan) {
            taken_over_from(plan.restored.configuration);
 }
 
+// RabbitMQ reads the schema of each application that has an entry in a directory of plugins, even
+// an empty one. It finds their code without. A release that was not tried gets its whole directory.
+Path plugins_of_rabbitmq(const SandboxPlan& plan) {
+    return (is_among_tried(plan.rabbitmq.version) ? plan.directory : plan.rabbitmq.home) /
+           "plugins";
+}
+
+// Older releases start a second VM only to have an epmd, and a sandbox has its own. With +V that VM
+// ends at once. Since 3.13 a second VM may have work to do.
+std::string erlang_arguments(const SandboxPlan& plan) {
+    const auto version = RabbitmqVersion::of(plan.rabbitmq.version);
+    return version && *version < RabbitmqVersion{3, 13, 0} ? "-noinput -env ERL_ZFLAGS +V"
+                                                           : "-noinput";
+}
+
 // The values that a variable of our own environment may pass on.
 void pass_on(const char* name, const char* otherwise, Environment& environment) {
     if (const char* value = std::getenv(name)) {
@@ -130,7 +147,8 @@ Path log_directory(const SandboxPlan& plan) {
 
 void write_configuration(const SandboxPlan& plan) {
     const auto& directory = plan.directory;
-    for (const char* name : {"log", "home", "generated", "expanded", "tmp"}) {
+    for (const char* name :
+         {"log", "home", "generated", "expanded", "tmp", "plugins", "plugins/rabbit"}) {
         posix_file_system().make_directory(directory / name);
     }
     write_file(directory / "home/.erlang.cookie", plan.cookie);
@@ -180,13 +198,12 @@ Environment sandbox_environment(const SandboxPlan& plan) {
         {"RABBITMQ_GENERATED_CONFIG_DIR", in("generated")},
         {"RABBITMQ_ENABLED_PLUGINS_FILE", in("enabled_plugins")},
         {"RABBITMQ_PLUGINS_EXPAND_DIR", in("expanded")},
-        {"RABBITMQ_PLUGINS_DIR",
-         plan.plugins.string() + ":" + (plan.rabbitmq.home / "plugins").string()},
+        {"RABBITMQ_PLUGINS_DIR", plan.plugins.string() + ":" + plugins_of_rabbitmq(plan).string()},
         {"RABBITMQ_CONF_ENV_FILE", in("rabbitmq-env.conf")},
         // The script then becomes the VM instead of waiting for it, and -noinput takes the input
         // away again.
         {"RABBITMQ_ALLOW_INPUT", "true"},
-        {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-noinput"},
+        {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", erlang_arguments(plan)},
     };
     if (host.name.find('.') != std::string::npos) {
         environment.emplace("RABBITMQ_USE_LONGNAME", "true");

@@ -20,6 +20,7 @@ add_library(test_harness STATIC
     network.cpp
     port.cpp
     process.cpp
+    quick_boot.cpp
     s3_server.cpp
     temp_dir.cpp)
 target_link_libraries(test_harness

@@ -3,6 +3,7 @@
 #include "erlang_port/error.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/quick_boot.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <unistd.h>
@@ -93,21 +94,6 @@ void drop_foreign_variables(Environment& environment) {
     }
 }
 
-// The module lies in a directory of its own: the node is to find the rest of the plugin as any
-// does.
-void boot_quickly(const std::filesystem::path& directory, BrokerOptions& options) {
-    const std::string module = "rabbit_hot_backup_quick_boot";
-    for (const auto& file : std::filesystem::recursive_directory_iterator(built_path("plugins"))) {
-        if (file.path().stem() == module) {
-            std::filesystem::create_directory(directory);
-            std::filesystem::copy(file, directory);
-            options.environment.emplace("RABBITMQ_SERVER_START_ARGS", "-pz " + directory.string());
-            options.environment.emplace("RABBITMQ_BOOT_MODULE", module);
-            return;
-        }
-    }
-}
-
 }  // namespace
 
 Broker::Broker(BrokerOptions options)
@@ -123,7 +109,7 @@ Broker::Broker(BrokerOptions options)
       cookie_(options_.cookie.empty() ? random_cookie() : options_.cookie) {
     // Behind a launcher of the test's own there may be another Erlang.
     if (options_.launcher.empty()) {
-        boot_quickly(files_ / "boot", options_);
+        boot_quickly(home_, files_.path(), options_);
     }
     if (options_.host != nullptr) {
         options_.launcher = options_.host->launcher();

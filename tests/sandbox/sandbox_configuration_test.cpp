@@ -88,6 +88,20 @@ TEST_CASE("nothing of our environment reaches a sandbox but where programs are f
     CHECK_FALSE(environment.contains("RABBITMQ_FEATURE_FLAGS_FILE"));
 }
 
+TEST_CASE("only a release that is known boots by short cuts") {
+    const TempDir directory;
+    auto plan = plan_in(directory.path());
+    const auto variable = [&](const char* version, const char* name) {
+        plan.rabbitmq.version = version;
+        return sandbox_environment(plan).at(name);
+    };
+    CHECK(variable("3.12.1", "RABBITMQ_PLUGINS_DIR") ==
+          "/opt/ours:" + (directory / "plugins").string());
+    CHECK(variable("9.0.0", "RABBITMQ_PLUGINS_DIR") == "/opt/ours:/opt/rabbitmq/plugins");
+    CHECK(variable("3.12.1", "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS").ends_with("+V"));
+    CHECK(variable("3.13.0", "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS") == "-noinput");
+}
+
 TEST_CASE("nodes of a sandbox look for each other, by their hosts' own epmds") {
     const TempDir directory;
     auto plan = plan_in(directory.path());

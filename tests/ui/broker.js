@@ -121,7 +121,9 @@ class Broker {
             ...launched('sh', ['-c', rabbitmqctl, 'sh', '--node', this.settings.NODE,
                                ...command]),
             {env: {PATH: process.env.PATH, HOME: home, LANG: 'C.UTF-8',
-                   ERL_EPMD_PORT: this.settings.ERL_EPMD_PORT}},
+                   ERL_EPMD_PORT: this.settings.ERL_EPMD_PORT,
+                   // It does not spin, and starts no second VM (harness/quick_boot.cpp).
+                   ERL_FLAGS: '+sbwt none +sbwtdcpu none +sbwtdio none -env ERL_ZFLAGS +V'}},
             (error, output) => error ? reject(error) : resolve(output.trim())));
     }
 

@@ -1,12 +1,19 @@
 %% Boots RabbitMQ in about half the time, for brokers that are thrown away: those of sandboxes and
 %% of tests. It runs in no other broker, and needs no other module of the plugin.
 %%
-%% RabbitMQ loads all modules of all its applications to find its boot steps, one after the other.
+%% RabbitMQ loads the modules of its applications one after the other, to find its boot steps.
 %% For each of the 900 the VM searches the code path and copies its table of exported functions.
 %% Loaded together they cost that once.
 -module(rabbit_hot_backup_quick_boot).
 
 -export([boot/0, load/0]).
+
+%% Libraries that have no boot step and that a boot hardly uses: a quarter of all code.
+-define(ON_DEMAND, [asn1, inets, observer_cli, public_key, recon, runtime_tools, ssl, syntax_tools,
+                    tools, xmerl]).
+
+%% The directory of an application's modules, and the keys of its .app file.
+-type applications() :: #{atom() => {file:filename(), [{atom(), term()}]}}.
 
 -spec boot() -> ok.
 %% For RABBITMQ_BOOT_MODULE.
@@ -17,13 +24,39 @@ boot() ->
 -spec load() -> ok.
 %% What is not loaded here is loaded as usual.
 load() ->
-    Modules = [{Module, File, Beam}
-               || {Directory, Names} <- maps:values(applications([rabbit], #{})),
-                  Module <- Names,
-                  not erlang:module_loaded(Module),
-                  File <- [filename:join(Directory, atom_to_list(Module) ++ ".beam")],
-                  {ok, Beam, _} <- [erl_prim_loader:get_file(File)],
-                  not runs_when_loaded(Module)],
+    ok = search_otp_first(),
+    Found = applications([rabbit, mnesia | enabled_plugins()], #{}),
+    lists:foreach(fun hide_modules/1, maps:to_list(maps:with(?ON_DEMAND, Found))),
+    load_together([{Module, File, Beam}
+                   || {Directory, Keys} <- maps:values(maps:without(?ON_DEMAND, Found)),
+                      Module <- proplists:get_value(modules, Keys, []),
+                      not erlang:module_loaded(Module),
+                      not runs_when_loaded(Module),
+                      File <- [filename:join(Directory, atom_to_list(Module) ++ ".beam")],
+                      {ok, Beam, _} <- [erl_prim_loader:get_file(File)]]).
+
+-spec search_otp_first() -> ok.
+%% RabbitMQ puts its 70 directories before them.
+search_otp_first() ->
+    code:add_pathsa([filename:join(Library, "ebin") || Name <- [inets, ssl, stdlib, kernel],
+                                                       Library <- [code:lib_dir(Name)],
+                                                       is_list(Library)]).
+
+-spec enabled_plugins() -> [atom()].
+enabled_plugins() ->
+    case file:consult(os:getenv("RABBITMQ_ENABLED_PLUGINS_FILE", "")) of
+        {ok, [Names]} -> Names;
+        _ -> []
+    end.
+
+-spec hide_modules({atom(), {file:filename(), [{atom(), term()}]}}) -> ok.
+%% Older releases look for boot steps in every module that any application lists.
+hide_modules({Name, {_, Keys}}) ->
+    _ = application:load({application, Name, lists:keystore(modules, 1, Keys, {modules, []})}),
+    ok.
+
+-spec load_together([{module(), file:filename(), binary()}]) -> ok.
+load_together(Modules) ->
     case code:atomic_load(Modules) of
         ok ->
             ok;
@@ -37,27 +70,35 @@ load() ->
 %% Modules with `-on_load` cannot be loaded with others. One that is not named here costs a second
 %% attempt.
 runs_when_loaded(Module) ->
-    lists:member(Module, [asn1rt_nif, crypto, dyntrace, pubkey_os_cacerts, rabbit_feature_flags,
-                          rabbit_ff_registry]).
+    lists:member(Module, [crypto, rabbit_feature_flags, rabbit_ff_registry]).
 
--spec applications([atom()], Found) -> Found when Found :: #{atom() => {string(), [module()]}}.
-%% With all that they depend on. None is loaded as an application: RabbitMQ configures them first.
+-spec applications([atom()], applications()) -> applications().
+%% With all that they depend on.
 applications([], Found) ->
     Found;
 applications([Name | Rest], Found) when is_map_key(Name, Found) ->
     applications(Rest, Found);
 applications([Name | Rest], Found) ->
-    case description(code:lib_dir(Name), Name) of
-        {Directory, {ok, [{application, Name, Keys}]}} ->
+    case [{Library, Keys}
+          || Library <- libraries(Name),
+             {ok, [{application, _, Keys}]} <-
+                 [file:consult(filename:join([Library, "ebin", atom_to_list(Name) ++ ".app"]))]] of
+        [{Library, Keys} | _] ->
             applications(proplists:get_value(applications, Keys, []) ++ Rest,
-                         Found#{Name => {Directory, proplists:get_value(modules, Keys, [])}});
-        _ ->
+                         Found#{Name => {filename:join(Library, ebin(Name)), Keys}});
+        [] ->
             applications(Rest, Found)
     end.
 
--spec description(string() | {error, bad_name}, atom()) -> {string(), term()} | none.
-description({error, bad_name}, _) ->
-    none;
-description(Library, Name) ->
-    Directory = filename:join(Library, "ebin"),
-    {Directory, file:consult(filename:join(Directory, atom_to_list(Name) ++ ".app"))}.
+-spec libraries(atom()) -> [file:filename()].
+%% A directory of plugins comes first, as it will in RabbitMQ's code path.
+libraries(Name) ->
+    [filename:join(Directory, Library)
+     || Directory <- string:lexemes(os:getenv("RABBITMQ_PLUGINS_DIR", ""), ":"),
+        Library <- filelib:wildcard(atom_to_list(Name) ++ "-*", Directory)]
+        ++ [Library || Library <- [code:lib_dir(Name)], is_list(Library)].
+
+-spec ebin(atom()) -> string().
+%% Ours has a directory for each release of Erlang (rabbit_hot_backup_loader).
+ebin(rabbitmq_hot_backup) -> "ebin-" ++ erlang:system_info(otp_release);
+ebin(_) -> "ebin".
