@@ -1,11 +1,14 @@
 # A broker booted from a backup, and what is compared with it. Boost.Process is behind child_process.cpp.
 find_package(Boost 1.74 REQUIRED COMPONENTS filesystem)
 
+# By itself: the brokers of tests claim their ports in the same way.
+add_library(hot_backup_claimed_port STATIC claimed_port.cpp)
+target_link_libraries(hot_backup_claimed_port PUBLIC erlang_port)
+
 add_library(hot_backup_sandbox STATIC
     child_process.cpp
     definition_differences.cpp
     difference.cpp
-    free_port.cpp
     last_writes.cpp
     own_files.cpp
     queue_differences.cpp
@@ -21,7 +24,7 @@ add_library(hot_backup_sandbox STATIC
     scratch_directory.cpp
     stream_offsets.cpp)
 target_link_libraries(hot_backup_sandbox
-    PUBLIC hot_backup_engine hot_backup_restore nlohmann_json::nlohmann_json
+    PUBLIC hot_backup_claimed_port hot_backup_engine hot_backup_restore nlohmann_json::nlohmann_json
     PRIVATE Boost::filesystem)
 
 # It goes into the Erlang VM, which is not built with sanitizers, and whose C library may be older than ours; and lies beside the program.

@@ -1,7 +1,6 @@
 #include "sidecar/sandbox/sandbox.hpp"
 
 #include "sidecar/repository/random_uuid.hpp"
-#include "sidecar/sandbox/free_port.hpp"
 
 #include <algorithm>
 #include <fstream>
@@ -21,15 +20,6 @@ constexpr auto step_timeout = 10s;
 
 // Beyond the data: what the broker writes while it recovers.
 constexpr std::uint64_t leeway = std::uint64_t{256} << 20;
-
-// So many different ones.
-std::vector<std::uint16_t> free_ports(std::size_t count) {
-    std::set<std::uint16_t> ports;
-    while (ports.size() < count) {
-        ports.insert(free_loopback_port());
-    }
-    return {ports.begin(), ports.end()};
-}
 
 // A sandbox speaks IPv4, on 127.0.0.1.
 void throw_unless_nameable(const std::string& node) {
@@ -154,10 +144,8 @@ void Sandbox::plan(const std::vector<RestoredNode>& restored, const SandboxStart
         nodes.push_back(node.node);
     }
     auto hosts = hosts_of(nodes);
-    const auto ports = free_ports(hosts.size() + 2 * nodes.size());
-    auto port = ports.begin();
     for (auto& host : hosts) {
-        host.epmd = *port++;
+        host.epmd = ports_.emplace_back().number();
     }
     const auto cookie = random_uuid();
     for (std::size_t number = 0; number < restored.size(); ++number) {
@@ -169,8 +157,8 @@ void Sandbox::plan(const std::vector<RestoredNode>& restored, const SandboxStart
         plan.directory = directory_of(scratch, number);
         plan.restored = restored[number];
         plan.hosts = hosts;
-        plan.ports.distribution = *port++;
-        plan.ports.amqp = *port++;
+        plan.ports.distribution = ports_.emplace_back().number();
+        plan.ports.amqp = ports_.emplace_back().number();
         plan.cookie = cookie;
         plan.alone = restored.size() == 1;
         plan.force_boot = start.force_boot == number;

@@ -12,6 +12,7 @@
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/repository/whole_backup.hpp"
 #include "sidecar/restore/restore.hpp"
+#include "sidecar/sandbox/claimed_port.hpp"
 #include "sidecar/sandbox/sandbox_configuration.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
 
@@ -67,6 +68,7 @@ private:
     void wait_until_serving(std::chrono::seconds timeout);
     void keep_running();
 
+    std::vector<ClaimedPort> ports_;
     std::vector<SandboxPlan> plans_;
     std::function<void()> interrupt_;
     std::deque<ChildProcess> epmds_;  // of each host

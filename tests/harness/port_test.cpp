@@ -14,7 +14,8 @@ using namespace harness;
 using namespace std::chrono_literals;
 
 TEST_CASE("ports that are held are all different") {
-    std::list<Port> ports(200);
+    // By chance alone, 500 of 12,000 would have ten pairs among them.
+    std::list<Port> ports(500);
     std::set<std::uint16_t> numbers;
     for (const Port& port : ports) {
         numbers.insert(port.number());
@@ -31,8 +32,12 @@ TEST_CASE("a port on which somebody listens is left alone") {
     CHECK_FALSE(accepts_connections(taken));
     const Process epmd("epmd", {"-port", std::to_string(taken), "-address", "127.0.0.1"});
     wait_for("epmd", 10s, [&] { return accepts_connections(taken); });
-    const Port next;
-    CHECK(next.number() != taken);
+    // Enough to meet it by chance, 19 times in 20.
+    bool was_given = false;
+    for (int n = 0; n < 36'000; ++n) {
+        was_given = was_given || Port().number() == taken;
+    }
+    CHECK_FALSE(was_given);
 }
 
 }  // namespace port_cases

@@ -1,7 +1,7 @@
 #include "sidecar/sandbox/scratch_directory.hpp"
 
 #include "sidecar/sandbox/child_process.hpp"
-#include "sidecar/sandbox/free_port.hpp"
+#include "sidecar/sandbox/claimed_port.hpp"
 #include "tests/harness/port.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
@@ -141,7 +141,7 @@ TEST_CASE("a program that is not there is an error that names it") {
 }
 
 TEST_CASE("a free port can be listened on") {
-    const auto port = free_loopback_port();
+    const auto port = ClaimedPort().number();
     CHECK(port >= 20'000);
     CHECK(port < 32'768);
     CHECK_FALSE(harness::accepts_connections(port));

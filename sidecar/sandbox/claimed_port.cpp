@@ -1,10 +1,10 @@
-#include "sidecar/sandbox/free_port.hpp"
+#include "sidecar/sandbox/claimed_port.hpp"
 
 #include "erlang_port/error.hpp"
-#include "sidecar/repository/descriptor.hpp"
 
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 #include <random>
 #include <string>
@@ -29,16 +29,28 @@ bool is_free(std::uint16_t port) {
     return ::bind(socket.number(), any, sizeof address) == 0 && ::listen(socket.number(), 1) == 0;
 }
 
+// Not open when the port is claimed already.
+Descriptor claim_port(std::uint16_t port) {
+    Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const std::string name = "rabbitmq-hot-backup-port-" + std::to_string(port);
+    sockaddr_un address{};
+    address.sun_family = AF_UNIX;
+    name.copy(address.sun_path + 1, name.size());  // a zero in front makes it abstract
+    const auto* any = reinterpret_cast<const sockaddr*>(&address);
+    return ::bind(socket.number(), any, sizeof address) == 0 ? std::move(socket) : Descriptor();
+}
+
 }  // namespace
 
-std::uint16_t free_loopback_port() {
+ClaimedPort::ClaimedPort() {
     constexpr int attempts = 200;
     std::random_device random;
     std::uniform_int_distribution<unsigned> any(first_port, last_port);
     for (int n = 0; n < attempts; ++n) {
-        const auto port = static_cast<std::uint16_t>(any(random));
-        if (is_free(port)) {
-            return port;
+        number_ = static_cast<std::uint16_t>(any(random));
+        claim_ = claim_port(number_);
+        if (claim_ && is_free(number_)) {
+            return;
         }
     }
     throw Error(ErrorCode::failed,
