@@ -84,9 +84,10 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
     add_compile_options(-fsigned-char -Wno-maybe-uninitialized -Wno-psabi)
 endif()
 
-# The program's files are compiled several at once, which takes less than half the time. So a name that a file has for itself is that file's
+# The program's files are compiled many at once, which takes a fraction of the time. So a name that a file has for itself is that file's
 # alone within its folder.
 set(CMAKE_UNITY_BUILD ON)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 36)
 add_subdirectory(erlang_port)
 add_subdirectory(sidecar)
 set(CMAKE_UNITY_BUILD OFF)

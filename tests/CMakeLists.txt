@@ -1,11 +1,11 @@
-# Tests mirror the sources. Labels: unit (with sanitizers), optimized (unit tests that say more without), plugin (Erlang), integration (a real broker), server (a real server of S3).
+# Tests mirror the sources. Labels: unit (with sanitizers), optimized (unit tests that say more without), plugin (Erlang), integration (a real broker), server (a real server of S3), script.
 include(watched_test.cmake)
 find_package(Catch2 2.13 REQUIRED)
 
 # Code of tests takes longer to optimize than to run.
 add_compile_options(-Og)
 set(CMAKE_UNITY_BUILD ON)
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 18)
 
 # For the few whose loops go over every byte. With sanitizers it would cost more than it wins.
 function(optimize target)
@@ -24,7 +24,7 @@ add_custom_target(unit_tests)
 #
 # A suite: one process that runs the cases of these files, but for those with the tag. NAME is also a target that builds it.
 #
-# The suites of a folder that have one label share an executable, FOLDER_LABEL, whose files are compiled a dozen at once. So each
+# The suites of a folder that have one label share an executable, FOLDER_LABEL, whose files are compiled together. So each
 # NAME_test.cpp keeps its names in a namespace NAME_cases.
 #
 # A unit test is built and run with sanitizers only. OPTIMIZED: in the release build, too, where it plays more rounds.

@@ -17,7 +17,7 @@ using std::chrono::microseconds;
 using LocalTime = std::chrono::local_time<microseconds>;
 
 // No moment is longer; and a regular expression is not to see what somebody pasted by mistake.
-constexpr std::size_t longest = 60;
+constexpr std::size_t longest_moment = 60;
 
 constexpr const char* how_to_write =
     "Write it as \"2026-12-18 14:05\", 14:05 (of today), \"yesterday 14:05\" or \"2 hours ago\"; "
@@ -156,7 +156,7 @@ std::optional<Timestamp> parse_clock(std::string_view text, Timestamp now) {
 }  // namespace
 
 Timestamp parse_moment(std::string_view text, Timestamp now) {
-    if (text.size() > longest) {
+    if (text.size() > longest_moment) {
         throw Error(ErrorCode::usage, "a moment has no more than 60 characters", how_to_write);
     }
     if (const auto ago = parse_ago(text)) {

@@ -15,7 +15,6 @@ namespace hot_backup {
 namespace {
 
 using Names = std::set<std::string>;
-using State = Neighbour::State;
 
 constexpr std::string_view cluster_file = "cluster_nodes.config";
 constexpr std::string_view restored_event = "restored";
@@ -111,7 +110,8 @@ std::optional<Timestamp> last_restore(const Repository& repository,
     return last;
 }
 
-std::vector<std::string> names_of(const std::vector<Neighbour>& neighbours, State state) {
+std::vector<std::string> names_of(const std::vector<Neighbour>& neighbours,
+                                  Neighbour::State state) {
     std::vector<std::string> names;
     for (const auto& neighbour : neighbours) {
         if (neighbour.state == state) {
@@ -152,7 +152,7 @@ std::string joined(const std::vector<std::string>& texts, std::string_view betwe
 void warn(const std::vector<Neighbour>& neighbours, Output& output) {
     std::vector<std::string> unknown;
     for (const auto& neighbour : neighbours) {
-        if (neighbour.state == State::unknown) {
+        if (neighbour.state == Neighbour::State::unknown) {
             unknown.push_back(printable(neighbour.node) + " (" + printable(neighbour.reason) + ")");
         }
     }
@@ -165,7 +165,7 @@ void warn(const std::vector<Neighbour>& neighbours, Output& output) {
             "back old messages and lose new ones; docs/restore.md, \"One node of a cluster is "
             "lost\"");
     }
-    const auto apart = names_of(neighbours, State::apart);
+    const auto apart = names_of(neighbours, Neighbour::State::apart);
     if (!apart.empty()) {
         output.warning(joined(apart, ", ") +
                        (apart.size() == 1 ? " runs by itself" : " run by themselves") +
@@ -201,7 +201,7 @@ std::vector<Neighbour> check_neighbours(const Repository& repository,
         question.no_cookie = error.what();
     }
     auto neighbours = ask_neighbours({others.begin(), others.end()}, question);
-    const auto running = names_of(neighbours, State::member);
+    const auto running = names_of(neighbours, Neighbour::State::member);
     if (!running.empty() && !arguments.cluster.beside) {
         refuse(running, nodes);
     }
@@ -220,7 +220,7 @@ OrderedJson to_json(const std::vector<Neighbour>& neighbours) {
     auto json = OrderedJson::array();
     for (const auto& neighbour : neighbours) {
         json.push_back({{"node", neighbour.node}, {"state", to_string(neighbour.state)}});
-        if (neighbour.state == State::unknown) {
+        if (neighbour.state == Neighbour::State::unknown) {
             json.back()["reason"] = neighbour.reason;
         }
     }

@@ -7,7 +7,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view digits = "0123456789";
+constexpr std::string_view decimal_digits = "0123456789";
 
 // A number and what comes behind it, in lower case.
 struct Quantity {
@@ -20,7 +20,7 @@ struct Quantity {
 
 // Takes the digits that the text begins with. Nothing when there are none, or more than `most`.
 std::optional<std::uint64_t> take_digits(std::string_view& text, std::size_t most) {
-    const auto count = std::min(text.find_first_not_of(digits), text.size());
+    const auto count = std::min(text.find_first_not_of(decimal_digits), text.size());
     if (count == 0 || count > most) {
         return std::nullopt;
     }

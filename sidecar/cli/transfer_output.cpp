@@ -9,10 +9,9 @@
 namespace hot_backup {
 namespace {
 
-using State = DefinitionFinding::State;
-
 // What is there already is not worth a line.
 void print_finding(const DefinitionFinding& finding, Output& output) {
+    using State = DefinitionFinding::State;
     static const std::map<State, std::pair<const char*, const char*>> words{
         {State::missing, {"missing", "to declare"}},
         {State::same, {"same", "there already"}},

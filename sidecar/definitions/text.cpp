@@ -10,13 +10,13 @@ constexpr std::string_view base64_alphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 constexpr std::size_t base64_line = 76;
 
-std::uint32_t byte_at(std::string_view bytes, std::size_t n) noexcept {
+std::uint32_t code_unit_at(std::string_view bytes, std::size_t n) noexcept {
     return static_cast<unsigned char>(bytes[n]);
 }
 
 // The length of the sequence at the start of `bytes` (never empty), or 0 when it is malformed.
 std::size_t sequence_length(std::string_view bytes) noexcept {
-    const auto lead = byte_at(bytes, 0);
+    const auto lead = code_unit_at(bytes, 0);
     if (lead < 0x80) {
         return 1;
     }
@@ -36,12 +36,12 @@ std::size_t sequence_length(std::string_view bytes) noexcept {
         low = lead == 0xF0 ? 0x90 : low;
         high = lead == 0xF4 ? 0x8F : high;
     }
-    if (length == 0 || bytes.size() < length || byte_at(bytes, 1) < low ||
-        byte_at(bytes, 1) > high) {
+    if (length == 0 || bytes.size() < length || code_unit_at(bytes, 1) < low ||
+        code_unit_at(bytes, 1) > high) {
         return 0;
     }
     for (std::size_t n = 2; n < length; ++n) {
-        if ((byte_at(bytes, n) & 0xC0U) != 0x80) {
+        if ((code_unit_at(bytes, n) & 0xC0U) != 0x80) {
             return 0;
         }
     }
@@ -81,9 +81,9 @@ std::string to_base64(std::string_view bytes) {
     text.reserve((bytes.size() + 2) / 3 * 4);
     for (std::size_t n = 0; n < bytes.size(); n += 3) {
         const auto left = bytes.size() - n;
-        const std::uint32_t group = byte_at(bytes, n) << 16U |
-                                    (left > 1 ? byte_at(bytes, n + 1) << 8U : 0U) |
-                                    (left > 2 ? byte_at(bytes, n + 2) : 0U);
+        const std::uint32_t group = code_unit_at(bytes, n) << 16U |
+                                    (left > 1 ? code_unit_at(bytes, n + 1) << 8U : 0U) |
+                                    (left > 2 ? code_unit_at(bytes, n + 2) : 0U);
         text += base64_alphabet[group >> 18U];
         text += base64_alphabet[group >> 12U & 63U];
         text += left > 1 ? base64_alphabet[group >> 6U & 63U] : '=';

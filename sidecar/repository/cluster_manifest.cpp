@@ -12,7 +12,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view format = "rabbitmq-hot-backup cluster";
+constexpr std::string_view cluster_format = "rabbitmq-hot-backup cluster";
 constexpr unsigned version = 1;
 
 // Writing. Keys appear in the order of docs/format.md.
@@ -284,7 +284,7 @@ void check(const ClusterManifest& manifest, std::string_view cluster_id) {
 
 ClusterManifest read_all(SealedTextReader& text, std::string_view cluster_id) {
     try {
-        const Fields first = parse_object(read_format_line(text, format, version));
+        const Fields first = parse_object(read_format_line(text, cluster_format, version));
         if (first.text("backup") != cluster_id) {
             throw BadField("it is the manifest of another cluster backup");
         }
@@ -327,7 +327,7 @@ void add_up(ClusterManifest& manifest) {
 std::string to_text(const ClusterManifest& manifest, std::string_view cluster_id) {
     std::string text;
     const auto add = [&](const OrderedJson& line) { text += to_line(line) + '\n'; };
-    add({{"format", format}, {"version", version}, {"backup", cluster_id}});
+    add({{"format", cluster_format}, {"version", version}, {"backup", cluster_id}});
     add({{"summary", to_json(manifest.summary)}});
     for (const ClusterPart& part : manifest.parts) {
         add({{"part", to_json(part)}});

@@ -22,7 +22,7 @@ namespace {
 constexpr RabbitmqVersion first_affected{3, 13, 0};
 constexpr RabbitmqVersion first_right{4, 1, 5};
 
-constexpr std::uint64_t length_size = 8;
+constexpr std::uint64_t length_bytes = 8;
 // A length, an identifier of 16 bytes, and the mark at the end: no message is shorter.
 constexpr std::uint64_t smallest_message = 25;
 // So many lengths of padding are tried in one pass.
@@ -47,7 +47,7 @@ std::bitset<window> harmful(std::string_view content, std::uint64_t first) {
             continue;
         }
         const std::uint64_t message_end = at + size;
-        for (std::uint64_t more = 1; more <= length_size; ++more) {
+        for (std::uint64_t more = 1; more <= length_bytes; ++more) {
             const std::uint64_t file_size = message_end + more;
             if (file_size >= content.size() + first &&
                 file_size < content.size() + first + window) {

@@ -10,7 +10,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr const char* hint = "Install program and plugin of the same release together.";
+constexpr const char* installation_hint =
+    "Install program and plugin of the same release together.";
 
 Path own_directory() {
     std::error_code error;
@@ -20,7 +21,7 @@ Path own_directory() {
 [[noreturn]] void fail(const std::string& what) {
     throw Error(ErrorCode::failed,
                 what + " is not where it belongs to the program in " + own_directory().string(),
-                hint);
+                installation_hint);
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ constexpr int frame_size = 128 * 1024;
 constexpr std::uint16_t prefetch = 2000;
 constexpr std::uint64_t acknowledge_every = 500;
 // How long a queue may give nothing although it has messages.
-constexpr auto stall = 60s;
+constexpr auto source_stall = 60s;
 // How long one step of the way to a consumer may take: shorter than what a node waits for the ticks
 // of a connection that stands idle meanwhile. And how long all attempts together: a broker that was
 // just booted, on a busy machine, may need some.
@@ -255,7 +255,7 @@ void QueueReader::read_content(Message& message) {
 }
 
 QueueReader::Frame QueueReader::wait_for_frame() {
-    const auto deadline = Clock::now() + stall;
+    const auto deadline = Clock::now() + source_stall;
     for (;;) {
         Frame frame{};
         const timeval moment{0, 100'000};

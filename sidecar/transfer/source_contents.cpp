@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 // How long the queues of a broker that was just booted may take to serve, and one to say what it
 // has.
 constexpr auto serving_time = 2min;
-constexpr auto answer_time = 10s;
+constexpr auto inventory_time = 10s;
 
 // Looks at the queues of a source once.
 class SourceInventory {
@@ -27,7 +27,7 @@ public:
             names_.push_back(node.broker.identity().node);
         }
         for (const auto& node : source) {
-            node.broker.stream_inventory(answer_time,
+            node.broker.stream_inventory(inventory_time,
                                          [&](const ServedQueue& queue) { add(node, queue); });
         }
     }
