@@ -1,8 +1,11 @@
 #include "tests/capture/mutator_process.hpp"
 
 #include "erlang_port/error.hpp"
+#include "sidecar/repository/descriptor.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
+
+#include <sys/wait.h>
 
 #include <chrono>
 #include <csignal>
@@ -22,14 +25,6 @@ std::filesystem::path make_place(const std::filesystem::path& parent, std::uint6
     auto place = parent / std::to_string(seed);
     std::filesystem::create_directories(place);
     return place;
-}
-
-// The state of a thread by its line in /proc: the letter after the name, which may have any
-// character in it.
-char state_of(const std::filesystem::path& task) {
-    const std::string line = harness::read_file(task / "stat");
-    const std::size_t name_end = line.rfind(')');
-    return name_end == std::string::npos || name_end + 2 >= line.size() ? '?' : line[name_end + 2];
 }
 
 }  // namespace
@@ -63,19 +58,8 @@ void MutatorProcess::wait_for_mutations(std::uint64_t number) {
             check_alive();
             throw Error(ErrorCode::failed, "the mutator makes no mutations");
         }
-        std::this_thread::sleep_for(std::chrono::microseconds(20));
+        std::this_thread::sleep_for(std::chrono::microseconds(100));
     }
-}
-
-bool MutatorProcess::is_stopped() const {
-    const std::filesystem::path tasks =
-        std::filesystem::path("/proc") / std::to_string(process_.pid()) / "task";
-    for (const auto& task : std::filesystem::directory_iterator(tasks)) {
-        if (state_of(task.path()) != 'T') {
-            return false;
-        }
-    }
-    return true;
 }
 
 void MutatorProcess::stop() {
@@ -83,14 +67,13 @@ void MutatorProcess::stop() {
         return;
     }
     process_.signal(SIGSTOP);
-    const auto deadline = Clock::now() + patience;
-    while (!is_stopped()) {
-        if (Clock::now() > deadline) {
-            check_alive();
-            throw Error(ErrorCode::failed, "the mutator does not stop");
-        }
-        std::this_thread::yield();
-    }
+    // Returns once its last thread has stopped.
+    siginfo_t state{};
+    hot_backup::retry([&] {
+        return ::waitid(P_PID, static_cast<id_t>(process_.pid()), &state,
+                        WSTOPPED | WEXITED | WNOWAIT);
+    });
+    check_alive();
     stopped_ = true;
 }
 

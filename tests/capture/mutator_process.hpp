@@ -32,7 +32,6 @@ public:
     mutator::BehaviourCounts counts() const;
 
 private:
-    bool is_stopped() const;
     void check_alive();
 
     std::filesystem::path place_;

@@ -18,7 +18,7 @@ case $* in
         cd /var/lib/rabbitmq || exit
         : > /tmp/node.log
         setsid setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups env -i PATH="$PATH" LC_ALL=C.UTF-8 HOME=/var/lib/rabbitmq \
-            RABBITMQ_SCHEDULER_BIND_TYPE=u \
+            RABBITMQ_SCHEDULER_BIND_TYPE=u ERL_AFLAGS="${ERL_AFLAGS:-}" \
             /usr/lib/rabbitmq/bin/rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
         await_node
         exit ;;

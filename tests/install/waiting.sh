@@ -13,6 +13,7 @@ await() {  # DESCRIPTION COMMAND...
     fail "$what"
 }
 
+# shellcheck disable=SC2120 # few callers have options
 await_node() {  # [OPTION OF RABBITMQCTL...]
     # Asking rabbitmqctl again and again would cost more than the boot.
     await "the node does not listen" is_listening

@@ -21,7 +21,7 @@ project=$(cd "$(dirname "$0")/../.." && pwd -P)
 matrix=$project/tests/matrix
 build=$project/build/release
 export LC_ALL=C.UTF-8
-jobs=$(nproc)
+jobs=$(($(nproc) * 5 / 2))
 failed=
 
 carried=

@@ -5,8 +5,8 @@ target_link_libraries(schedule_support PUBLIC integration_support)
 function(add_schedule_test name)
     add_hot_backup_test(schedule.${name}
         LABEL integration
-        # They wait for the next minutes, and a quiet machine needs four.
-        TIMEOUT 600
+        # They wait for the clock, up to four minutes. The long limit lets them begin early.
+        TIMEOUT 1200
         SOURCES ${ARGN}
         LIBRARIES schedule_support)
 endfunction()
