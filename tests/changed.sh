@@ -1,46 +1,77 @@
 #!/bin/sh
-# Prints a regular expression for the tests that a change can touch, by folder: of what is not committed, and of all commits that the
-# branch it will go to does not have (its upstream; else main). With --files, the changed files that exist instead.
+# Prints a regular expression for the tests that a change can touch, by folder.
+#
+#   sh tests/changed.sh           of all that is not yet in the branch's upstream (else in main), committed or not
+#   sh tests/changed.sh --files   the changed files that exist, instead
+#   sh tests/changed.sh PATH...   of these files
+#
+# It names the nearest suites, for some minutes. Only the whole run proves a change.
 set -eu
 cd "$(dirname "$0")/.."
 
-base=$(git merge-base HEAD '@{upstream}' 2> /dev/null || git merge-base HEAD main 2> /dev/null || git rev-parse HEAD)
-files=$({ git diff --name-only "$base"; git ls-files --others --exclude-standard; } | sort -u)
-if [ "${1:-}" = --files ]; then
-    echo "$files" | while read -r file; do [ ! -e "$file" ] || echo "$file"; done
-    exit
-fi
-echo "$files" | while read -r file; do
-    case $file in
-        erlang_port/*) echo 'erlang_port|engine|integration\.(backup|session)' ;;
-        sidecar/repository/*) echo 'repository|engine|cli' ;;
+changed_files() {
+    base=$(git merge-base HEAD '@{upstream}' 2> /dev/null || git merge-base HEAD main 2> /dev/null || git rev-parse HEAD)
+    { git diff --name-only --no-renames "$base"; git ls-files --others --exclude-standard; } | sort -u
+}
+
+# suite_of FILE: the suite that has the cases of NAME_test.cpp, where it has that name too; else all of the folder.
+suite_of() {
+    folder=${1#tests/} name=${1##*/}
+    folder=${folder%%/*} name=${name%_test.cpp}
+    if grep -Eq "_test\((${folder}[.])?$name( |\)|\$)" "tests/$folder/CMakeLists.txt" 2> /dev/null; then
+        echo "${folder}[.]$name\$"
+    else
+        echo "$folder"
+    fi
+}
+
+tests_of() {
+    case $1 in
+        LICENSE | .gitignore | .clang-format | tests/lint.sh | docs/images/*) ;;
+        tests/bench/* | tests/matrix/*) ;; # run by hand
+        erlang_port/*) echo erlang_port engine 'integration[.](backup|session)' ;;
+        sidecar/repository/*) echo repository engine cli ;;
         sidecar/object_store/*) echo object_store ;;
         sidecar/storage/*) echo storage ;;
-        sidecar/capture/*) echo 'capture|engine|integration\.backup' ;;
-        sidecar/definitions/*) echo 'definitions|cli\.show' ;;
-        sidecar/engine/*) echo 'engine|integration\.(backup|consistency)' ;;
+        sidecar/capture/*) echo capture engine 'integration[.]backup' ;;
+        sidecar/definitions/*) echo definitions 'cli[.]show' ;;
+        sidecar/engine/*) echo engine 'integration[.](backup|consistency)' ;;
         sidecar/restore/*) echo restore ;;
-        sidecar/sandbox/*) echo 'sandbox\.(parts|drill)' ;;
-        sidecar/transfer/*) echo 'transfer\.(parts|messages)' ;;
-        sidecar/cli/*) echo 'cli|integration\.backup' ;;
-        sidecar/debian/*) echo install ;;
-        plugin/src/schedule/* | plugin/src/monitoring/*) echo 'plugin|schedule' ;;
-        plugin/src/rename/*) echo 'plugin|sandbox\.renaming' ;;
-        plugin/src/* | plugin/native/*) echo 'plugin|integration\.(backup|cluster)$' ;;
-        plugin/management/*) echo 'plugin|management\.(api|openapi)' ;;
-        plugin/cli/*) echo 'plugin\.xref|management\.commands' ;;
-        plugin/page/*) echo 'ui\.(packages|compiler|page|messages)' ;;
-        plugin/*) echo 'plugin|install\.layout' ;;
-        tests/ui/*) echo 'ui\.(packages|compiler|page|trouble)' ;;
-        tests/harness/* | tests/CMakeLists.txt) echo 'harness|integration\.backup' ;;
-        tests/integration/cluster*) echo 'integration\.cluster' ;;
-        tests/integration/*) echo 'integration\.(backup|conflict|consistency|session)' ;;
-        tests/quickstart.sh | tests/tools/shop.sh) echo 'install\.quickstart' ;;
-        tests/*/*) file=${file#tests/}; echo "${file%%/*}" ;;
-        docs/openapi.json) echo 'management\.openapi' ;;
-        docs/examples/docker/*) echo 'install\.container' ;;
-        docs/examples/kubernetes/*) echo 'install\.kubernetes' ;;
-        docs/examples/* | docs/monitoring/*) echo 'schedule\.(settings|metrics)' ;;
-        CMake*) echo 'harness|plugin|integration\.backup' ;;
+        sidecar/sandbox/*) echo 'sandbox[.](parts|drill)' ;;
+        sidecar/transfer/*) echo 'transfer[.](parts|messages)' ;;
+        sidecar/debian/* | docs/man/*) echo 'install[.](layout|package)' ;;
+        sidecar/*) echo cli 'integration[.]backup' ;;
+        plugin/src/schedule/* | plugin/src/monitoring/*) echo plugin 'schedule[.](runs|copies|settings|metrics)' ;;
+        plugin/src/rename/*) echo plugin 'sandbox[.]renaming' ;;
+        plugin/src/delivery/*) echo plugin 'transfer[.]messages' ;;
+        plugin/src/* | plugin/native/*) echo plugin 'integration[.](backup|cluster)$' ;;
+        plugin/management/*) echo plugin 'management[.](api|openapi)' ;;
+        plugin/cli/*) echo 'plugin[.](xref|dialyzer|layers)' 'management[.]commands' ;;
+        plugin/page/*) echo 'ui[.](packages|compiler|page|messages)' ;;
+        plugin/archive.sh | docs/examples/docker/*) echo 'install[.]container' ;;
+        plugin/*) echo plugin 'install[.]layout' ;;
+        tests/ui/*.test.js) name=${1##*/}; printf 'ui[.](packages|%s)$\n' "${name%.test.js}" ;;
+        tests/ui/*) echo 'ui[.](packages|compiler|page|trouble)' ;;
+        tests/protocol/*) echo 'plugin[.]protocol' 'erlang_port[.]messages' ;;
+        tests/quickstart.sh | tests/tools/shop.sh) echo 'install[.]quickstart' ;;
+        tests/changed.sh | tests/tools/changed.sh) echo 'tools[.]changed' ;;
+        tests/harness/*) echo harness 'integration[.]backup' ;;
+        tests/*/*_test.cpp) suite_of "$1" ;;
+        tests/*/*) folder=${1#tests/}; echo "${folder%%/*}" ;;
+        docs/openapi.json) echo 'management[.]openapi' ;;
+        docs/examples/kubernetes/*) echo 'install[.]kubernetes' ;;
+        docs/examples/*) echo 'install[.](layout|package)' ;;
+        docs/grafana/* | docs/prometheus-alerts.yml) echo 'schedule[.]metrics' ;;
+        docs/monitoring.md) echo 'schedule[.]metrics' 'install[.]documents' ;;
+        docs/restore.md) echo 'restore[.]beside_cluster' 'install[.]documents' ;;
+        *.md) echo 'install[.]documents' ;;
+        *) echo harness 'plugin[.]xref' 'integration[.]backup' ;;
     esac
-done | sort -u | paste -sd '|' | sed 's/..*/^(&)/'
+}
+
+if [ "${1:-}" = --files ]; then
+    changed_files | while read -r file; do [ ! -e "$file" ] || echo "$file"; done
+    exit
+fi
+if [ $# -eq 0 ]; then changed_files; else printf '%s\n' "$@"; fi |
+    while read -r file; do tests_of "$file"; done | tr ' ' '\n' | sort -u | paste -sd '|' | sed 's/..*/^(&)/'

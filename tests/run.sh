@@ -44,11 +44,6 @@ if [ "$matrix" = yes ]; then
     cmake --build --preset release -j "$processors" --target all tests/all
     exec sh tests/matrix/run.sh ${filter:+-R "$filter"}
 fi
-if [ "$changed" = yes ]; then
-    filter=$(sh tests/changed.sh)
-    [ -n "$filter" ] || { echo "Nothing changed that a test could notice."; exit 0; }
-    echo "Tests that the change can touch: $filter"
-fi
 sh tests/packages.sh
 
 # took STEP: says how long it is since the step before.
@@ -64,7 +59,7 @@ target_of() {
     case $1 in
         plugin.*) echo hot_backup_plugin_tests ;;
         ui.*) echo throwaway_broker ;;
-        install.*) echo all ;;
+        install.* | restore.other_host | tools.changed) echo all ;;
         *) echo "$1" ;;
     esac
 }
@@ -86,7 +81,7 @@ run_tests() {
     cmake --build --preset "$preset" -j "$processors" --target $targets
     took "the $preset build"
     # Tests wait for a good part of their time.
-    ctest --test-dir "build/$preset" -j $((processors * 2)) --output-on-failure --no-tests=error "$@" || {
+    ctest --test-dir "build/$preset" -j $((processors * 5 / 2)) --output-on-failure --no-tests=error "$@" || {
         code=$?
         sh tests/failures.sh "build/$preset"
         return "$code"
@@ -96,6 +91,9 @@ run_tests() {
 
 if [ "$changed" = yes ]; then
     sh tests/changed.sh --files | xargs -r sh tests/lint.sh
+    filter=$(sh tests/changed.sh)
+    [ -n "$filter" ] || { echo "Nothing changed that a test could notice."; exit 0; }
+    echo "Tests that the change can touch: $filter"
 elif [ -z "$filter" ]; then
     sh tests/lint.sh
     took "the linters"

@@ -11,3 +11,4 @@ add_dependencies(throwaway_broker rabbitmq-hot-backup hot_backup_plugin)
 
 add_hot_backup_test(tools.topology LABEL integration SOURCES tools_test.cpp LIBRARIES test_tools)
 add_hot_backup_test(tools.image LABEL unit SOURCES ra_log_test.cpp image_test.cpp LIBRARIES test_tools)
+add_watched_test(tools.changed script 300 sh ${CMAKE_CURRENT_SOURCE_DIR}/changed.sh ${CMAKE_BINARY_DIR})
