@@ -5,19 +5,33 @@
 
 -import(hot_backup_harness, [ask/3, attach/0, stand_in/1, unload/1]).
 
+-export([init/1]).
+
 inventory_test_() ->
     {foreach,
-     fun() -> {hot_backup_harness:start_plugin(#{}), stand_in(rabbitmq())} end,
+     fun() ->
+             {ok, _} = supervisor:start_link({local, osiris_server_sup}, ?MODULE, []),
+             {hot_backup_harness:start_plugin(#{}), stand_in(rabbitmq())}
+     end,
      fun({Plugin, Modules}) ->
+             ok = gen_server:stop(osiris_server_sup),
              unload(Modules),
              hot_backup_harness:stop_plugin(Plugin)
      end,
      [{timeout, 60, Test} ||
          Test <- [{"numbers", fun queues_say_what_they_hold/0},
                   {"down", fun queues_that_do_not_serve_say_why/0},
+                  {"starting", fun a_stream_that_reads_its_log_is_not_empty/0},
                   {"silent", fun a_silent_queue_costs_its_time_once/0},
                   {"many", fun many_queues_are_asked/0},
                   {"arguments", fun arguments_are_checked/0}]]}.
+
+%% The replicas of streams. Osiris names them by lists, and later releases by binaries.
+init([]) ->
+    Starting = fun() -> {ok, spawn_link(fun() -> receive never -> ok end end)} end,
+    {ok, {#{}, [#{id => "stream", start => {gen_event, start_link, []}},
+                #{id => <<"empty stream">>, start => {gen_event, start_link, []}},
+                #{id => "starting", start => {erlang, apply, [Starting, []]}}]}}.
 
 %% Queues are `{q, Name, Type, State, What}`: what RabbitMQ's modules say of them.
 rabbitmq() ->
@@ -50,6 +64,8 @@ rabbitmq() ->
      {osiris_counters,
       ["overview() -> #{{osiris_writer, {resource, <<\"/\">>, queue, <<\"stream\">>}} =>"
        "                    #{first_offset => 5, offset => 14},"
+       "                {osiris_writer, {resource, <<\"/\">>, queue, <<\"starting\">>}} =>"
+       "                    #{first_offset => 0, offset => -1},"
        "                {osiris_writer, {resource, <<\"/\">>, queue, <<\"empty stream\">>}} =>"
        "                    #{first_offset => 0, offset => -1}}."]}].
 
@@ -86,6 +102,10 @@ queues_that_do_not_serve_say_why() ->
                   {<<"dead quorum">>, <<"down">>}, {<<"lost">>, <<"down">>},
                   {<<"minority">>, <<"no_leader">>}, {<<"no writer">>, <<"down">>}],
                  States).
+
+a_stream_that_reads_its_log_is_not_empty() ->
+    [#{state := State}] = inventory([{q, <<"starting">>, rabbit_stream_queue, live, none}], 100),
+    ?assertNotEqual(<<"running">>, State).
 
 a_silent_queue_costs_its_time_once() ->
     Before = erlang:monotonic_time(millisecond),

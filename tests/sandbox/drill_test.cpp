@@ -131,6 +131,7 @@ TEST_CASE("a sandbox listens on the loopback interface only and connects to nobo
         }
         return !program.running();
     });
+    INFO(program.output());
     CHECK(program.wait().exit_code == 0);
     CHECK(most_listeners == 2);  // AMQP and other nodes
 }

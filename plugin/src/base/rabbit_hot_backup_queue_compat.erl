@@ -62,7 +62,7 @@ numbers(Durable, Timeout) ->
         {ok, Queue} ->
             case {amqqueue:get_state(Queue), type(Queue)} of
                 {live, <<"quorum">>} -> settled_quorum(Queue, Timeout);
-                {live, <<"stream">>} -> stream(Queue);
+                {live, <<"stream">>} -> stream(Queue, Timeout);
                 {live, _} -> classic(Queue);
                 {State, _} -> #{state => atom_to_binary(State)}
             end;
@@ -138,16 +138,26 @@ settled_quorum(Queue, Timeout) ->
 count(Machine) ->
     {rabbit_fifo:query_messages_ready(Machine), rabbit_fifo:query_messages_checked_out(Machine)}.
 
--spec stream(term()) -> numbers().
-%% The replica's counters are there as long as it runs.
-stream(Queue) ->
-    #{name := Directory} = amqqueue:get_type_state(Queue),
-    Known = #{directory => unicode:characters_to_binary(Directory)},
-    case maps:find(name(Queue), rabbit_hot_backup_compat:stream_replicas()) of
+-spec stream(term(), timeout()) -> numbers().
+stream(Queue, Timeout) ->
+    #{name := Name} = amqqueue:get_type_state(Queue),
+    Directory = unicode:characters_to_binary(Name),
+    Known = #{directory => Directory},
+    case has_read_log(Directory, Timeout)
+        andalso maps:find(name(Queue), rabbit_hot_backup_compat:stream_replicas()) of
         {ok, {First, Last}} when First >= 0, Last >= First ->
             Known#{state => <<"running">>, first_offset => First, last_offset => Last};
         {ok, _} ->
             Known#{state => <<"running">>};
-        error ->
+        _ ->
             Known#{state => <<"down">>}
     end.
+
+-spec has_read_log(Directory :: binary(), timeout()) -> boolean().
+%% A stream's replica has counters from its start, and they say "empty" until it has read its log.
+%% It answers no message before that.
+has_read_log(Directory, Timeout) ->
+    lists:any(fun({Name, Replica, _, _}) ->
+                      unicode:characters_to_binary(Name) =:= Directory
+                          andalso element(1, sys:statistics(Replica, get, Timeout)) =:= ok
+              end, supervisor:which_children(osiris_server_sup)).
