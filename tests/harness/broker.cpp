@@ -246,6 +246,10 @@ void Broker::wait_until_serving() {
     });
     // The listener comes before the last boot steps.
     call("rabbit", "await_startup", {}, 60s);
+    // The VM ends if RabbitMQ is stopped before its boot has noticed that it is ready.
+    wait_for("the end of the boot", 60s, [this] {
+        return call("erlang", "whereis", {erlang::atom("rabbit_boot")}).is_atom("undefined");
+    });
 }
 
 void Broker::stop() {
