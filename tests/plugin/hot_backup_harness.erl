@@ -28,9 +28,15 @@ start_plugin(Settings) ->
     Defaults = #{port => maps:is_key(executable, Settings), stall_timeout => 60000,
                  repository => "/nowhere"},
     set(maps:merge(Defaults, Settings)),
+    _ = [start_table_of_root() || ets:whereis(rabbit_hot_backup_unseen) =:= undefined],
     {ok, Supervisor} = rabbit_hot_backup_sup:start_link(),
     unlink(Supervisor),
     Supervisor.
+
+%% In a broker the root supervisor owns this table. Here it stays until the VM ends.
+start_table_of_root() ->
+    _ = spawn(fun() -> ok = rabbit_hot_backup_unseen:new(), receive never -> ok end end),
+    eventually(fun() -> ets:info(rabbit_hot_backup_unseen, size) =:= 1 end).
 
 set(Settings) ->
     case application:load(rabbitmq_hot_backup) of
