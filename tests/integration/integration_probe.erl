@@ -4,7 +4,7 @@
 
 -export([ballast/2]).
 -export([start_writers/1, stop_writers/0]).
--export([watch_memory/0, peak_growth/0]).
+-export([memory_in_use/0, watch_memory/0, peak_growth/0]).
 -export([watch_pauses/0, longest_pause/0]).
 -export([kill_holder_when_held/0, holder_was_killed/0]).
 -export([held/0, leftovers/0]).
@@ -23,7 +23,10 @@ ballast(Records, Bytes) ->
     case rabbit_hot_backup_compat:metadata_store() of
         mnesia ->
             ok = table(integration_ballast),
-            fill(integration_ballast, [{N, Value} || N <- lists:seq(1, Records)]);
+            fill(integration_ballast, [{N, Value} || N <- lists:seq(1, Records)]),
+            %% Or Mnesia writes the table during the test, which takes up to 27 MB of memory.
+            dumped = mnesia:dump_log(),
+            ok;
         khepri ->
             %% Each change of the store waits for the disk.
             Many = lists:duplicate(100, Value),
@@ -100,10 +103,18 @@ transfer({FromTable, From}, {ToTable, To}) ->
 
 %% ---- Memory ----------------------------------------------------------------------------------
 
+%% Bytes, without garbage.
+-spec memory_in_use() -> non_neg_integer().
+memory_in_use() ->
+    lists:foreach(fun erlang:garbage_collect/1, processes()),
+    %% What one scheduler frees counts until the one that allocated it has taken it back.
+    _ = erts_debug:set_internal_state(available_internal_state, true),
+    ok = erts_debug:set_internal_state(wait, deallocations),
+    erlang:memory(total).
+
 -spec watch_memory() -> ok.
 watch_memory() ->
-    lists:foreach(fun erlang:garbage_collect/1, processes()),
-    Start = erlang:memory(total),
+    Start = memory_in_use(),
     register(integration_memory, spawn(fun() -> watch_memory(Start, Start) end)),
     ok.
 

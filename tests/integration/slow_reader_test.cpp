@@ -19,6 +19,9 @@ TEST_CASE("while a reader stands still the broker declares queues and keeps its 
     session.begin_checkpoint();
 
     constexpr int queues = 20;
+    const auto in_use = [&] { return probe(broker, "memory_in_use").as_unsigned().value(); };
+    const auto before = in_use();
+    std::uint64_t standing = 0;
     probe(broker, "watch_memory");
     unsigned messages = 0;
     const auto counts = session.stream_checkpoint([&](std::string_view) {
@@ -30,6 +33,7 @@ TEST_CASE("while a reader stands still the broker declares queues and keeps its 
         for (int n = 0; n < queues; ++n) {
             client.declare_queue("while it stands still " + std::to_string(n));
         }
+        standing = in_use();
     });
     const auto growth = probe(broker, "peak_growth").as_unsigned().value();
     session.end_checkpoint();
@@ -40,7 +44,10 @@ TEST_CASE("while a reader stands still the broker declares queues and keeps its 
     // The window, the batches in hand and the queues themselves; of Khepri, a copy of the store,
     // too.
     const bool copied = metadata_store(broker) == "khepri";
-    CHECK(growth < (copied ? ballast_bytes : ballast_bytes / 4));
+    CHECK(standing < before + (copied ? ballast_bytes : ballast_bytes / 4));
+    // The peak also counts batches that are freed, but that a scheduler has yet to take back: up to
+    // 6 MB on a busy machine.
+    CHECK(growth < (copied ? ballast_bytes : ballast_bytes / 2));
     AmqpClient client(broker.amqp_port());
     for (int n = 0; n < queues; ++n) {
         client.delete_queue("while it stands still " + std::to_string(n));
