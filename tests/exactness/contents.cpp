@@ -33,6 +33,8 @@ void wait_for_returns(const harness::Broker& broker, const QueueName& queue) {
 std::vector<std::optional<std::uint64_t>> take_all(const harness::Broker& broker,
                                                    const QueueName& queue, bool is_stream) {
     AmqpClient client(broker.amqp_port(), queue.vhost);
+    // In an image that is not exact a queue may crash again and again, and confirm nothing.
+    client.set_patience(30s);
     client.publish("", queue.name, last_message);
     if (is_stream) {
         client.consume(queue.name, 1000,

@@ -193,19 +193,19 @@ Delivery read_delivery(amqp_connection_state_t state, const amqp_basic_deliver_t
     return delivery;
 }
 
-// Nothing when the time is over; without a limit it waits for ever.
-std::optional<Event> read_event(amqp_connection_state_t state, const timeval* limit) {
+// Nothing when the time is over.
+std::optional<Event> read_event(amqp_connection_state_t state, const timeval& limit) {
     amqp_maybe_release_buffers(state);
     // librabbitmq spins through the last millisecond of each wait.
-    if (limit != nullptr && amqp_frames_enqueued(state) == 0 && amqp_data_in_buffer(state) == 0) {
+    if (amqp_frames_enqueued(state) == 0 && amqp_data_in_buffer(state) == 0) {
         pollfd socket{amqp_get_sockfd(state), POLLIN, 0};
-        const timespec time{limit->tv_sec, limit->tv_usec * 1000};
+        const timespec time{limit.tv_sec, limit.tv_usec * 1000};
         if (::ppoll(&socket, 1, &time, nullptr) == 0) {
             return std::nullopt;
         }
     }
     amqp_frame_t frame{};
-    const int status = amqp_simple_wait_frame_noblock(state, &frame, limit);
+    const int status = amqp_simple_wait_frame_noblock(state, &frame, &limit);
     if (status == AMQP_STATUS_TIMEOUT) {
         return std::nullopt;
     }
@@ -242,11 +242,23 @@ AmqpClient::AmqpClient(std::uint16_t port, const std::string& vhost, const std::
                      user.c_str(), password.c_str()),
           "log in to vhost " + vhost);
     connection_->logged_in = true;
+    set_patience(std::chrono::minutes(2));
     amqp_channel_open(connection_->state, channel);
     check(amqp_get_rpc_reply(connection_->state), "open a channel");
 }
 
 AmqpClient::~AmqpClient() = default;
+
+void AmqpClient::set_patience(std::chrono::milliseconds patience) {
+    patience_ = patience;
+    const timeval limit = timeval_of(patience);
+    check(amqp_set_rpc_timeout(connection_->state, &limit), "set a time limit");
+}
+
+void AmqpClient::send_without_waiting() {
+    without_waiting_ = true;
+    set_patience(std::chrono::hours(1));
+}
 
 void AmqpClient::call(std::uint32_t method, void* decoded, std::uint32_t answer) {
     if (without_waiting_) {
@@ -335,8 +347,10 @@ void AmqpClient::sync() {
 void AmqpClient::publish(const std::string& exchange, const std::string& routing_key,
                          const std::string& body) {
     send(exchange, routing_key, body);
-    const std::optional<Event> event = read_event(connection_->state, nullptr);
-    if (const auto* confirm = std::get_if<Confirm>(&*event); confirm == nullptr) {
+    const std::optional<Event> event = next_event(patience_);
+    if (!event) {
+        fail("publish to " + exchange, "no confirm came in time");
+    } else if (const auto* confirm = std::get_if<Confirm>(&*event); confirm == nullptr) {
         fail("publish to " + exchange, "a delivery came in the place of the confirm");
     } else if (confirm->refused) {
         fail("publish to " + exchange, "refused");
@@ -423,8 +437,7 @@ std::optional<Delivery> AmqpClient::next_delivery(std::chrono::milliseconds time
 }
 
 std::optional<Event> AmqpClient::next_event(std::chrono::milliseconds timeout) {
-    const timeval limit = timeval_of(timeout);
-    return read_event(connection_->state, &limit);
+    return read_event(connection_->state, timeval_of(timeout));
 }
 
 void AmqpClient::acknowledge(std::uint64_t tag) {

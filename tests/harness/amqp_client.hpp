@@ -111,9 +111,13 @@ public:
     void delete_queue(const std::string& name);
     void delete_exchange(const std::string& name);
 
+    // How long the broker may take to answer or confirm: two minutes at first. Then Error is
+    // thrown.
+    void set_patience(std::chrono::milliseconds patience);
+
     // From now on declarations and bindings do not wait for an answer: for many of them. sync()
-    // waits for all so far and throws if the broker refused one.
-    void send_without_waiting() { without_waiting_ = true; }
+    // waits for all so far, up to an hour, and throws if the broker refused one.
+    void send_without_waiting();
     void sync();
 
     // Publishes a persistent message and waits for the broker's confirm.
@@ -139,6 +143,7 @@ private:
     void call(std::uint32_t method, void* decoded, std::uint32_t answer);
 
     std::unique_ptr<Connection> connection_;
+    std::chrono::milliseconds patience_{};
     bool without_waiting_ = false;
     bool confirms_ = false;
     std::uint64_t published_ = 0;

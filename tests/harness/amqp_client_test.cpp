@@ -101,4 +101,21 @@ TEST_CASE("what the broker refuses is an error") {
     }
 }
 
+TEST_CASE("a queue that stands still is an error, not a test that hangs") {
+    AmqpClient client(plain_broker().amqp_port());
+    client.declare_queue("still");
+    const auto tell = [](const std::string& what) {
+        plain_broker().eval(
+            "{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"still\">>)), "
+            "sys:" +
+            what + "(amqqueue:get_pid(Q)).");
+    };
+    client.publish("", "still", "confirmed");
+    tell("suspend");
+    client.set_patience(200ms);
+    CHECK_THROWS_WITH(client.publish("", "still", "one"), Catch::Contains("no confirm"));
+    CHECK_THROWS_WITH(client.get("still"), Catch::Contains("timed out"));
+    tell("resume");
+}
+
 }  // namespace amqp_client_cases
