@@ -1,6 +1,7 @@
 #include "tests/exactness/load.hpp"
 
 #include "erlang_port/error.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"
 
@@ -77,8 +78,9 @@ Load::Load(std::vector<const harness::Broker*> nodes, const LoadOptions& options
                  {{vhost, "3 classic"}, kept_queue()}},
       surroundings_{std::move(nodes), ledger_, gate_, last_id_} {
     if (harness::tested_version() < hot_backup::RabbitmqVersion{4, 0, 0}) {
-        surroundings_.brokers.front()->rabbitmqctl(
-            {"set_policy", "mirrored", "^" + slow_queue.name + "$", R"({"ha-mode":"all"})"});
+        harness::set_policy(*surroundings_.brokers.front(), {.name = "mirrored",
+                                                             .pattern = "^" + slow_queue.name + "$",
+                                                             .definition = R"({"ha-mode":"all"})"});
     }
     declare_queues(surroundings_);
     start_pipelines(options);

@@ -10,6 +10,7 @@ target_compile_definitions(test_paths PRIVATE
     SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}" BUILD_DIRECTORY="${PROJECT_BINARY_DIR}")
 
 add_library(test_harness STATIC
+    administration.cpp
     amqp_client.cpp
     broker.cpp
     cli.cpp

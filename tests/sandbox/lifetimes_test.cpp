@@ -1,6 +1,7 @@
 // What had little of its lifetime left at the instant of a backup is still there in a sandbox,
 // which takes longer to boot.
 #include "sidecar/repository/timestamp.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
@@ -45,8 +46,8 @@ Load declare(const Broker& broker, AmqpClient& consumer) {
             load.messages[queue + type] = messages;
         }
     }
-    broker.rabbitmqctl(
-        {"set_policy", "--apply-to", "queues", "short", "^unused", "{\"expires\":1}"});
+    harness::set_policy(broker,
+                        {.name = "short", .pattern = "^unused", .definition = R"({"expires":1})"});
     wait_until_quiet(broker, load);
     return load;
 }

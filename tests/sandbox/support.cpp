@@ -3,6 +3,7 @@
 #include "erlang_port/error.hpp"
 #include "sidecar/repository/file_reader.hpp"
 #include "sidecar/sandbox/queue_differences.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"
 
@@ -120,9 +121,7 @@ void fill(AmqpClient& client, const std::string& queue, int count, const Publish
 }
 
 Load load_node(harness::Broker& broker, int lifetime_seconds) {
-    const TempDir files;
-    write_file(files / "definitions.json", definitions);
-    broker.rabbitmqctl({"import_definitions", files / "definitions.json"});
+    harness::import_definitions(broker, definitions);
     AmqpClient client(broker.amqp_port());
     declare(client);
     Load load;

@@ -1,5 +1,7 @@
 #include "tests/tools/topology.hpp"
 
+#include "tests/harness/administration.hpp"
+
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -188,9 +190,7 @@ void declare_queues(std::uint16_t port, const std::string& vhost, std::size_t fi
 }  // namespace
 
 Topology make_topology(Broker& broker, const TopologySize& size) {
-    const harness::TempDir files;
-    harness::write_file(files / "definitions.json", definitions_of_operators().dump());
-    broker.rabbitmqctl({"import_definitions", files / "definitions.json"});
+    harness::import_definitions(broker, definitions_of_operators().dump());
 
     Topology topology{all_vhosts, {}};
     std::vector<std::future<void>> work;

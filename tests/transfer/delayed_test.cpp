@@ -1,5 +1,6 @@
 // Messages that wait in an exchange until they are due.
 #include "sidecar/transfer/message_properties.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -235,8 +236,7 @@ TEST_CASE("a target without the plugin is told which one it needs, and gets its 
 TEST_CASE("a vhost comes back from a backup with its delayed messages") {
     const Brokers brokers;
     const auto& broker = source_broker();
-    broker.rabbitmqctl({"add_vhost", "delays"});
-    broker.rabbitmqctl({"set_permissions", "-p", "delays", "guest", ".*", ".*", ".*"});
+    harness::add_vhost(broker, "delays");
     AmqpClient client(broker.amqp_port(), "delays");
     declare(client, "later", "orders");
     for (std::size_t n = 0; n < many; ++n) {

@@ -3,6 +3,7 @@
 #include "sidecar/engine/fields.hpp"
 #include "sidecar/transfer/delivery.hpp"
 #include "sidecar/transfer/queue_reader.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -278,11 +279,14 @@ TEST_CASE("a queue that rejects is one clear error, and nothing is lost or doubl
         const auto queue = "full." + type;
         const auto journal = directory.path() / "journal";
         fill(source_broker(), "/", queue, type, many);
-        target_broker().rabbitmqctl({"set_policy", "full", "^full", "--apply-to", "queues",
-                                     R"({"max-length":4000,"overflow":"reject-publish"})"});
+        const harness::Policy limit{
+            .name = "full",
+            .pattern = "^full",
+            .definition = R"({"max-length":4000,"overflow":"reject-publish"})"};
+        harness::set_policy(target_broker(), limit);
         CHECK_THROWS_WITH(transfer({"//" + queue}, {.journal = journal}),
                           Catch::Contains("rejected a message"));
-        target_broker().rabbitmqctl({"clear_policy", "full"});
+        harness::clear_policy(target_broker(), limit);
         fill(source_broker(), "/", queue, type, many);
         const auto done = transfer({"//" + queue}, {.journal = journal});
         CHECK(done.outcomes.at(0).earlier > 0);

@@ -1,4 +1,5 @@
 // Messages of every kind from one real broker into another.
+#include "tests/harness/administration.hpp"
 #include "tests/transfer/messages.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
@@ -103,14 +104,9 @@ TEST_CASE("chosen messages come alone, by their places and by a text") {
 
 TEST_CASE("what is missing is declared, vhosts too, and what exists is left alone") {
     const std::string vhost = "käse/brot";
-    for (auto* broker : {&source_broker(), &target_broker()}) {
-        if (broker == &source_broker()) {
-            broker->rabbitmqctl({"add_vhost", vhost});
-            broker->rabbitmqctl({"set_permissions", "-p", vhost, "guest", ".*", ".*", ".*"});
-            broker->rabbitmqctl(
-                {"set_policy", "-p", vhost, "limits", "^or", R"({"max-length":100000})"});
-        }
-    }
+    harness::add_vhost(source_broker(), vhost);
+    source_broker().rabbitmqctl(
+        {"set_policy", "-p", vhost, "limits", "^or", R"({"max-length":100000})"});
     AmqpClient source(source_broker().amqp_port(), vhost);
     source.declare_exchange("in", "topic");
     source.declare_exchange("middle", "fanout",
@@ -128,7 +124,7 @@ TEST_CASE("what is missing is declared, vhosts too, and what exists is left alon
     source.publish("in", "a.b", "hello");
 
     transfer({vhost + "/" + queue});
-    target_broker().rabbitmqctl({"set_permissions", "-p", vhost, "guest", ".*", ".*", ".*"});
+    harness::allow_guest(target_broker(), vhost);
     const auto messages = consume_all(target_broker(), vhost, queue);
     REQUIRE(messages.size() == 1);
     CHECK(messages[0].exchange == "in");
@@ -352,7 +348,7 @@ TEST_CASE("queues go into another vhost, with what belongs to them, or as quorum
     source.bind_queue("moved", "moving", "");
     const std::string vhost = "elsewhere";
     transfer({"//moved"}, {.to_vhost = vhost, .definitions = {.quorum = true}});
-    target_broker().rabbitmqctl({"set_permissions", "-p", vhost, "guest", ".*", ".*", ".*"});
+    harness::allow_guest(target_broker(), vhost);
     AmqpClient target(target_broker().amqp_port(), vhost);
     target.publish("moving", "", "new");
     const auto messages = consume_all(target_broker(), vhost, "moved");
@@ -365,10 +361,9 @@ TEST_CASE("queues go into another vhost, with what belongs to them, or as quorum
 
 TEST_CASE("users, permissions and parameters come when they are asked for") {
     const std::string vhost = "staffed";
-    source_broker().rabbitmqctl({"add_vhost", vhost});
+    harness::add_vhost(source_broker(), vhost);
     source_broker().rabbitmqctl({"add_user", "ann", "her password"});
     source_broker().rabbitmqctl({"set_permissions", "-p", vhost, "ann", "^a", "", ".*"});
-    source_broker().rabbitmqctl({"set_permissions", "-p", vhost, "guest", ".*", ".*", ".*"});
     source_broker().rabbitmqctl({"set_vhost_limits", "-p", vhost, R"({"max-connections":7})"});
     fill(source_broker(), vhost, "q", "classic", 3);
     transfer({vhost + "/q"},

@@ -1,0 +1,50 @@
+#include "tests/harness/administration.hpp"
+
+#include "erlang_port/error.hpp"
+
+namespace harness {
+namespace {
+
+void administer(const Broker& broker, const std::string& module, const std::string& function,
+                const std::vector<std::string>& texts) {
+    std::vector<erlang::Term> arguments;
+    for (const std::string& text : texts) {
+        arguments.push_back(erlang::binary(text));
+    }
+    const erlang::Term answer =
+        broker.call(module, function, std::move(arguments), std::chrono::minutes(2));
+    if (!answer.is_atom("ok")) {
+        throw hot_backup::Error(hot_backup::ErrorCode::failed,
+                                module + ":" + function + ": " + erlang::to_string(answer, 2000));
+    }
+}
+
+constexpr const char* acting_user = "tests";
+
+}  // namespace
+
+void add_vhost(const Broker& broker, const std::string& vhost) {
+    administer(broker, "rabbit_vhost", "add", {vhost, acting_user});
+    allow_guest(broker, vhost);
+}
+
+void allow_guest(const Broker& broker, const std::string& vhost) {
+    administer(broker, "rabbit_auth_backend_internal", "set_permissions",
+               {"guest", vhost, ".*", ".*", ".*", acting_user});
+}
+
+void set_policy(const Broker& broker, const Policy& policy) {
+    administer(
+        broker, "rabbit_policy", "parse_set",
+        {policy.vhost, policy.name, policy.pattern, policy.definition, "0", "queues", acting_user});
+}
+
+void clear_policy(const Broker& broker, const Policy& policy) {
+    administer(broker, "rabbit_policy", "delete", {policy.vhost, policy.name, acting_user});
+}
+
+void import_definitions(const Broker& broker, const std::string& json) {
+    administer(broker, "rabbit_definitions", "import_raw", {json});
+}
+
+}  // namespace harness

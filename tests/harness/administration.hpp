@@ -1,0 +1,28 @@
+// What tests set up in a broker, without the second that each start of rabbitmqctl takes. A test
+// of what an operator types runs the command itself. All throw Error when the broker refuses.
+#pragma once
+
+#include "tests/harness/broker.hpp"
+
+#include <string>
+
+namespace harness {
+
+// With all permissions for the user guest.
+void add_vhost(const Broker& broker, const std::string& vhost);
+void allow_guest(const Broker& broker, const std::string& vhost);
+
+struct Policy {
+    std::string vhost = "/";
+    std::string name;
+    std::string pattern;
+    std::string definition;  // JSON
+};
+
+// It applies to queues.
+void set_policy(const Broker& broker, const Policy& policy);
+void clear_policy(const Broker& broker, const Policy& policy);
+
+void import_definitions(const Broker& broker, const std::string& json);
+
+}  // namespace harness
