@@ -6,6 +6,7 @@
 #include <catch2/catch.hpp>
 
 #include <list>
+#include <optional>
 #include <set>
 
 namespace port_cases {
@@ -24,14 +25,12 @@ TEST_CASE("ports that are held are all different") {
 }
 
 TEST_CASE("a port on which somebody listens is left alone") {
-    std::uint16_t taken = 0;
-    {
-        const Port port;
-        taken = port.number();
-    }
+    std::optional<Port> claim(std::in_place);
+    const std::uint16_t taken = claim->number();
     CHECK_FALSE(accepts_connections(taken));
     const Process epmd("epmd", {"-port", std::to_string(taken), "-address", "127.0.0.1"});
     wait_for("epmd", 10s, [&] { return accepts_connections(taken); });
+    claim.reset();
     // Enough to meet it by chance, 19 times in 20.
     bool was_given = false;
     for (int n = 0; n < 36'000; ++n) {
