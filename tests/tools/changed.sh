@@ -13,12 +13,20 @@ find README.md CMakeLists.txt docs erlang_port plugin sidecar tests -type f |
     grep -Ev '^(docs/images/|tests/(bench/|matrix/|lint.sh))' |
     # One source file stands for the others in its folder.
     awk '{ key = $0 } !/_test[.]cpp$/ { sub(/[^\/]*[.](cpp|hpp|erl|ejs)$/, "", key) } !seen[key]++' > "$work/files"
+
+# ^(a|b[.](c|d)) as three lines: a, b[.]c and b[.]d.
+each_name() {
+    sed -E 's/^\^\((.*)\)$/\1/; :more
+        s/([^|(]*)\(([^|)]*)\|([^)]*)\)([^|]*)/\1\2\4|\1(\3)\4/; t more
+        s/[()]//g' | tr '|' '\n'
+}
+
 failed=0
 while read -r file; do
-    suites=$(sh tests/changed.sh "$file")
-    if [ -z "$suites" ] || ! grep -Eq "$suites" "$work/tests"; then
-        echo "FAILED: for $file there is no test that matches '$suites'"
-        failed=1
-    fi
+    sh tests/changed.sh "$file" | each_name > "$work/names"
+    grep -q . "$work/names" || { echo "FAILED: no test is named for $file"; failed=1; }
+    while read -r name; do
+        grep -Eq "^$name" "$work/tests" || { echo "FAILED: for $file there is no test that matches '$name'"; failed=1; }
+    done < "$work/names"
 done < "$work/files"
 exit "$failed"
