@@ -14,6 +14,9 @@ namespace erlang {
 
 using Clock = std::chrono::steady_clock;
 
+// The hint of an error when the broker does not answer as it should.
+constexpr const char* broker_hint = "Look at the load and the log of the broker.";
+
 class Channel {
 public:
     struct Received {

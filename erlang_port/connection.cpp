@@ -29,7 +29,6 @@ constexpr std::size_t max_open_requests = 64;
 // A request's deadline is cut to this, so that no number overflows the clock.
 constexpr std::uint64_t longest_patience = std::chrono::milliseconds(24h).count();
 
-constexpr const char* broker_hint = "Look at the load and the log of the broker.";
 constexpr const char* release_hint =
     "Check that the plugin and this program come from the same release.";
 

@@ -37,7 +37,6 @@ enum class Operation : std::uint64_t {
 
 constexpr char pass_through = 'p';
 constexpr std::chrono::milliseconds interrupt_interval(100);
-constexpr const char* unanswered_hint = "Look at the load and the log of the broker.";
 // A control message in front of a message takes some bytes more.
 constexpr std::size_t frame_cap = max_message + 64UL * 1024;
 
@@ -219,7 +218,7 @@ Term NodeConnection::rpc(const std::string& module, const std::string& function,
             throw Error(ErrorCode::unreachable,
                         "the node " + node_ + " did not answer " + module + ":" + function +
                             " within " + std::to_string(timeout.count()) + " ms",
-                        unanswered_hint);
+                        broker_hint);
         }
         const auto* answered = received.message.element(0);
         if (answered != nullptr && answered->as_unsigned() && received.message.element(1)) {
@@ -237,7 +236,7 @@ void NodeConnection::keep(Term message) {
         throw Error(ErrorCode::unreachable,
                     "the node " + node_ + " sent more than " + std::to_string(max_early) +
                         " messages in place of an answer",
-                    unanswered_hint);
+                    broker_hint);
     }
     early_.push_back(std::move(message));
 }
@@ -255,7 +254,7 @@ Term NodeConnection::call(const std::string& module, const std::string& function
         throw Error(ErrorCode::failed,
                     module + ":" + function + " failed in the node " + node_ + ": " +
                         to_string(*result.element(1)),
-                    unanswered_hint);
+                    broker_hint);
     }
     return result;
 }
