@@ -3,7 +3,7 @@
 %%
 %% RabbitMQ loads the modules of its applications one after the other, to find its boot steps.
 %% For each of the 900 the VM searches the code path and copies its table of exported functions.
-%% Loaded together they cost that once.
+%% Many that are loaded together cost that once.
 -module(rabbit_hot_backup_quick_boot).
 
 -export([boot/0, load/0]).
@@ -11,6 +11,9 @@
 %% Libraries that have no boot step and that a boot hardly uses: a quarter of all code.
 -define(ON_DEMAND, [asn1, inets, observer_cli, public_key, recon, runtime_tools, ssl, syntax_tools,
                     tools, xmerl]).
+
+%% How many modules are loaded together. All at once would take 60 MB more until they are loaded.
+-define(TOGETHER, 60).
 
 %% The directory of an application's modules, and the keys of its .app file.
 -type applications() :: #{atom() => {file:filename(), [{atom(), term()}]}}.
@@ -56,6 +59,10 @@ hide_modules({Name, {_, Keys}}) ->
     ok.
 
 -spec load_together([{module(), file:filename(), binary()}]) -> ok.
+load_together(Modules) when length(Modules) > ?TOGETHER ->
+    {Now, Later} = lists:split(?TOGETHER, Modules),
+    ok = load_together(Now),
+    load_together(Later);
 load_together(Modules) ->
     case code:atomic_load(Modules) of
         ok ->
