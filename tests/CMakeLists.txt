@@ -65,6 +65,9 @@ function(add_hot_backup_test name)
     list(JOIN cases "," cases)
     add_watched_test(${name} ${test_LABEL} ${test_TIMEOUT}
         $<TARGET_FILE:${executable}> --durations yes --warn NoTests --filenames-as-tags ${cases})
+    if(test_LABEL STREQUAL "optimized")
+        set_tests_properties(${name} PROPERTIES COST ${cost_of_computing})
+    endif()
 endfunction()
 
 foreach(directory erlang_port protocol repository object_store storage capture definitions restore engine transfer cli plugin harness tools integration sandbox management schedule exactness install ui bench)

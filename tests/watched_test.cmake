@@ -1,7 +1,17 @@
+# Suites begin in the order of their COST, which is their time limit unless it is one of these.
+#
+# The suites of exactness leave one place free. What only computes takes it, so that the cores are used while their brokers wait;
+# after that a suite that only waits. Anything busier would make their backups take longer and their load grow.
+set(cost_of_exactness 10003)
+set(cost_of_computing 10002)
+set(cost_of_waiting 10001)
+# Minutes within a short limit: begun late, such a suite would run alone at the end.
+set(cost_of_minutes 1000)
+
 # add_watched_test(NAME LABEL SECONDS COMMAND...): a test with a time limit, which says how busy the machine was when it fails.
 function(add_watched_test name label seconds)
     add_test(NAME ${name} COMMAND sh ${PROJECT_SOURCE_DIR}/tests/watched.sh ${seconds} ${ARGN})
-    # The limit is watched.sh's; ctest's own would say nothing. What may take longest begins first.
+    # The limit is watched.sh's; ctest's own would say nothing.
     math(EXPR backstop "${seconds} + 60")
     set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${backstop} COST ${seconds})
 endfunction()

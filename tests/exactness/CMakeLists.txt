@@ -29,5 +29,9 @@ add_hot_backup_test(exactness.cluster
     TIMEOUT 5400
     SOURCES cluster_test.cpp
     LIBRARIES exactness_support)
-# Their clients publish as fast as the brokers take it: a sandbox beside them, at its low priority, would hardly run.
-set_tests_properties(exactness.controls exactness.cuts exactness.cluster PROPERTIES RUN_SERIAL TRUE)
+# Their clients publish as fast as the brokers take it. Each takes four fifths of the places that tests/run.sh gives ctest.
+include(ProcessorCount)
+ProcessorCount(processors)
+math(EXPR places "2 * ${processors}")
+set_tests_properties(exactness.controls exactness.cuts exactness.cluster
+    PROPERTIES PROCESSORS ${places} COST ${cost_of_exactness})

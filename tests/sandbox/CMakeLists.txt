@@ -42,3 +42,4 @@ add_hot_backup_test(sandbox.cluster
     TIMEOUT 600
     SOURCES cluster_restore_test.cpp cluster_test.cpp
     LIBRARIES sandbox_support transfer_support)
+set_tests_properties(sandbox.cluster PROPERTIES COST ${cost_of_minutes})

@@ -5,8 +5,7 @@ target_link_libraries(schedule_support PUBLIC integration_support)
 function(add_schedule_test name)
     add_hot_backup_test(schedule.${name}
         LABEL integration
-        # They wait for the clock, up to four minutes. The long limit lets them begin early.
-        TIMEOUT 1200
+        TIMEOUT 600
         SOURCES ${ARGN}
         LIBRARIES schedule_support)
 endfunction()
@@ -16,3 +15,6 @@ add_schedule_test(runs runs_test.cpp)
 add_schedule_test(copies copies_test.cpp)
 add_schedule_test(cluster cluster_test.cpp)
 add_schedule_test(metrics metrics_test.cpp exposition.cpp)
+# They wait for the clock, up to four minutes.
+set_tests_properties(schedule.cluster PROPERTIES COST ${cost_of_waiting})
+set_tests_properties(schedule.runs PROPERTIES COST ${cost_of_minutes})
