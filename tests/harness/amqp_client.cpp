@@ -46,8 +46,8 @@ public:
     amqp_table_t encode(const AmqpTable& table) {
         std::vector<amqp_table_entry_t>& entries = tables_.emplace_back(table.size());
         for (std::size_t n = 0; n < table.size(); ++n) {
-            entries[n].key = bytes_of(table[n].first);
-            entries[n].value = encode(table[n].second);
+            entries[n].key = bytes_of(table[n].name);
+            entries[n].value = encode(table[n].value);
         }
         return {static_cast<int>(entries.size()), entries.data()};
     }

@@ -20,8 +20,9 @@ namespace harness {
 // type that RabbitMQ understands is here, so that tests can put each of them into a broker and look
 // for it in a backup.
 struct AmqpValue;
+struct AmqpField;
 using AmqpArray = std::vector<AmqpValue>;
-using AmqpTable = std::vector<std::pair<std::string, AmqpValue>>;
+using AmqpTable = std::vector<AmqpField>;
 struct AmqpVoid {};
 struct AmqpDecimal {
     std::uint8_t decimals = 0;
@@ -38,6 +39,10 @@ struct AmqpValue {
                  std::int32_t, std::uint32_t, std::int64_t, float, double, AmqpDecimal,
                  AmqpTimestamp, std::string, AmqpBytes, AmqpArray, AmqpTable>
         value;
+};
+struct AmqpField {
+    std::string name;
+    AmqpValue value;
 };
 
 struct QueueOptions {

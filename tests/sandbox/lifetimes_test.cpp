@@ -33,7 +33,7 @@ Load declare(const Broker& broker, AmqpClient& consumer) {
     AmqpClient client(broker.amqp_port());
     Load load;
     for (const auto& type : types_with_lifetimes()) {
-        const std::pair<std::string, AmqpValue> of_type{"x-queue-type", {type}};
+        const harness::AmqpField of_type{"x-queue-type", {type}};
         client.declare_queue("ttl.queue." + type,
                              {.arguments = {of_type, {"x-message-ttl", {lifetime_ms}}}});
         client.declare_queue("ttl.message." + type, {.arguments = {of_type}});

@@ -138,7 +138,7 @@ TEST_CASE("a delayed message comes when it is due, with all that it was publishe
         .user_id = "guest"};
     // One that is not delayed shows how it is to look.
     client.send("front", "due", "a message", options);
-    options.headers[0].second = {std::int64_t{5000}};
+    options.headers[0].value = {std::int64_t{5000}};
     client.send("front", "due", "a message", options);
     wait_for_confirms(client, 2);
     source_broker().eval("sys:suspend(rabbit_delayed_message).");
