@@ -68,9 +68,9 @@ if(HOT_BACKUP_STATIC)
         $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-static-pie>)
 endif()
 if(HOT_BACKUP_SANITIZE)
-    # With sanitizers GCC takes what it cannot follow any more for uninitialized, std::regex for instance: its warnings count in the release build.
     add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
-    target_compile_options(hot_backup_flags INTERFACE -Wno-error -Wno-maybe-uninitialized)
+    # Warnings count in the release build. Clang finds shadows between files that are compiled together, and old calls within libstdc++.
+    target_compile_options(hot_backup_flags INTERFACE -Wno-error -Wno-shadow -Wno-deprecated-declarations)
     # At a fixed address a program starts without relocating the sanitizers' megabytes of tables.
     add_link_options(-fsanitize=address,undefined $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
     find_program(LLD_EXECUTABLE ld.lld)
@@ -91,6 +91,14 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 36)
 add_subdirectory(erlang_port)
 add_subdirectory(sidecar)
 set(CMAKE_UNITY_BUILD OFF)
+
+# Unoptimized, Clang compiles with sanitizers in less than half the time of GCC. These are optimized: the unit tests spend their time there.
+if(HOT_BACKUP_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Debug")
+    foreach(target erlang_port hot_backup_repository hot_backup_capture)
+        target_compile_options(${target} PRIVATE -O1)
+    endforeach()
+endif()
+
 add_subdirectory(plugin)
 
 # Tests are built when they are asked for: `--target tests/all`, or one by its name. Who only installs does not have their packages.

@@ -2,16 +2,23 @@
 include(watched_test.cmake)
 find_package(Catch2 2.13 REQUIRED)
 
-# Code of tests takes longer to optimize than to run.
-add_compile_options(-Og)
+if(HOT_BACKUP_SANITIZE)
+    # Some tests play fewer rounds then.
+    add_compile_definitions(HOT_BACKUP_SANITIZE)
+else()
+    # Code of tests takes longer to optimize than to run, and links in a third of the time with lld.
+    add_compile_options(-Og)
+    find_program(LLD_EXECUTABLE ld.lld)
+    if(LLD_EXECUTABLE AND NOT CMAKE_CROSSCOMPILING)
+        add_link_options(-fuse-ld=lld)
+    endif()
+endif()
 set(CMAKE_UNITY_BUILD ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 18)
 
-# For the few whose loops go over every byte. With sanitizers it would cost more than it wins.
+# For the few whose loops go over every byte.
 function(optimize target)
-    if(NOT HOT_BACKUP_SANITIZE)
-        target_compile_options(${target} PRIVATE -O2)
-    endif()
+    target_compile_options(${target} PRIVATE $<IF:$<BOOL:${HOT_BACKUP_SANITIZE}>,-O1,-O2>)
 endfunction()
 
 add_library(catch_main STATIC harness/catch_main.cpp)

@@ -303,7 +303,7 @@ std::uint64_t first_seed() {
 }
 
 std::uint64_t rounds_here(std::uint64_t number) {
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef HOT_BACKUP_SANITIZE
     constexpr std::uint64_t divisor = 8;
 #else
     constexpr std::uint64_t divisor = 1;

@@ -167,7 +167,7 @@ TEST_CASE("a cut that is given too little captures nothing, and says what was to
     CHECK(open_descriptors() <= descriptors);
 }
 
-#ifndef __SANITIZE_ADDRESS__  // A sanitizer needs descriptors itself to look at objects.
+#ifndef HOT_BACKUP_SANITIZE  // A sanitizer needs descriptors itself to look at objects.
 TEST_CASE("too few descriptors in a pass are an error that says what to raise") {
     const Node node;
     node.write("file", "x");

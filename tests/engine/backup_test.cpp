@@ -298,7 +298,7 @@ TEST_CASE("any single failing call of the file system ends in one error and no b
     const bool first_backup = GENERATE(true, false);
     const bool lasting = GENERATE(false, true);
     constexpr std::array errors{ENOSPC, EIO, EACCES};
-#ifdef __SANITIZE_ADDRESS__
+#ifdef HOT_BACKUP_SANITIZE
     const std::size_t turn =
         0;  // each call meets one of the errors; all of them without sanitizers
 #else

@@ -94,6 +94,8 @@ TEST_CASE("a lack of descriptors is told as that") {
     try {
         epmd_port_of("rabbit", "localhost", loopback, Clock::now() + 1s);
     } catch (const Error& error) {
+        // A sanitizer needs descriptors itself to look at the error.
+        ::setrlimit(RLIMIT_NOFILE, &before);
         message = error.what();
         hint = error.hint();
     }

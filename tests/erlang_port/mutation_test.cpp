@@ -15,7 +15,7 @@ using namespace erlang;
 
 namespace {
 
-#if defined(__SANITIZE_ADDRESS__)
+#ifdef HOT_BACKUP_SANITIZE
 constexpr int rounds = 100'000;
 #else
 constexpr int rounds = 1'000'000;

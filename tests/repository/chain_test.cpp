@@ -2,6 +2,7 @@
 // they were, and nothing stays that nobody needs.
 #include "sidecar/repository/archive.hpp"
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/needed_extents.hpp"
 #include "sidecar/repository/removal.hpp"
 #include "tests/repository/changing_node.hpp"
 #include "tests/repository/faulty_file_system.hpp"
@@ -19,7 +20,7 @@ using namespace repository_test;
 
 namespace {
 
-#ifdef __SANITIZE_ADDRESS__
+#ifdef HOT_BACKUP_SANITIZE
 constexpr unsigned rounds = 2;
 #else
 constexpr unsigned rounds = 12;
@@ -99,23 +100,26 @@ TEST_CASE("what no backup needs any more is given back, also within packs") {
         removal.withdraw({ids.begin() + 1, ids.end() - 1});
         CHECK(removal.finish().bytes > 0);
     }
-    // What is not zero is needed, but for what was never named.
-    std::uint64_t needed = 0;
-    std::set<std::pair<std::string, std::uint64_t>> known;
+    PiecesByPack known;
     for (const std::string& id : {ids.front(), ids.back()}) {
-        for (const PackUse& use : repository.read_manifest(id).uses()) {
-            known.emplace(use.pack, 0);
+        auto manifest = repository.read_manifest(id);
+        add_pieces(manifest, known);
+    }
+    std::uint64_t needed = 0;
+    for (const auto& [pack, pieces] : known) {
+        for (const Piece& piece : pieces) {
+            needed += piece.size;
         }
-        needed += repository.read_manifest(id).summary().stored_bytes;
     }
     std::uint64_t held = 0;
     for (const std::string& name : disk.list(repository.packs())) {
-        CHECK(known.contains({name.substr(0, name.size() - 5), 0}));
+        CHECK(known.contains(name.substr(0, name.size() - 5)));
         for (const char byte : disk.content(repository.packs() / name)) {
             held += byte == '\0' ? 0U : 1U;
         }
     }
-    CHECK(held < needed + known.size() * 200 + 20'000);
+    // What is not zero is needed, or is a pack's own: under 500 bytes with encryption.
+    CHECK(held < needed + known.size() * 500);
 }
 
 TEST_CASE("an archive of one of a chain has what that one needs, and no more") {

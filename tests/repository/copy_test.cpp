@@ -24,7 +24,7 @@ using namespace repository_test;
 
 namespace {
 
-#ifdef __SANITIZE_ADDRESS__
+#ifdef HOT_BACKUP_SANITIZE
 constexpr unsigned rounds = 2;
 #else
 constexpr unsigned rounds = 12;

@@ -17,7 +17,7 @@ using namespace repository_test;
 
 namespace {
 
-#ifdef __SANITIZE_ADDRESS__
+#ifdef HOT_BACKUP_SANITIZE
 constexpr unsigned file_rounds = 40;
 #else
 constexpr unsigned file_rounds = 400;

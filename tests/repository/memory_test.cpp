@@ -15,7 +15,7 @@ using namespace repository_test;
 
 namespace {
 
-#ifdef __SANITIZE_ADDRESS__
+#ifdef HOT_BACKUP_SANITIZE
 constexpr bool measurable = false;
 #else
 constexpr bool measurable = true;

@@ -23,7 +23,7 @@ const Timestamp second_time = sample_time() + std::chrono::hours{1};
 const Timestamp third_time = sample_time() + std::chrono::hours{2};
 
 // How the power goes: once with nothing left that was not synced, then by chance.
-#ifdef __SANITIZE_ADDRESS__
+#ifdef HOT_BACKUP_SANITIZE
 constexpr unsigned cuts = 2;  // the sanitizers make each run fifty times slower
 #else
 constexpr unsigned cuts = 12;

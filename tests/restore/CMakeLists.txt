@@ -2,12 +2,14 @@
 add_library(restore_test_support STATIC node_backup.cpp)
 target_link_libraries(restore_test_support
     PUBLIC hot_backup_restore test_harness repository_test_support)
+add_library(message_store_double STATIC EXCLUDE_FROM_ALL message_store_double.cpp)
+target_link_libraries(message_store_double PUBLIC hot_backup_flags)
+optimize(message_store_double)
 
 add_hot_backup_test(restore.restore
     LABEL unit
     SOURCES
         cut_off_test.cpp
-        message_store_double.cpp
         message_store_holes_test.cpp
         message_store_repair_test.cpp
         relocation_test.cpp
@@ -17,7 +19,7 @@ add_hot_backup_test(restore.restore
         stray_binding_repair_test.cpp
         stream_repair_test.cpp
         sync_test.cpp
-    LIBRARIES restore_test_support)
+    LIBRARIES restore_test_support message_store_double)
 
 add_hot_backup_test(restore.broker
     LABEL integration
