@@ -111,6 +111,7 @@ struct Found {
     std::vector<std::string> alone;       // that had members elsewhere
     std::vector<std::string> salvaged;    // that only their files knew
     std::vector<std::string> unknown;     // that are not there, but have files
+    bool lost_in_metadata = false;        // some of `lost` have files, and no record
     OrderedJson json = OrderedJson::array();
 };
 
@@ -119,6 +120,7 @@ Found look_at(const RevivedNode& node) {
     for (const auto& [vhost, name] : node.unknown()) {
         found.unknown.push_back(name_of(vhost, name));
     }
+    found.lost_in_metadata = !node.lost().empty();
     for (const auto& [vhost, name] : node.lost()) {
         found.lost.push_back(name_of(vhost, name));
     }
@@ -165,7 +167,11 @@ void throw_if_lost(const Found& found, const DirectoryArguments& arguments) {
     throw Error(ErrorCode::damaged,
                 "the directory is damaged: " + plural(found.lost.size(), "queue", "queues") +
                     " cannot be started from it: " + list_of(found.lost),
-                "No backup was made. Add --salvage to make one of all that can be read.");
+                std::string(found.lost_in_metadata
+                                ? "The node's metadata lacks queues whose files are there. It is "
+                                  "damaged, or they were declared in the node's last seconds. "
+                                : "") +
+                    "No backup was made. Add --salvage to make one of all that can be read.");
 }
 
 std::vector<std::string> warnings_about(const Found& found) {

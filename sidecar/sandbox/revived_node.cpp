@@ -118,11 +118,11 @@ void RevivedNode::boot(const NodeDirectory& directory, bool salvage, const Sandb
 }
 
 void RevivedNode::look_at_queues(Broker& broker, bool salvage) {
-    // Written by rabbit_hot_backup_salvage:report/2: `{Classic, Quorum, Alone}`, each
+    // Written by rabbit_hot_backup_salvage:report/2: `{ClassicAndStreams, Quorum, Alone}`, each
     // `[{VHost, Name}]`, the first two of queues that are not in the metadata.
     const auto report =
         erlang::decode_message(read_target(directory_of(scratch_, 0) / "queues_found"));
-    const auto classic = queue_keys(*report.element(0));
+    const auto others = queue_keys(*report.element(0));
     const auto quorum = queue_keys(*report.element(1));
     const auto alone = queue_keys(*report.element(2));
     ExpectedQueues expected;
@@ -141,11 +141,11 @@ void RevivedNode::look_at_queues(Broker& broker, bool salvage) {
         const bool out_of_reach = !queue.running() && expected.is_out_of_reach(queue);
         const QueueKey key{queue.vhost, queue.name};
         queues_.push_back({std::move(queue), out_of_reach,
-                           classic.contains(key) || quorum.contains(key), alone.contains(key)});
+                           others.contains(key) || quorum.contains(key), alone.contains(key)});
     }
     if (!salvage) {
         // Metadata without any queue is none.
-        (queues_.empty() ? lost_ : unknown_) = classic;
+        (queues_.empty() ? lost_ : unknown_) = others;
         lost_.insert(quorum.begin(), quorum.end());
     }
     const auto deadline = Clock::now() + counting_time;

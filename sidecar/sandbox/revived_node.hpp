@@ -43,7 +43,7 @@ public:
     // In no order.
     const std::vector<RevivedQueue>& queues() const noexcept { return queues_; }
     // Those that have files, and are not in the metadata. Not with `salvage`: then they are back.
-    // Classic queues may be ones that end with their node anyhow; others are lost.
+    // A classic queue may have been transient, a stream deleted; quorum queues are lost.
     const std::set<QueueKey>& unknown() const noexcept { return unknown_; }
     const std::set<QueueKey>& lost() const noexcept { return lost_; }
     // Runs `use` with a session with the broker; keeps the broker's log when that fails.

@@ -47,4 +47,8 @@ void import_definitions(const Broker& broker, const std::string& json) {
     administer(broker, "rabbit_definitions", "import_raw", {json});
 }
 
+void sync_metadata(const Broker& broker) {
+    broker.eval("mnesia:system_info(is_running) =:= no orelse (ok = mnesia:sync_log()).");
+}
+
 }  // namespace harness

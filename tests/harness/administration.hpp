@@ -25,4 +25,8 @@ void clear_policy(const Broker& broker, const Policy& policy);
 
 void import_definitions(const Broker& broker, const std::string& json);
 
+// Mnesia writes its log up to two seconds late: a node that is killed before forgets what was
+// declared.
+void sync_metadata(const Broker& broker);
+
 }  // namespace harness

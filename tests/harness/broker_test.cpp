@@ -1,6 +1,7 @@
 #include "tests/harness/broker.hpp"
 
 #include "erlang_port/error.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 
 #include <catch2/catch.hpp>
@@ -14,9 +15,7 @@ using namespace harness;
 TEST_CASE("a broker keeps its data over a crash and an orderly stop") {
     Broker broker({.hot_backup = false});
     AmqpClient(broker.amqp_port()).declare_queue("kept");
-    // Mnesia's log, where there is one, is written with a delay: without this a crash may take the
-    // queue with it.
-    broker.eval("mnesia:system_info(is_running) =:= no orelse (ok = mnesia:sync_log()).");
+    sync_metadata(broker);
     broker.kill9();
     CHECK_FALSE(broker.running());
     CHECK_FALSE(accepts_connections(broker.amqp_port()));

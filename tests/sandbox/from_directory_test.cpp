@@ -1,5 +1,6 @@
 // `create --from-directory`: a backup of a node that does not run any more, by its files.
 #include "sidecar/restore/untouched.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
@@ -37,8 +38,7 @@ DeadNode& dead_node() {
         {
             AmqpClient client(broker.amqp_port());
             client.declare_queue("short-lived");
-            // A node that is cut off may have declared what is not on its disk yet.
-            broker.eval("catch mnesia:sync_log().");
+            sync_metadata(broker);
             fill(client, "short-lived", short_lived, {.expiration = "4000"});
         }
         broker.kill9();
@@ -236,9 +236,53 @@ TEST_CASE("of a damaged directory a file is named, and --salvage brings back wha
         CHECK(found[queue] == messages);
     }
     CHECK(summary.at("warnings").empty() == khepri);
+    for (const auto& queue : summary.at("queues_found")) {
+        CAPTURE(queue);
+        CHECK(queue.value("declared_anew", false) != khepri);
+    }
     const auto drilled = drill(files / "repository", summary.at("backup"), scratch.path());
     INFO(drilled.output << drilled.error_output);
     CHECK(drilled.exit_code == 0);
+}
+
+TEST_CASE("a queue that was declared in a node's last seconds is never left out without a word") {
+    const TempDir files;
+    const TempDir scratch;
+    Broker broker;
+    const auto log = broker.data_directory() / "LATEST.LOG";
+    if (!fs::exists(log)) {
+        SUCCEED("Khepri has written a declaration before it answers");
+        return;
+    }
+    // How long Mnesia's log was before each queue.
+    std::map<std::string, std::uintmax_t> before;
+    {
+        AmqpClient client(broker.amqp_port());
+        for (const std::string type : {"classic", "quorum", "stream"}) {
+            if (type != "stream" || has_streams()) {
+                sync_metadata(broker);
+                before[type] = fs::file_size(log);
+                client.declare_queue(type, {.arguments = {{"x-queue-type", {type}}}});
+                fill(client, type, 3);
+            }
+        }
+    }
+    broker.kill9();
+    const auto create_as_before = [&](const std::string& queue) {
+        fs::resize_file(log, before.at(queue));
+        return create_from(broker.data_directory(), files / "repository", scratch.path());
+    };
+
+    if (has_streams()) {
+        const auto created = create_as_before("stream");
+        INFO(created.output << created.error_output);
+        REQUIRE(created.exit_code == 0);
+        CHECK_THAT(created.line("summary").at("warnings").dump(),
+                   Catch::Contains("add --salvage to get them back: stream in virtual host /"));
+    }
+    CHECK_THAT(error_of(create_as_before("quorum"), 3),
+               Catch::Contains("1 queue cannot be started from it: quorum in virtual host /") &&
+                   Catch::Contains("declared in the node's last seconds"));
 }
 
 TEST_CASE("one member of a quorum queue's or a stream's three is enough") {
@@ -269,6 +313,7 @@ TEST_CASE("one member of a quorum queue's or a stream's three is enough") {
                 "fun rabbit_fifo:query_messages_total/1), N.");
             return state.as_unsigned() == 100U;
         });
+        sync_metadata(cluster.at(1));
         cluster.kill9();
         copy_remains(cluster.at(1), files.path());
     }

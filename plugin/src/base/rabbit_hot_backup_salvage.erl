@@ -128,10 +128,10 @@ recover_metadata() ->
     _ = file:del_dir_r(Old),
     Classic = classic_queues(Directory),
     Quorum = quorum_queues(Directory),
-    Unknown = {unknown(Classic), unknown(Quorum)},
-    Queues = Classic ++ Quorum,
-    ok = add_vhosts(lists:usort([VHost || {{resource, VHost, _, _}, _} <- Queues])),
-    ok = lists:foreach(fun add_queue/1, missing(Queues ++ streams(Directory))),
+    ok = add_vhosts(lists:usort([VHost || {{resource, VHost, _, _}, _} <- Classic ++ Quorum])),
+    Streams = streams(Directory),
+    Unknown = {unknown(Classic ++ Streams), unknown(Quorum)},
+    ok = lists:foreach(fun add_queue/1, missing(Classic ++ Quorum ++ Streams)),
     [ok = store_queue(alone(Queue))
      || Queue <- rabbit_hot_backup_queue_compat:durable(), is_stream(Queue)],
     _ = spawn(fun lead_streams/0),
@@ -141,7 +141,8 @@ recover_metadata() ->
 %% The same where nothing is to be salvaged.
 look_at_queues() ->
     Directory = os:getenv("RABBITMQ_MNESIA_DIR"),
-    report(Directory, {unknown(classic_queues(Directory)), unknown(quorum_queues(Directory))}).
+    report(Directory, {unknown(classic_queues(Directory) ++ streams(Directory)),
+                       unknown(quorum_queues(Directory))}).
 
 -spec unknown([found()]) -> [rabbit_hot_backup_compat:queue()].
 %% Those that are not in the metadata. RabbitMQ removes the files of such a classic queue.
@@ -153,14 +154,14 @@ missing(Queues) ->
     Known = [amqqueue:get_name(Queue) || Queue <- rabbit_hot_backup_queue_compat:durable()],
     maps:to_list(maps:without(Known, maps:from_list(Queues))).
 
--spec report(file:filename(), Unknown :: {Classic, Quorum}) -> ok
-              when Classic :: [rabbit_hot_backup_compat:queue()],
+-spec report(file:filename(), Unknown :: {ClassicAndStreams, Quorum}) -> ok
+              when ClassicAndStreams :: [rabbit_hot_backup_compat:queue()],
                    Quorum :: [rabbit_hot_backup_compat:queue()].
 %% Tells our own program, by a file beside the data directory.
-report(Directory, {Classic, Quorum}) ->
+report(Directory, {ClassicAndStreams, Quorum}) ->
     Alone = rabbit_hot_backup_last_member:stand_alone(),
     file:write_file(filename:join(filename:dirname(Directory), "queues_found"),
-                    term_to_binary({Classic, Quorum, Alone})).
+                    term_to_binary({ClassicAndStreams, Quorum, Alone})).
 
 %% ---- What the old files still have ---------------------------------------------------------------
 
