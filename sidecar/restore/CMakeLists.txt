@@ -3,6 +3,7 @@ add_library(hot_backup_restore STATIC
     content_writer.cpp
     directory_copy.cpp
     erlang_text.cpp
+    file_parts.cpp
     layout.cpp
     mapped_file.cpp
     message_store_repair.cpp
@@ -10,6 +11,7 @@ add_library(hot_backup_restore STATIC
     node_directory.cpp
     node_repairs.cpp
     ownership.cpp
+    queue_index_repair.cpp
     relocation.cpp
     restore.cpp
     running_node.cpp

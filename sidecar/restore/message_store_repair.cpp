@@ -6,12 +6,8 @@
 #include "sidecar/restore/target_file.hpp"
 
 #include <fcntl.h>
-#include <unistd.h>
 
-#include <algorithm>
 #include <bitset>
-#include <cerrno>
-#include <string>
 #include <vector>
 
 namespace hot_backup {
@@ -58,29 +54,6 @@ std::bitset<window> harmful(std::string_view content, std::uint64_t first) {
     return found;
 }
 
-// Brings these parts of the file together at its beginning. Returns where they end.
-std::uint64_t move_together(const Descriptor& file, std::string_view content,
-                            const std::vector<StoredBytes>& parts, const Path& path) {
-    constexpr std::uint64_t step = 1U << 20U;
-    std::uint64_t end = 0;
-    for (const StoredBytes& part : parts) {
-        // By way of the buffer, as a part may lie where it is to go.
-        for (std::uint64_t done = 0; part.offset != end && done < part.size; done += step) {
-            const std::string buffer(
-                content.substr(part.offset + done, std::min(step, part.size - done)));
-            write_at(file, buffer, end + done, path);
-        }
-        end += part.size;
-    }
-    return end;
-}
-
-void set_size(const Descriptor& file, std::uint64_t size, const Path& path) {
-    if (::ftruncate(file.number(), static_cast<off_t>(size)) < 0) {
-        throw target_error(errno, "change the length of", path);
-    }
-}
-
 }  // namespace
 
 bool gives_up_in_holes(std::string_view rabbitmq_version) {
@@ -105,8 +78,8 @@ void close_holes(const Path& path) {
     const std::string_view content = mapped.content();
     const auto messages = stored_messages(content);
     // A file without any message is none that is known here.
-    if (!messages.empty() && messages != std::vector{StoredBytes{0, content.size()}}) {
-        set_size(file, move_together(file, content, messages, path), path);
+    if (!messages.empty() && messages != std::vector{FilePart{0, content.size()}}) {
+        keep_only(file, content, messages, path);
     }
 }
 

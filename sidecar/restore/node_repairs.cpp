@@ -5,6 +5,7 @@
 #include "sidecar/rabbitmq_version.hpp"
 #include "sidecar/restore/erlang_text.hpp"
 #include "sidecar/restore/message_store_repair.hpp"
+#include "sidecar/restore/queue_index_repair.hpp"
 #include "sidecar/restore/stray_binding_repair.hpp"
 #include "sidecar/restore/stream_repair.hpp"
 #include "sidecar/restore/target_file.hpp"
@@ -26,6 +27,9 @@ void NodeRepairs::note(const std::string& path, const Path& place) {
         ra_configs_.push_back(place);
     } else if (rule_for(path) == CopyRule::message_store) {
         message_stores_.push_back(place);
+    } else if ((place.extension() == ".idx" || place.filename() == "journal.jif") &&
+               area_of(path) == Area::message_stores) {
+        queue_indexes_.push_back(place);
     } else if (place.extension() == ".index" && area_of(path) == Area::streams) {
         streams_.insert(place.parent_path());
     }
@@ -37,6 +41,7 @@ std::vector<StrayBinding> NodeRepairs::run(const Path& directory, const Path& la
         rewrite_ra_configs(directory, later);
     }
     repair_message_stores();
+    repair_queue_indexes();
     repair_streams();
     return stops_at_stray_bindings(rabbitmq_version_) ? remove_stray_bindings(directory, node)
                                                       : std::vector<StrayBinding>();
@@ -82,6 +87,20 @@ void NodeRepairs::repair_message_stores() const {
         close_holes(place);
         if (needs_zeros) {
             add_missing_zeros(place);
+        }
+    }
+}
+
+void NodeRepairs::repair_queue_indexes() const {
+    for (const Path& place : queue_indexes_) {
+        interrupt_();
+        if (!is_there(place)) {
+            continue;
+        }
+        if (place.extension() == ".idx") {
+            repair_index_segment(place);
+        } else {
+            repair_index_journal(place);
         }
     }
 }

@@ -31,6 +31,7 @@ private:
     bool cannot_read_its_latin1() const;
     void rewrite_ra_configs(const Path& directory, const Path& later) const;
     void repair_message_stores() const;
+    void repair_queue_indexes() const;
     void repair_streams() const;
 
     const std::string rabbitmq_version_;
@@ -38,6 +39,7 @@ private:
     const std::function<void()> interrupt_;
     std::vector<Path> ra_configs_;
     std::vector<Path> message_stores_;
+    std::vector<Path> queue_indexes_;
     std::set<Path> streams_;
 };
 

@@ -55,8 +55,8 @@ std::uint64_t stored_length(const char* bytes) {
     return be64toh(value);
 }
 
-std::vector<StoredBytes> stored_messages(std::string_view content) {
-    std::vector<StoredBytes> found;
+std::vector<FilePart> stored_messages(std::string_view content) {
+    std::vector<FilePart> found;
     std::unordered_set<std::string_view> identifiers;
     for (std::size_t at = 0; at < content.size();) {
         const std::size_t size = message_at(content, at);

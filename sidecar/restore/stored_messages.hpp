@@ -5,17 +5,13 @@
 // compactions move them within the file and leave zeros, copies and rests of others.
 #pragma once
 
+#include "sidecar/restore/file_parts.hpp"
+
 #include <cstdint>
 #include <string_view>
 #include <vector>
 
 namespace hot_backup {
-
-struct StoredBytes {
-    std::uint64_t offset = 0;
-    std::uint64_t size = 0;
-    bool operator==(const StoredBytes&) const = default;
-};
 
 // Eight bytes as the length of a message.
 std::uint64_t stored_length(const char* bytes);
@@ -26,6 +22,6 @@ std::uint64_t stored_length(const char* bytes);
 // Length and mark alone prove nothing: eight bytes that begin in a hole and end in the length of
 // the next message are a smaller length, and one byte in 256 is a mark. So a message is only what
 // has a whole term in it, and nothing behind the term.
-std::vector<StoredBytes> stored_messages(std::string_view content);
+std::vector<FilePart> stored_messages(std::string_view content);
 
 }  // namespace hot_backup

@@ -4,9 +4,7 @@
 #include "sidecar/restore/target_file.hpp"
 
 #include <fcntl.h>
-#include <unistd.h>
 
-#include <cerrno>
 #include <string_view>
 #include <vector>
 
@@ -27,9 +25,7 @@ bool empty(const Path& file, std::string_view header) {
         return false;
     }
     const Descriptor opened = open_target(file, O_RDWR);
-    if (::ftruncate(opened.number(), static_cast<off_t>(stream_file_header)) < 0) {
-        throw target_error(errno, "shorten", file);
-    }
+    set_size(opened, stream_file_header, file);
     write_at(opened, header, 0, file);
     return true;
 }

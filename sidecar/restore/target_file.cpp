@@ -91,6 +91,10 @@ void write_at(const Descriptor& file, std::string_view bytes, std::uint64_t offs
     }
 }
 
+void set_size(const Descriptor& file, std::uint64_t size, const Path& path) {
+    check(::ftruncate(file.number(), static_cast<off_t>(size)), "change the length of", path);
+}
+
 std::string read_target(const Path& path) {
     const Descriptor file = open_target(path, O_RDONLY);
     std::string content;

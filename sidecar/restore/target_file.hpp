@@ -22,6 +22,7 @@ void make_link(const Path& path, const std::string& target);
 Descriptor open_target(const Path& path, int flags);
 void write_at(const Descriptor& file, std::string_view bytes, std::uint64_t offset,
               const Path& path);
+void set_size(const Descriptor& file, std::uint64_t size, const Path& path);
 std::string read_target(const Path& path);
 
 void sync_target(const Path& path);

@@ -64,8 +64,8 @@ harness::BrokerOptions small_files() {
     // From 4.3 on quorum queues have limits of their own for their files.
     options.application_settings = {
         {"rabbit",
-         {"{msg_store_file_size_limit,400000}", "{quorum_wal_max_size_bytes,2000000}",
-          "{quorum_segment_max_entries,256}"}}};
+         {"{msg_store_file_size_limit,400000}", "{queue_index_max_journal_entries,256}",
+          "{quorum_wal_max_size_bytes,2000000}", "{quorum_segment_max_entries,256}"}}};
     return options;
 }
 

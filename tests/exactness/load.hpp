@@ -34,8 +34,8 @@ struct LoadOptions {
     bool metadata = true;
 };
 
-// A broker whose files are so small that its garbage collection, its write-ahead log and its
-// segments turn over many times in a test.
+// A broker whose files are so small that its garbage collection, its journals, its write-ahead log
+// and its segments turn over many times in a test.
 harness::BrokerOptions small_files();
 
 class Load {

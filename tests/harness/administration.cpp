@@ -19,6 +19,11 @@ void administer(const Broker& broker, const std::string& module, const std::stri
     }
 }
 
+void tell_queue(const Broker& broker, const std::string& queue, const std::string& what) {
+    broker.eval("{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"" + queue +
+                "\">>)), sys:" + what + "(amqqueue:get_pid(Q)).");
+}
+
 constexpr const char* acting_user = "tests";
 
 }  // namespace
@@ -45,6 +50,14 @@ void clear_policy(const Broker& broker, const Policy& policy) {
 
 void import_definitions(const Broker& broker, const std::string& json) {
     administer(broker, "rabbit_definitions", "import_raw", {json});
+}
+
+void suspend_queue(const Broker& broker, const std::string& queue) {
+    tell_queue(broker, queue, "suspend");
+}
+
+void resume_queue(const Broker& broker, const std::string& queue) {
+    tell_queue(broker, queue, "resume");
 }
 
 void sync_metadata(const Broker& broker) {

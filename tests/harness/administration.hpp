@@ -25,6 +25,10 @@ void clear_policy(const Broker& broker, const Policy& policy);
 
 void import_definitions(const Broker& broker, const std::string& json);
 
+// Holds up the process of a classic queue in the virtual host /, and lets it go on.
+void suspend_queue(const Broker& broker, const std::string& queue);
+void resume_queue(const Broker& broker, const std::string& queue);
+
 // Mnesia writes its log up to two seconds late: a node that is killed before forgets what was
 // declared.
 void sync_metadata(const Broker& broker);

@@ -1,6 +1,7 @@
 #include "tests/harness/amqp_client.hpp"
 
 #include "erlang_port/error.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/broker.hpp"
 
 #include <catch2/catch.hpp>
@@ -104,18 +105,12 @@ TEST_CASE("what the broker refuses is an error") {
 TEST_CASE("a queue that stands still is an error, not a test that hangs") {
     AmqpClient client(plain_broker().amqp_port());
     client.declare_queue("still");
-    const auto tell = [](const std::string& what) {
-        plain_broker().eval(
-            "{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"still\">>)), "
-            "sys:" +
-            what + "(amqqueue:get_pid(Q)).");
-    };
     client.publish("", "still", "confirmed");
-    tell("suspend");
+    suspend_queue(plain_broker(), "still");
     client.set_patience(200ms);
     CHECK_THROWS_WITH(client.publish("", "still", "one"), Catch::Contains("no confirm"));
     CHECK_THROWS_WITH(client.get("still"), Catch::Contains("timed out"));
-    tell("resume");
+    resume_queue(plain_broker(), "still");
 }
 
 }  // namespace amqp_client_cases

@@ -12,6 +12,7 @@ add_hot_backup_test(restore.restore
         cut_off_test.cpp
         message_store_holes_test.cpp
         message_store_repair_test.cpp
+        queue_index_repair_test.cpp
         relocation_test.cpp
         releases_test.cpp
         restore_test.cpp
@@ -24,7 +25,7 @@ add_hot_backup_test(restore.restore
 add_hot_backup_test(restore.broker
     LABEL integration
     TIMEOUT 900
-    SOURCES broker_test.cpp stray_binding_test.cpp stream_hole_test.cpp
+    SOURCES broker_test.cpp index_flush_test.cpp stray_binding_test.cpp stream_hole_test.cpp
     LIBRARIES integration_support)
 
 # What a restored node needs besides its files.

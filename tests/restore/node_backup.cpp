@@ -1,6 +1,7 @@
 #include "tests/restore/node_backup.hpp"
 
 #include "tests/repository/sample.hpp"
+#include "tests/restore/index_entries.hpp"
 
 #include <algorithm>
 #include <fstream>
@@ -137,9 +138,6 @@ NodeBackup& with_node_files(NodeBackup& backup) {
                              queue + "/0.qs",
                              queue + "/1.qi",
                              queue + "/1.qs",
-                             queue + "/0.idx",
-                             queue + "/1.idx",
-                             queue + "/journal.jif",
                              raft + "/00000001.wal",
                              raft + "/00000002.wal",
                              raft + "/00000003.wal",
@@ -156,6 +154,11 @@ NodeBackup& with_node_files(NodeBackup& backup) {
                              stream + "/00000000000000000200.index"}) {
         backup.file(path, sample_bytes(2500, ++seed));
     }
+    for (const char* name : {"/0.idx", "/1.idx"}) {
+        backup.file(queue + name, segment_message(0, sample_bytes(2500, ++seed)));
+    }
+    backup.file(queue + "/journal.jif",
+                journal_message(1, sample_bytes(2500, ++seed)) + journal_delivery(1));
     return backup.file("feature_flags", "[].\n", 0644)
         .configuration("rabbitmq.conf", "listeners.tcp.default = 5672\n")
         .configuration("conf.d/10-more.conf", "log.console = true\n");

@@ -69,12 +69,6 @@ void forget_deliveries() {
         "supervisor:which_children(rabbit_hot_backup_delivery_sup)], ok.");
 }
 
-// "suspend" or "resume": the process of a classic queue of the target.
-void tell_process(const std::string& queue, const std::string& what) {
-    target_broker().eval("{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"" +
-                         queue + "\">>)), sys:" + what + "(amqqueue:get_pid(Q)).");
-}
-
 TEST_CASE("a transfer that was cut off goes on where it was, and nothing comes twice") {
     for (const auto& type : harness::queue_types()) {
         CAPTURE(type);
@@ -318,7 +312,7 @@ TEST_CASE("what a queue has not confirmed stays uncertain over any number of ses
         });
         return std::tuple(delivery->remembered(), delivery->position(), delivery->uncertain());
     };
-    tell_process("stuck", "suspend");
+    harness::suspend_queue(target_broker(), "stuck");
     {
         auto target = attach(target_broker());
         hot_backup::Delivery delivery(target, "t", {"/", "stuck"}, 0,
@@ -331,7 +325,7 @@ TEST_CASE("what a queue has not confirmed stays uncertain over any number of ses
     using Expected = std::tuple<bool, std::uint64_t, std::uint64_t>;
     CHECK(begin() == Expected(true, 0, 3));
     CHECK(begin() == Expected(true, 0, 3));
-    tell_process("stuck", "resume");
+    harness::resume_queue(target_broker(), "stuck");
 }
 
 TEST_CASE("a queue that stands still keeps no request waiting, and then gets all in order") {
@@ -361,12 +355,12 @@ TEST_CASE("a queue that stands still keeps no request waiting, and then gets all
                   {erlang::atom("queue"), erlang::binary("still")},
                   {erlang::atom("position"), erlang::integer(0)}}},
                 10s);
-    tell_process("still", "suspend");
+    harness::suspend_queue(target_broker(), "still");
     // More than a queue takes before it has worked any of it off.
     CHECK(deliver(0, 1000) == 1000);
     CHECK(deliver(1000, 1000) == 0);
     CHECK(deliver(1000, 1000) == 0);
-    tell_process("still", "resume");
+    harness::resume_queue(target_broker(), "still");
     CHECK(deliver(1000, 1000) == 1000);
     harness::wait_for("all messages", 1min,
                       [] { return count(target_broker(), "/", "still") == 2000; });
