@@ -11,6 +11,7 @@
 #include "tests/repository/upon_newest.hpp"
 
 #include <catch2/catch.hpp>
+#include <cstdlib>
 #include <random>
 
 namespace chain_cases {
@@ -118,8 +119,9 @@ TEST_CASE("what no backup needs any more is given back, also within packs") {
             held += byte == '\0' ? 0U : 1U;
         }
     }
-    // What is not zero is needed, or is a pack's own: under 500 bytes with encryption.
-    CHECK(held < needed + known.size() * 500);
+    // What is not zero is needed, or is a pack's own.
+    const std::uint64_t of_a_pack = std::getenv("HOT_BACKUP_TEST_ENCRYPTED") != nullptr ? 500 : 64;
+    CHECK(held < needed + known.size() * of_a_pack);
 }
 
 TEST_CASE("an archive of one of a chain has what that one needs, and no more") {
