@@ -19,6 +19,7 @@ changed=no
 fast=no
 matrix=no
 filter=
+linters=
 while [ $# -gt 0 ]; do
     case $1 in
         --changed) changed=yes ;;
@@ -80,7 +81,7 @@ run_tests() {
     # shellcheck disable=SC2086
     cmake --build --preset "$preset" -j "$processors" --target $targets
     took "the $preset build"
-    # Tests wait for a good part of their time.
+    # Tests wait for a good part of their time. The places of the exactness suites are a share of these.
     ctest --test-dir "build/$preset" -j $((processors * 5 / 2)) --output-on-failure --no-tests=error "$@" || {
         code=$?
         sh tests/failures.sh "build/$preset"
@@ -95,8 +96,11 @@ if [ "$changed" = yes ]; then
     [ -n "$filter" ] || { echo "Nothing changed that a test could notice."; exit 0; }
     echo "Tests that the change can touch: $filter"
 elif [ -z "$filter" ]; then
-    sh tests/lint.sh
-    took "the linters"
+    # Beside the first build: alone they keep only one core busy.
+    { sh tests/lint.sh && took "the linters"; } &
+    linters=$!
+    trap wait EXIT
 fi
 run_tests debug unit_tests -L '^unit$'
+[ -z "$linters" ] || wait "$linters"
 [ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$'

@@ -5,7 +5,7 @@
 set(cost_of_exactness 10003)
 set(cost_of_computing 10002)
 set(cost_of_waiting 10001)
-# Minutes within a short limit: begun late, such a suite would run alone at the end.
+# A minute or more within a short limit: begun late, such a suite would run alone at the end.
 set(cost_of_minutes 1000)
 
 # add_watched_test(NAME LABEL SECONDS COMMAND...): a test with a time limit, which says how busy the machine was when it fails.

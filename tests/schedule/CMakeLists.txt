@@ -17,4 +17,4 @@ add_schedule_test(cluster cluster_test.cpp)
 add_schedule_test(metrics metrics_test.cpp exposition.cpp)
 # They wait for the clock, up to four minutes.
 set_tests_properties(schedule.cluster PROPERTIES COST ${cost_of_waiting})
-set_tests_properties(schedule.runs PROPERTIES COST ${cost_of_minutes})
+set_tests_properties(schedule.runs schedule.metrics PROPERTIES COST ${cost_of_minutes})
