@@ -16,6 +16,7 @@ programs_test_() ->
                           {"not executable", fun not_executable/1},
                           {"switched off", fun switched_off/1},
                           {"dies at once", fun dies_at_once/1},
+                          {"dies before it is watched", fun dies_before_it_is_watched/1},
                           {"dies by a signal", fun dies_by_a_signal/1},
                           {"prints text", fun prints_text/1},
                           {"sends no message of ours", fun sends_garbage/1},
@@ -63,6 +64,23 @@ switched_off(Directory) ->
 
 dies_at_once(Directory) ->
     with_program(Directory, "exit 3", fun(_) ->
+        failed_with("program ended with exit code 3$")
+    end).
+
+%% The port's process gets no turn from its call for a session until that session has ended.
+dies_before_it_is_watched(Directory) ->
+    with_program(Directory, "exit 3", fun(_) ->
+        _ = failure(),
+        #{failures := Before} = rabbit_hot_backup_port:status(),
+        Sessions = whereis(rabbit_hot_backup_session_sup),
+        Port = whereis(rabbit_hot_backup_port),
+        ok = sys:suspend(Sessions),
+        eventually(fun() -> process_info(Sessions, messages) =/= {messages, []} end),
+        true = erlang:suspend_process(Port),
+        ok = sys:resume(Sessions),
+        eventually(fun() -> supervisor:which_children(Sessions) =:= [] end),
+        true = erlang:resume_process(Port),
+        eventually(fun() -> maps:get(failures, rabbit_hot_backup_port:status()) > Before end),
         failed_with("program ended with exit code 3$")
     end).
 

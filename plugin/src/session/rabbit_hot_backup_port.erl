@@ -29,6 +29,8 @@
 
 -record(state, {state :: disabled | starting | up | waiting,
                 session :: {pid(), Monitor :: reference()} | undefined,
+                %% What the monitor tells as `noproc` if the session ended before it was watched.
+                reason = noproc :: term(),
                 program = #{} :: rabbit_hot_backup_protocol:details(),
                 up_since = 0 :: integer(),
                 failures = 0 :: non_neg_integer(),
@@ -95,6 +97,10 @@ handle_info({timeout, Timer, start}, #state{timer = Timer} = State) ->
     {noreply, start(State)};
 handle_info({session_up, Session, Info}, #state{session = {Session, _}} = State) ->
     {noreply, up(Info, State)};
+handle_info({session_ends, Session, Reason}, #state{session = {Session, _}} = State) ->
+    {noreply, State#state{reason = Reason}};
+handle_info({'DOWN', Monitor, process, _, noproc}, #state{session = {_, Monitor}} = State) ->
+    {noreply, down(State#state.reason, State#state{session = undefined})};
 handle_info({'DOWN', Monitor, process, _, Reason}, #state{session = {_, Monitor}} = State) ->
     {noreply, down(Reason, State#state{session = undefined})};
 handle_info(_, State) ->
@@ -108,7 +114,7 @@ start(#state{timer = Timer} = State) ->
     Options = #{target => {stdio, rabbit_hot_backup_settings:executable()}, manager => self()},
     case rabbit_hot_backup_child_sup:start_child(rabbit_hot_backup_session_sup, [Options]) of
         {ok, Session} ->
-            State#state{state = starting, timer = undefined,
+            State#state{state = starting, timer = undefined, reason = noproc,
                         session = {Session, erlang:monitor(process, Session)}};
         {error, Error} ->
             failed(Error, State)

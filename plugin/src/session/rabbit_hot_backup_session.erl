@@ -27,7 +27,9 @@
 
 -type options() :: #{target := rabbit_hot_backup_carrier:target(),
                      manager => pid()}.
-%% The manager hears `{session_up, Session, Info}` after the hellos; the session ends with it.
+%% The manager hears `{session_up, Session, Info}` after the hellos, and
+%% `{session_ends, Session, Reason}`: a monitor may come too late for the reason. The session ends
+%% with its manager.
 
 -type held() :: #{job := term(), part := term(), checkpoint := term()}.
 %% What the engine holds, `undefined` where it holds none. The session only looks at whether there is
@@ -217,6 +219,7 @@ handle_info(_, State) ->
 -spec terminate(term(), #state{}) -> ok.
 %% A program that misbehaved is killed. One that may go gets time to clean up.
 terminate(Reason, #state{carrier = Carrier} = State) ->
+    ok = tell_manager({session_ends, self(), Reason}, State),
     _ = stop_run(State),
     _ = [exit(Pid, kill) || {greeted, #run{pid = Pid}, _, _} <- [State#state.phase]],
     ok = rabbit_hot_backup_requests:stop(State#state.requests),
@@ -331,7 +334,7 @@ greet({info, Ours}, #state{phase = {greeted, _, Versions, Theirs}} = State) ->
     Greeted = send({hello, rabbit_hot_backup_protocol:versions(), Ours}, State),
     case rabbit_hot_backup_protocol:agree(Versions) of
         {ok, _} ->
-            announce(Theirs, State),
+            tell_manager({session_up, self(), Theirs}, State),
             heard(Greeted#state{phase = open});
         {error, Error} ->
             Greeted#state{phase = {parting, Error}}
@@ -339,11 +342,11 @@ greet({info, Ours}, #state{phase = {greeted, _, Versions, Theirs}} = State) ->
 greet(Reason, _) ->
     end_session(failed, "the plugin could not describe its node: ~tp", [Reason]).
 
--spec announce(rabbit_hot_backup_protocol:details(), #state{}) -> ok.
-announce(Info, #state{manager = {Manager, _}}) ->
-    Manager ! {session_up, self(), Info},
+-spec tell_manager({session_up | session_ends, pid(), term()}, #state{}) -> ok.
+tell_manager(Message, #state{manager = {Manager, _}}) ->
+    Manager ! Message,
     ok;
-announce(_, #state{manager = undefined}) ->
+tell_manager(_, #state{manager = undefined}) ->
     ok.
 
 %% ------------------------------------------------------------------
