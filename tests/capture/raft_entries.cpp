@@ -1,20 +1,11 @@
 #include "tests/capture/raft_entries.hpp"
 
 #include "tests/harness/adler32.hpp"
+#include "tests/harness/big_endian.hpp"
 
 namespace capture_test {
 
-namespace {
-
-std::string big_endian(std::uint64_t value, int size) {
-    std::string bytes;
-    for (int shift = 8 * (size - 1); shift >= 0; shift -= 8) {
-        bytes += static_cast<char>(value >> shift & 0xffU);
-    }
-    return bytes;
-}
-
-}  // namespace
+using harness::big_endian;
 
 std::string raft_log(std::string_view entries) {
     return std::string("RAWA\x01").append(entries);

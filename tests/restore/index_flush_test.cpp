@@ -1,5 +1,6 @@
 // Backups of classic queues of version 1 that were flushing their journals: RabbitMQ does not come
 // up on such files as they are (sidecar/restore/queue_index_repair.hpp).
+#include "erlang_port/external_bytes.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"
@@ -42,21 +43,14 @@ fs::path directory_of(const Broker& broker, const std::string& queue) {
 
 // What follows the head of each message in a segment, by the message's number.
 std::map<std::uint64_t, std::string> messages_in(std::string_view segment) {
-    const auto take = [&](std::size_t bytes) {
-        std::uint64_t value = 0;
-        for (const char byte : segment.substr(0, bytes)) {
-            value = value << 8U | static_cast<unsigned char>(byte);
-        }
-        segment.remove_prefix(bytes);
-        return value;
-    };
     std::map<std::uint64_t, std::string> found;
     while (!segment.empty()) {
-        if (const auto head = take(2); head >= 0x8000U) {
-            const char* begin = segment.data();
-            segment.remove_prefix(28);
-            segment.remove_prefix(take(4));
-            found[head & 0x3FFFU].assign(begin, segment.data());
+        const auto head = erlang::big_endian<2>(segment.data());
+        segment.remove_prefix(2);
+        if (head >= 0x8000U) {
+            const auto size = 28 + 4 + erlang::big_endian<4>(segment.data() + 28);
+            found[head & 0x3FFFU] = segment.substr(0, size);
+            segment.remove_prefix(size);
         }
     }
     return found;
@@ -104,10 +98,10 @@ void put_back_into_flush(const fs::path& directory, const Instant& instant) {
     Index whole;
     std::string without_deliveries;
     for (const auto& [number, message] : stored) {
-        whole.journal += in_bytes(number, 8) + message + journal_delivery(number);
-        without_deliveries += in_bytes(number, 8) + message;
+        whole.journal += big_endian(number, 8) + message + journal_delivery(number);
+        without_deliveries += big_endian(number, 8) + message;
         // A flush writes the last message first.
-        whole.segment.insert(0, in_bytes(0xC000U | number, 2) + message + segment_mark(number));
+        whole.segment.insert(0, big_endian(0xC000U | number, 2) + message + segment_mark(number));
     }
     const Index index = instant.files(whole, without_deliveries);
     write_file(directory / "journal.jif", index.journal);

@@ -1,5 +1,6 @@
 #include "sidecar/sandbox/stream_offsets.hpp"
 
+#include "tests/harness/big_endian.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>
@@ -13,13 +14,7 @@ using hot_backup::StreamOffsets;
 
 namespace {
 
-std::string big_endian(std::uint64_t value, std::size_t size) {
-    std::string bytes;
-    for (std::size_t n = size; n > 0; --n) {
-        bytes += static_cast<char>(value >> (8 * (n - 1)));
-    }
-    return bytes;
-}
+using harness::big_endian;
 
 // A segment and its index, with chunks of so many records each.
 struct Segment {

@@ -1,5 +1,6 @@
 #include "sidecar/transfer/compressed_batches.hpp"
 
+#include "tests/harness/big_endian.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>
@@ -13,13 +14,7 @@ namespace {
 using harness::TempDir;
 using hot_backup::find_compressed_batches;
 
-std::string big_endian(std::uint64_t value, std::size_t size) {
-    std::string bytes;
-    for (std::size_t n = size; n > 0; --n) {
-        bytes += static_cast<char>(value >> (8 * (n - 1)));
-    }
-    return bytes;
-}
+using harness::big_endian;
 
 std::string message(std::size_t size) {
     return big_endian(size, 4) + std::string(size, '\xFF');
