@@ -32,9 +32,14 @@ find_program(CCACHE_EXECUTABLE ccache)
 if(CCACHE_EXECUTABLE)
     # Paths relative to the checkout, or another checkout would never hit. One locale, which is a part of the key: tests/run.sh has
     # another than a build by hand.
-    set(launcher ${CMAKE_COMMAND} -E env --unset=LC_ALL LANG=C.UTF-8 CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} ${CCACHE_EXECUTABLE})
-    set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
+    set(environment ${CMAKE_COMMAND} -E env --unset=LC_ALL LANG=C.UTF-8 CCACHE_BASEDIR=${PROJECT_SOURCE_DIR})
+    set(CMAKE_C_COMPILER_LAUNCHER ${environment} ${CCACHE_EXECUTABLE})
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${environment} ${CCACHE_EXECUTABLE})
+    # For what only tests need: what ships is compiled without it. ccache would split a path at its spaces.
+    if(NOT PROJECT_SOURCE_DIR MATCHES " ")
+        list(APPEND environment CCACHE_PREFIX=${PROJECT_SOURCE_DIR}/tests/precompiled.sh)
+    endif()
+    set(with_precompiled_header ${environment} ${CCACHE_EXECUTABLE})
     add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
 endif()
 
@@ -68,6 +73,7 @@ if(HOT_BACKUP_STATIC)
         $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-static-pie>)
 endif()
 if(HOT_BACKUP_SANITIZE)
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${with_precompiled_header})
     add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
     # Warnings count in the release build. Clang finds shadows between files that are compiled together, and old calls within libstdc++.
     target_compile_options(hot_backup_flags INTERFACE -Wno-error -Wno-shadow -Wno-deprecated-declarations)

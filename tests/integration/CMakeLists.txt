@@ -1,6 +1,6 @@
 # The finished product on real brokers. Each suite starts its own brokers: what shares one is together.
 add_library(integration_support STATIC support.cpp service_watch.cpp)
-target_link_libraries(integration_support PUBLIC test_tools catch_main hot_backup_engine)
+target_link_libraries(integration_support PUBLIC test_tools Catch2::Catch2 hot_backup_engine)
 
 function(add_integration_test name)
     add_hot_backup_test(integration.${name}

@@ -1,6 +1,6 @@
 # The HTTP API and the commands of rabbitmqctl, on real brokers.
 add_library(management_support STATIC support.cpp)
-target_link_libraries(management_support PUBLIC test_harness catch_main)
+target_link_libraries(management_support PUBLIC test_harness Catch2::Catch2)
 
 function(add_management_test name)
     add_hot_backup_test(management.${name}
