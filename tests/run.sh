@@ -82,7 +82,7 @@ run_tests() {
     cmake --build --preset "$preset" -j "$processors" --target $targets
     took "the $preset build"
     # Tests wait for a good part of their time. The places of the exactness suites are a share of these.
-    ctest --test-dir "build/$preset" -j $((processors * 5 / 2)) --output-on-failure --no-tests=error "$@" || {
+    ctest --test-dir "build/$preset" -j $((processors * 3)) --output-on-failure --no-tests=error "$@" || {
         code=$?
         sh tests/failures.sh "build/$preset"
         return "$code"

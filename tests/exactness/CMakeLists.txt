@@ -29,9 +29,9 @@ add_hot_backup_test(exactness.cluster
     TIMEOUT 5400
     SOURCES cluster_test.cpp
     LIBRARIES exactness_support)
-# Their clients publish as fast as the brokers take it. Each takes four fifths of the places that tests/run.sh gives ctest.
+# Their clients publish as fast as the brokers take it. Each takes five sixths of the places that tests/run.sh gives ctest.
 include(ProcessorCount)
 ProcessorCount(processors)
-math(EXPR places "2 * ${processors}")
+math(EXPR places "5 * ${processors} / 2")
 set_tests_properties(exactness.controls exactness.cuts exactness.cluster
     PROPERTIES PROCESSORS ${places} COST ${cost_of_exactness})

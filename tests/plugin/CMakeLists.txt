@@ -55,8 +55,8 @@ add_watched_test(plugin.layers plugin 300
 add_watched_test(plugin.dialyzer plugin 900
     ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/dialyzer.escript
         ${HOT_BACKUP_PLUGIN_EBIN} ${HOT_BACKUP_LOADER_EBIN} ${HOT_BACKUP_BEHAVIOUR_EBIN})
-set_tests_properties(plugin.dialyzer plugin.cron PROPERTIES COST ${cost_of_computing})
-set_tests_properties(plugin.metadata plugin.port PROPERTIES COST ${cost_of_minutes})
+set_tests_properties(plugin.dialyzer plugin.cron plugin.metadata PROPERTIES COST ${cost_of_computing})
+set_tests_properties(plugin.port PROPERTIES COST ${cost_of_minutes})
 
 # Clocks are put forward and back there, as in Berlin.
 set_property(TEST plugin.cron APPEND PROPERTY ENVIRONMENT "TZ=CET-1CEST,M3.5.0,M10.5.0/3")
