@@ -8,9 +8,20 @@
 
 -export([boot/0, load/0]).
 
-%% Libraries that have no boot step and that a boot hardly uses: a quarter of all code.
+%% Libraries that have no boot step, and of which a boot uses little more than the supervisors: a
+%% quarter of all code.
 -define(ON_DEMAND, [asn1, inets, observer_cli, public_key, recon, runtime_tools, ssl, syntax_tools,
                     tools, xmerl]).
+
+%% Large modules of OTP that a boot does not use: the shell, tools for releases and archives, other
+%% kinds of sockets. They are loaded on demand, too.
+-define(UNUSED, [beam_disasm, beam_ssa_lint, beam_ssa_pp, c, cerl_inline, core_lint, core_parse,
+                 core_pp, core_scan, dist_ac, edlin, edlin_expand, erl_boot_server, erl_compile,
+                 erl_compile_server, erl_pp, erl_tar, erlsrv, escript, file_sorter, gen_fsm,
+                 gen_sctp, gen_tcp_socket, gen_udp_socket, group, group_history, inet_dns, inet_res,
+                 ms_transform, peer, qlc_pt, rb, release_handler_1, shell, shell_default,
+                 shell_docs, slave, socket, systools_make, systools_rc, systools_relup, user_drv,
+                 win32reg, zip]).
 
 %% How many modules are loaded together. All at once would take 60 MB more until they are loaded.
 -define(TOGETHER, 60).
@@ -29,10 +40,10 @@ boot() ->
 load() ->
     ok = search_otp_first(),
     Found = applications([rabbit, mnesia | enabled_plugins()], #{}),
-    lists:foreach(fun hide_modules/1, maps:to_list(maps:with(?ON_DEMAND, Found))),
+    lists:foreach(fun hide_unused/1, maps:to_list(Found)),
     load_together([{Module, File, Beam}
-                   || {Directory, Keys} <- maps:values(maps:without(?ON_DEMAND, Found)),
-                      Module <- proplists:get_value(modules, Keys, []),
+                   || {Name, {Directory, Keys}} <- maps:to_list(Found),
+                      Module <- used(Name, proplists:get_value(modules, Keys, [])),
                       not erlang:module_loaded(Module),
                       not runs_when_loaded(Module),
                       File <- [filename:join(Directory, atom_to_list(Module) ++ ".beam")],
@@ -52,11 +63,38 @@ enabled_plugins() ->
         _ -> []
     end.
 
--spec hide_modules({atom(), {file:filename(), [{atom(), term()}]}}) -> ok.
+-spec used(Application :: atom(), [module()]) -> [module()].
+used(Name, Modules) ->
+    case lists:member(Name, ?ON_DEMAND) of
+        true -> [Module || Module <- Modules, lists:suffix("_sup", atom_to_list(Module))];
+        false -> Modules -- ?UNUSED
+    end.
+
+-spec hide_unused({atom(), {file:filename(), [{atom(), term()}]}}) -> ok.
 %% Older releases look for boot steps in every module that any application lists.
-hide_modules({Name, {_, Keys}}) ->
-    _ = application:load({application, Name, lists:keystore(modules, 1, Keys, {modules, []})}),
-    ok.
+hide_unused({Name, {_, Keys}}) ->
+    All = proplists:get_value(modules, Keys, []),
+    case used(Name, All) of
+        All ->
+            ok;
+        Used ->
+            _ = application:load({application, Name,
+                                  lists:keystore(modules, 1, Keys, {modules, Used})}),
+            shorten_if_loaded(Name, All, Used)
+    end.
+
+-spec shorten_if_loaded(Application :: atom(), All :: [module()], Used :: [module()]) -> ok.
+%% The VM loads kernel, stdlib and sasl before this runs, and OTP has no call that changes what
+%% they list. Its table is changed only if the list is in the known place.
+shorten_if_loaded(Name, All, Used) ->
+    case ets:lookup(ac_tab, {loaded, Name}) of
+        [{Key, Loaded}] when element(6, element(3, Loaded)) =:= All ->
+            Data = setelement(6, element(3, Loaded), Used),
+            true = ets:insert(ac_tab, {Key, setelement(3, Loaded, Data)}),
+            ok;
+        _ ->
+            ok
+    end.
 
 -spec load_together([{module(), file:filename(), binary()}]) -> ok.
 load_together(Modules) when length(Modules) > ?TOGETHER ->

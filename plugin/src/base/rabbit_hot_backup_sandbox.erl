@@ -10,6 +10,10 @@
 
 -export([boot/0, load_tables/0]).
 
+%% Nothing is optimised: the modules are compiled at each boot.
+-define(QUICKLY, [no_copt, no_bool_opt, no_share_opt, no_bsm_opt, no_fun_opt, no_ssa_opt,
+                  no_recv_opt, no_postopt]).
+
 -spec boot() -> ok.
 boot() ->
     ok = rabbit_hot_backup_quick_boot:load(),
@@ -101,9 +105,7 @@ change(Module, Change) ->
     {Module, Beam, File} = code:get_object_code(Module),
     case beam_lib:chunks(Beam, [abstract_code]) of
         {ok, {Module, [{abstract_code, {raw_abstract_v1, Forms}}]}} ->
-            %% Not optimised: it is compiled at each boot.
-            {ok, Module, Binary} = compile:forms([Change(Form) || Form <- Forms],
-                                                 [no_copt, no_ssa_opt, no_postopt]),
+            {ok, Module, Binary} = compile:forms([Change(Form) || Form <- Forms], ?QUICKLY),
             {module, Module} = code:load_binary(Module, File, Binary),
             ok;
         {ok, {Module, [{abstract_code, no_abstract_code}]}} ->
