@@ -171,7 +171,7 @@ void throw_if_lost(const Found& found, const DirectoryArguments& arguments) {
                                 ? "The node's metadata lacks queues whose files are there. It is "
                                   "damaged, or they were declared in the node's last seconds. "
                                 : "") +
-                    "No backup was made. Add --salvage to make one of all that can be read.");
+                    salvage_hint);
 }
 
 std::vector<std::string> warnings_about(const Found& found) {

@@ -37,12 +37,34 @@ void NodeRepairs::note(const std::string& path, const Path& place) {
 
 std::vector<StrayBinding> NodeRepairs::run(const Path& directory, const Path& later,
                                            const std::string& node) const {
+    const auto repair_each = [this](const auto& places, const auto& repair) {
+        for (const Path& place : places) {
+            interrupt_();
+            if (is_there(place)) {
+                repair(place);
+            }
+        }
+    };
     if (relocation_.moves() || cannot_read_its_latin1()) {
-        rewrite_ra_configs(directory, later);
+        repair_each(ra_configs_, [&](const Path& place) {
+            rewrite_ra_config(place, later / place.lexically_relative(directory));
+        });
     }
-    repair_message_stores();
-    repair_queue_indexes();
-    repair_streams();
+    const bool needs_zeros = gives_up_in_holes(rabbitmq_version_);
+    repair_each(message_stores_, [&](const Path& place) {
+        close_holes(place);
+        if (needs_zeros) {
+            add_missing_zeros(place);
+        }
+    });
+    repair_each(queue_indexes_, [](const Path& place) {
+        if (place.extension() == ".idx") {
+            repair_index_segment(place);
+        } else {
+            repair_index_journal(place);
+        }
+    });
+    repair_each(streams_, repair_stream);
     return stops_at_stray_bindings(rabbitmq_version_) ? remove_stray_bindings(directory, node)
                                                       : std::vector<StrayBinding>();
 }
@@ -54,63 +76,19 @@ bool NodeRepairs::cannot_read_its_latin1() const {
     return version && *version < RabbitmqVersion{3, 9, 10};
 }
 
-void NodeRepairs::rewrite_ra_configs(const Path& directory, const Path& later) const {
-    for (const Path& place : ra_configs_) {
-        interrupt_();
-        if (!is_there(place)) {
-            continue;
-        }
-        const Path file = later / place.lexically_relative(directory);
-        const std::string text = read_target(place);
-        std::string moved;
-        try {
-            moved = relocation_.moved_config(text, file);
-        } catch (const Error& error) {
-            throw Error(ErrorCode::failed,
-                        "cannot move the paths in " + file.string() + ": " + error.what(),
-                        "Use the place that the node had originally.");
-        }
-        const std::string readable = cannot_read_its_latin1() ? in_ascii(moved) : moved;
-        if (readable != text) {
-            write_at(open_target(place, O_WRONLY | O_TRUNC), readable, 0, place);
-        }
+void NodeRepairs::rewrite_ra_config(const Path& place, const Path& later) const {
+    const std::string text = read_target(place);
+    std::string moved;
+    try {
+        moved = relocation_.moved_config(text, later);
+    } catch (const Error& error) {
+        throw Error(ErrorCode::failed,
+                    "cannot move the paths in " + later.string() + ": " + error.what(),
+                    "Use the place that the node had originally.");
     }
-}
-
-void NodeRepairs::repair_message_stores() const {
-    const bool needs_zeros = gives_up_in_holes(rabbitmq_version_);
-    for (const Path& place : message_stores_) {
-        interrupt_();
-        if (!is_there(place)) {
-            continue;
-        }
-        close_holes(place);
-        if (needs_zeros) {
-            add_missing_zeros(place);
-        }
-    }
-}
-
-void NodeRepairs::repair_queue_indexes() const {
-    for (const Path& place : queue_indexes_) {
-        interrupt_();
-        if (!is_there(place)) {
-            continue;
-        }
-        if (place.extension() == ".idx") {
-            repair_index_segment(place);
-        } else {
-            repair_index_journal(place);
-        }
-    }
-}
-
-void NodeRepairs::repair_streams() const {
-    for (const Path& directory : streams_) {
-        interrupt_();
-        if (is_there(directory)) {
-            repair_stream(directory);
-        }
+    const std::string readable = cannot_read_its_latin1() ? in_ascii(moved) : moved;
+    if (readable != text) {
+        write_at(open_target(place, O_WRONLY | O_TRUNC), readable, 0, place);
     }
 }
 

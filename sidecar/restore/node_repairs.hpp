@@ -29,10 +29,8 @@ public:
 
 private:
     bool cannot_read_its_latin1() const;
-    void rewrite_ra_configs(const Path& directory, const Path& later) const;
-    void repair_message_stores() const;
-    void repair_queue_indexes() const;
-    void repair_streams() const;
+    // `later` is the file's path when the node is started.
+    void rewrite_ra_config(const Path& place, const Path& later) const;
 
     const std::string rabbitmq_version_;
     const Relocation relocation_;

@@ -113,7 +113,7 @@ void RevivedNode::boot(const NodeDirectory& directory, bool salvage, const Sandb
                     "RabbitMQ does not start on " +
                         (blamed ? (directory.path / *blamed).string() + ", which is damaged"
                                 : "a copy of " + directory.path.string() + ": " + error.what()),
-                    "No backup was made. Add --salvage to make one of all that can be read.");
+                    salvage_hint);
     }
 }
 

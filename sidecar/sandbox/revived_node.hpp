@@ -23,6 +23,9 @@ namespace hot_backup {
 
 using QueueKey = std::pair<std::string, std::string>;  // virtual host and name
 
+inline constexpr const char* salvage_hint =
+    "No backup was made. Add --salvage to make one of all that can be read.";
+
 struct RevivedQueue {
     ServedQueue served;
     // It needs nodes of its cluster that are not here.
