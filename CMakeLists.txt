@@ -33,6 +33,8 @@ if(CCACHE_EXECUTABLE)
     # Paths relative to the checkout, or another checkout would never hit. One locale, which is a part of the key: tests/run.sh has
     # another than a build by hand.
     set(environment ${CMAKE_COMMAND} -E env --unset=LC_ALL LANG=C.UTF-8 CCACHE_BASEDIR=${PROJECT_SOURCE_DIR})
+    # Huge pages make the compilers a little faster.
+    list(APPEND environment GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
     set(CMAKE_C_COMPILER_LAUNCHER ${environment} ${CCACHE_EXECUTABLE})
     set(CMAKE_CXX_COMPILER_LAUNCHER ${environment} ${CCACHE_EXECUTABLE})
     # For what only tests need: what ships is compiled without it. ccache would split a path at its spaces.
@@ -41,6 +43,14 @@ if(CCACHE_EXECUTABLE)
     endif()
     set(with_precompiled_header ${environment} ${CCACHE_EXECUTABLE})
     add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
+endif()
+
+# GCC spends a tenth of its time on collecting its garbage. Where memory is plenty it begins only at 1 GiB.
+cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
+list(JOIN machine / megabytes_a_core)
+math(EXPR megabytes_a_core ${megabytes_a_core})
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND megabytes_a_core GREATER 3000)
+    add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 
 set(CMAKE_CXX_STANDARD 20)
