@@ -46,10 +46,10 @@ if(CCACHE_EXECUTABLE)
 endif()
 
 # GCC spends a tenth of its time on collecting its garbage. Where memory is plenty it begins only at 1 GiB.
-cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
-list(JOIN machine / megabytes_a_core)
-math(EXPR megabytes_a_core ${megabytes_a_core})
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND megabytes_a_core GREATER 3000)
+cmake_host_system_information(RESULT megabytes QUERY TOTAL_PHYSICAL_MEMORY)
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR plenty "3000 * ${cores}")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND megabytes GREATER plenty)
     add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 
@@ -119,11 +119,11 @@ add_subdirectory(plugin)
 
 # Tests are built when they are asked for: `--target tests/all`, or one by its name. Who only installs does not have their packages.
 find_package(Catch2 2.13 QUIET)
-if(Catch2_FOUND)
+if(TARGET Catch2::Catch2WithMain)
     enable_testing()
     add_subdirectory(tests EXCLUDE_FROM_ALL)
 else()
-    message(STATUS "No tests, for Catch2 was not found: `sh tests/packages.sh` installs what they need")
+    message(STATUS "No tests, for Catch2 and its library were not found: `sh tests/packages.sh` installs what they need")
 endif()
 
 # Last: it packs what all the others install.
