@@ -17,7 +17,6 @@
 
 #include <catch2/catch.hpp>
 
-#include <array>
 #include <cerrno>
 #include <set>
 
@@ -296,17 +295,10 @@ TEST_CASE("what was found damaged is not built upon, and gets its bytes back fro
 
 TEST_CASE("any single failing call of the file system ends in one error and no backup") {
     const bool first_backup = GENERATE(true, false);
+    const int error_number = GENERATE(ENOSPC, EIO, EACCES);
     const bool lasting = GENERATE(false, true);
-    constexpr std::array errors{ENOSPC, EIO, EACCES};
-#ifdef HOT_BACKUP_SANITIZE
-    const std::size_t turn =
-        0;  // each call meets one of the errors; all of them without sanitizers
-#else
-    const std::size_t turn = GENERATE(0U, 1U, 2U);
-#endif
     bool struck = true;
     for (std::uint64_t at = 1; struck; ++at) {
-        const int error_number = errors.at((at + turn) % errors.size());
         CAPTURE(at, error_number);
         MemoryFileSystem disk;
         if (!first_backup) {

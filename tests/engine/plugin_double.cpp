@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <thread>
 #include <utility>
 
 namespace engine_test {
@@ -196,11 +197,12 @@ void PluginDouble::send(const Term& message, erlang::Clock::time_point) {
     }
 }
 
-erlang::Channel::Received PluginDouble::receive(erlang::Clock::time_point) {
+erlang::Channel::Received PluginDouble::receive(erlang::Clock::time_point deadline) {
     if (closed_) {
         return {Received::What::closed, {}};
     }
     if (to_engine_.empty()) {
+        std::this_thread::sleep_until(deadline);
         return {Received::What::timeout, {}};
     }
     Received received{Received::What::message, std::move(to_engine_.front())};

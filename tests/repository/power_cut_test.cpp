@@ -24,7 +24,7 @@ const Timestamp third_time = sample_time() + std::chrono::hours{2};
 
 // How the power goes: once with nothing left that was not synced, then by chance.
 #ifdef HOT_BACKUP_SANITIZE
-constexpr unsigned cuts = 2;  // the sanitizers make each run fifty times slower
+constexpr unsigned cuts = 3;  // the sanitizers make each run fifty times slower
 #else
 constexpr unsigned cuts = 12;
 #endif
