@@ -23,7 +23,8 @@ CopyOptions options_of(const Circumstances& circumstances) {
     CopyOptions options;
     options.threads = 1;
     options.block_size = 4096;
-    options.memory_budget = std::uint64_t{2} << 20;
+    // Enough for each scenario, and no more: every copy touches all of it.
+    options.memory_budget = std::uint64_t{512} << 10;
     options.niceness = 0;
     options.use_inotify = circumstances.inotify;
     options.settled = Chain::settled;

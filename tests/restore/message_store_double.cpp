@@ -76,7 +76,7 @@ std::string StoreFile::random_bytes(std::size_t size) {
     std::string bytes(size, '\0');
     // A quarter are marks: what happens once in many files happens in one here.
     std::ranges::generate(bytes, [this] {
-        const auto byte = below(1024);
+        const auto byte = random_() % 1024;
         return byte < 256 ? '\xFF' : static_cast<char>(byte & 0xFFU);
     });
     return bytes;
