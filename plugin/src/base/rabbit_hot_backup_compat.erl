@@ -237,9 +237,11 @@ is_plugin(Application) ->
     end.
 
 -spec metadata_store() -> mnesia | khepri.
-%% rabbit_khepri is there from 3.13.
+%% rabbit_khepri is there from 3.13, and loaded wherever Khepri runs. On older releases has/3 would
+%% search the whole code path at each call.
 metadata_store() ->
-    case has(rabbit_khepri, is_enabled, 0) andalso rabbit_khepri:is_enabled() of
+    case erlang:function_exported(rabbit_khepri, is_enabled, 0)
+        andalso rabbit_khepri:is_enabled() of
         true -> khepri;
         false -> mnesia
     end.
