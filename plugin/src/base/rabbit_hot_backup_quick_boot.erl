@@ -13,15 +13,18 @@
 -define(ON_DEMAND, [asn1, inets, observer_cli, public_key, recon, runtime_tools, ssl, syntax_tools,
                     tools, xmerl]).
 
-%% Large modules of OTP that a boot does not use: the shell, tools for releases and archives, other
-%% kinds of sockets. They are loaded on demand, too.
+%% Large modules that a boot does not use: OTP's shell, tools for releases and archives, other kinds
+%% of sockets, texts of errors, AMQP 0-8. They have no boot step, and are loaded on demand, too.
 -define(UNUSED, [beam_disasm, beam_ssa_lint, beam_ssa_pp, c, cerl_inline, core_lint, core_parse,
-                 core_pp, core_scan, dist_ac, edlin, edlin_expand, erl_boot_server, erl_compile,
-                 erl_compile_server, erl_pp, erl_tar, erlsrv, escript, file_sorter, gen_fsm,
-                 gen_sctp, gen_tcp_socket, gen_udp_socket, group, group_history, inet_dns, inet_res,
-                 ms_transform, peer, qlc_pt, rb, release_handler_1, shell, shell_default,
-                 shell_docs, slave, socket, systools_make, systools_rc, systools_relup, user_drv,
-                 win32reg, zip]).
+                 core_pp, core_scan, cpu_sup, crypto_ec_curves, cuttlefish_escript, disksup,
+                 dist_ac, edlin, edlin_expand, enough, erl_boot_server, erl_compile,
+                 erl_compile_server, erl_error, erl_erts_errors, erl_pp, erl_stdlib_errors, erl_tar,
+                 erlsrv, erts_debug, escript, file_sorter, gen_fsm, gen_sctp, gen_tcp_socket,
+                 gen_udp_socket, group, group_history, inet_dns, inet_res, memsup, ms_transform,
+                 net, peer, qlc_pt, rabbit_framing_amqp_0_8, ranch_proxy_header, rb,
+                 release_handler_1, shell, shell_default, shell_docs, slave, socket,
+                 stdout_formatter_paragraph, stdout_formatter_table, systools_make, systools_rc,
+                 systools_relup, uri_string, user_drv, v3_kernel_pp, win32reg, zip]).
 
 %% How many modules are loaded together. All at once would take 60 MB more until they are loaded.
 -define(TOGETHER, 60).
@@ -40,10 +43,9 @@ boot() ->
 load() ->
     ok = search_otp_first(),
     Found = applications([rabbit, mnesia | enabled_plugins()], #{}),
-    lists:foreach(fun hide_unused/1, maps:to_list(Found)),
     load_together([{Module, File, Beam}
                    || {Name, {Directory, Keys}} <- maps:to_list(Found),
-                      Module <- used(Name, proplists:get_value(modules, Keys, [])),
+                      Module <- hide_unused(Name, Keys),
                       not erlang:module_loaded(Module),
                       not runs_when_loaded(Module),
                       File <- [filename:join(Directory, atom_to_list(Module) ++ ".beam")],
@@ -70,17 +72,18 @@ used(Name, Modules) ->
         false -> Modules -- ?UNUSED
     end.
 
--spec hide_unused({atom(), {file:filename(), [{atom(), term()}]}}) -> ok.
+-spec hide_unused(Application :: atom(), Keys :: [{atom(), term()}]) -> Used :: [module()].
 %% Older releases look for boot steps in every module that any application lists.
-hide_unused({Name, {_, Keys}}) ->
+hide_unused(Name, Keys) ->
     All = proplists:get_value(modules, Keys, []),
     case used(Name, All) of
         All ->
-            ok;
+            All;
         Used ->
             _ = application:load({application, Name,
                                   lists:keystore(modules, 1, Keys, {modules, Used})}),
-            shorten_if_loaded(Name, All, Used)
+            ok = shorten_if_loaded(Name, All, Used),
+            Used
     end.
 
 -spec shorten_if_loaded(Application :: atom(), All :: [module()], Used :: [module()]) -> ok.
