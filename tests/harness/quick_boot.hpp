@@ -1,4 +1,4 @@
-// What halves the boot of a test broker. The tests in tests/install boot RabbitMQ without it.
+// What halves the boot of a test broker.
 #pragma once
 
 #include "tests/harness/broker.hpp"

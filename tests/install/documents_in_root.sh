@@ -7,6 +7,8 @@ export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 repository=/var/backups/rabbitmq
 host=$(hostname -s)
 failures=0
+. /tmp/quick_boot.sh
+boot_quickly "$project/build/release/plugins"
 cd "$project" || exit
 
 # Says why a command is not run here; nothing for all others.

@@ -3,6 +3,8 @@
 # shellcheck disable=SC1091
 . /tmp/official_image.sh
 build_image
+. /tmp/quick_boot.sh
+boot_quickly /opt/hot-backup
 mkdir /volumes
 mount -t tmpfs tmpfs /volumes
 

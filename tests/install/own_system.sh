@@ -32,7 +32,7 @@ if [ "${1:-}" = --with ]; then
     shift 2
 fi
 printf '127.0.0.1 localhost own-system\n' > "$work/root/etc/hosts"
-cp -R "$work"/given/* "$(dirname "$0")/waiting.sh" "$work/root/tmp/"
+cp -R "$work"/given/* "$(dirname "$0")/waiting.sh" "$(dirname "$0")/quick_boot.sh" "$work/root/tmp/"
 # Its Erlang shares the cores with other tests: it neither spins nor is bound to one.
 unset ERL_EPMD_PORT
 export ERL_AFLAGS="+sbwt none +sbwtdcpu none +sbwtdio none" RABBITMQ_SCHEDULER_BIND_TYPE=u

@@ -19,6 +19,7 @@ case $* in
         : > /tmp/node.log
         setsid setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups env -i PATH="$PATH" LC_ALL=C.UTF-8 HOME=/var/lib/rabbitmq \
             RABBITMQ_SCHEDULER_BIND_TYPE=u ERL_AFLAGS="${ERL_AFLAGS:-}" \
+            RABBITMQ_BOOT_MODULE="${RABBITMQ_BOOT_MODULE:-}" RABBITMQ_SERVER_START_ARGS="${RABBITMQ_SERVER_START_ARGS:-}" \
             /usr/lib/rabbitmq/bin/rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
         await_node
         exit ;;

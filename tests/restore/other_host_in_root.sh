@@ -19,6 +19,8 @@ check_queue() { # NODE
 }
 
 cp -a /tmp/usr/. /usr/
+. /tmp/quick_boot.sh
+boot_quickly /usr/lib/rabbitmq/plugins
 home=$(ls -d /usr/lib/rabbitmq/lib/rabbitmq_server-*)
 install -d -o rabbitmq -g rabbitmq /var/backups/rabbitmq
 echo "PLUGINS_DIR=/usr/lib/rabbitmq/plugins:$home/plugins" > /etc/rabbitmq/rabbitmq-env.conf
