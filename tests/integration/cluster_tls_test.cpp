@@ -85,16 +85,15 @@ private:
 
 TEST_CASE("over TLS, too, the nodes of a cluster are backed up at one instant") {
     const TlsCluster cluster(3);
-    const auto started = cluster.front().rabbitmqctl(
-        {"eval", "{ok, Job} = rabbit_hot_backup:start_cluster_backup(#{}), Job."});
-    const auto job = std::to_string(std::stoul(started));
-    std::string state;
-    wait_for("the backup of the cluster", 120s, [&] {
-        state = cluster.front().rabbitmqctl(
-            {"eval",
-             "{ok, #{state := State}} = rabbit_hot_backup_cluster:status(" + job + "), State."});
-        return state.find("running") == std::string::npos;
-    });
+    // The node waits: over TLS each command takes two seconds of a processor.
+    const auto state = cluster.front().rabbitmqctl({"eval", R"(
+        {ok, Job} = rabbit_hot_backup:start_cluster_backup(#{}),
+        (fun Await() ->
+             case rabbit_hot_backup_cluster:status(Job) of
+                 {ok, #{state := running}} -> timer:sleep(100), Await();
+                 {ok, #{state := State}} -> State
+             end
+         end)().)"});
     INFO(cluster.front().log());
     REQUIRE(state.find("done") != std::string::npos);
 
