@@ -8,7 +8,6 @@ if(HOT_BACKUP_SANITIZE)
 else()
     # Code of tests takes longer to optimize than to run, and links in a third of the time with lld.
     add_compile_options(-Og)
-    find_program(LLD_EXECUTABLE ld.lld)
     if(LLD_EXECUTABLE AND NOT CMAKE_CROSSCOMPILING)
         add_link_options(-fuse-ld=lld)
     endif()

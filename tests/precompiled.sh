@@ -12,7 +12,6 @@ compiler=$1
 options=
 for argument in "$@"; do
     case $argument in
-        -fPIC) exec "$@" ;; # one small file has it
         -O* | -g* | -f* | -std=* | -DNDEBUG | -Wpedantic) options="$options $argument" ;;
     esac
 done

@@ -34,6 +34,8 @@ target_link_options(rabbitmq_hot_backup_sandbox PRIVATE -static-libgcc -static-l
 if(HOT_BACKUP_SANITIZE)
     target_compile_options(rabbitmq_hot_backup_sandbox PRIVATE -fno-sanitize=all)
     target_link_options(rabbitmq_hot_backup_sandbox PRIVATE -fno-sanitize=all)
+    # With options of its own it would need a precompiled header of its own.
+    set_target_properties(rabbitmq_hot_backup_sandbox PROPERTIES CXX_COMPILER_LAUNCHER "${without_precompiled_header}")
 endif()
 set_target_properties(rabbitmq_hot_backup_sandbox PROPERTIES
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/sidecar)
