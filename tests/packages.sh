@@ -26,7 +26,8 @@ case ${1:-} in
     quickstart) packages="$packages rabbitmq-server curl" ;;
     *)
         packages="$packages rabbitmq-server erlang-eunit erlang-tools erlang-dialyzer
-            clang-19 libclang-rt-19-dev ccache lld catch2 xxhash openssl chromium curl iproute2 jq yq clang-format cppcheck shellcheck lintian $*"
+            clang-19 libclang-rt-19-dev ccache lld catch2 xxhash openssl chromium-headless-shell curl iproute2 jq yq
+            clang-format cppcheck shellcheck lintian $*"
         # For the tests of the management page. Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"
         # A server of S3 for tests/object_store, which Debian does not have. Without it these are skipped, and say so. Not for root alone: the

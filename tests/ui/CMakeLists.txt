@@ -9,7 +9,8 @@ endif()
 
 find_program(NODE_EXECUTABLE NAMES node nodejs)
 find_program(NPM_EXECUTABLE npm)
-find_program(CHROMIUM_EXECUTABLE NAMES chromium chromium-browser)
+# The shell is Chromium without its windows and toolbars. With it these suites take two thirds of the time.
+find_program(CHROMIUM_EXECUTABLE NAMES chromium-headless-shell chromium chromium-browser)
 
 # Exactly the versions of the lock file.
 configure_file(package.json package.json COPYONLY)
