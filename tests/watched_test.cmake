@@ -10,7 +10,12 @@ set(cost_of_minutes 1000)
 
 # add_watched_test(NAME LABEL SECONDS COMMAND...): a test with a time limit, which says how busy the machine was when it fails.
 function(add_watched_test name label seconds)
-    add_test(NAME ${name} COMMAND sh ${PROJECT_SOURCE_DIR}/tests/watched.sh ${seconds} ${ARGN})
+    # A thread of these suites does not take the core from another when it wakes. That saves a tenth of a broker's boot. The suites of
+    # exactness, of capture and of the plugin look for races and measure pauses, so they keep the usual policy.
+    if(label MATCHES "^(integration|server|ui)$" AND NOT name MATCHES "^exactness")
+        set(policy chrt --batch 0)
+    endif()
+    add_test(NAME ${name} COMMAND sh ${PROJECT_SOURCE_DIR}/tests/watched.sh ${seconds} ${policy} ${ARGN})
     # The limit is watched.sh's; ctest's own would say nothing.
     math(EXPR backstop "${seconds} + 60")
     set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${backstop} COST ${seconds})
