@@ -297,13 +297,14 @@ TEST_CASE("any single failing call of the file system ends in one error and no b
     const bool first_backup = GENERATE(true, false);
     const int error_number = GENERATE(ENOSPC, EIO, EACCES);
     const bool lasting = GENERATE(false, true);
+    MemoryFileSystem prepared;
+    if (!first_backup) {
+        back_up_with(well_behaved(), prepared, std::make_shared<Record>());
+    }
     bool struck = true;
     for (std::uint64_t at = 1; struck; ++at) {
         CAPTURE(at, error_number);
-        MemoryFileSystem disk;
-        if (!first_backup) {
-            back_up_with(well_behaved(), disk, std::make_shared<Record>());
-        }
+        MemoryFileSystem disk(prepared);
         const std::size_t before = first_backup ? 0 : 1;
         FaultyFileSystem files(disk, {at, error_number, lasting});
         const auto record = std::make_shared<Record>();

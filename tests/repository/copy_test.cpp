@@ -189,21 +189,23 @@ TEST_CASE("a copy of the last of many has what that one needs, and the others fi
 
 TEST_CASE("a copy that is cut off leaves nothing half-done, and goes on") {
     std::mt19937 random(1);
+    MemoryFileSystem prepared;
+    const Repository original = Repository::open_or_create(prepared, "/s");
+    Repository::open_or_create(prepared, "/t");
+    std::mt19937 changes(1);
+    ChangingNode node("rabbit@a", changes);
+    Contents all;
+    for (unsigned i = 0; i < 3; ++i) {
+        node.change();
+        const auto id = node.back_up(original, sample_time() + std::chrono::minutes(i), false);
+        all.emplace(id, node.files());
+    }
+    protect(original, all.begin()->first, {sample_time(), "kept"});
     bool struck = true;
     for (std::uint64_t at = 1; struck; at += 1 + at / 20) {
         CAPTURE(at);
-        MemoryFileSystem disk;
-        const Repository source = Repository::open_or_create(disk, "/s");
-        Repository::open_or_create(disk, "/t");
-        std::mt19937 changes(1);
-        ChangingNode node("rabbit@a", changes);
-        Contents all;
-        for (unsigned i = 0; i < 3; ++i) {
-            node.change();
-            const auto id = node.back_up(source, sample_time() + std::chrono::minutes(i), false);
-            all.emplace(id, node.files());
-        }
-        protect(source, all.begin()->first, {sample_time(), "kept"});
+        MemoryFileSystem disk(prepared);
+        const Repository source = Repository::open(disk, "/s");
         FaultyFileSystem faulty(disk, {.at = at, .error = EIO, .lasting = true});
         try {
             copy(source, Repository::open(faulty, "/t"), source.list());

@@ -229,26 +229,27 @@ TEST_CASE("whenever the power goes while keys change, the key that stays opens t
         [&](KeyRing& ring, MasterKeys& masters) { ring.rotate(masters); },
         [&](KeyRing& ring, MasterKeys&) { ring.remove(ring.keys().back().name); }};
     unsigned cuts = 0;
-    for (unsigned chance = 0; chance < 4; ++chance) {
-        bool struck = true;
-        for (std::uint64_t at = 1; struck; ++at) {
-            CAPTURE(chance, at);
-            MemoryFileSystem disk;
-            FaultyFileSystem faulty(disk, {.at = at, .error = EIO, .lasting = true});
-            bool made = false;
-            try {
-                write_sample(Repository::open_or_create(faulty, "/r", {}, staying));
-                made = true;
-                for (const auto& change : changes) {
-                    KeyRing ring(faulty, "/r/keys");
-                    auto opened = open_ring(ring, "/r", staying);
-                    change(ring, opened.masters);
-                    ring.write(faulty, "/r/keys");
-                }
-            } catch (const Error&) {
-                ++cuts;
+    bool struck = true;
+    for (std::uint64_t at = 1; struck; ++at) {
+        MemoryFileSystem interrupted;
+        FaultyFileSystem faulty(interrupted, {.at = at, .error = EIO, .lasting = true});
+        bool made = false;
+        try {
+            write_sample(Repository::open_or_create(faulty, "/r", {}, staying));
+            made = true;
+            for (const auto& change : changes) {
+                KeyRing ring(faulty, "/r/keys");
+                auto opened = open_ring(ring, "/r", staying);
+                change(ring, opened.masters);
+                ring.write(faulty, "/r/keys");
             }
-            struck = faulty.struck();
+        } catch (const Error&) {
+        }
+        struck = faulty.struck();
+        for (unsigned chance = 0; chance < 4; ++chance) {
+            CAPTURE(chance, at);
+            cuts += struck ? 1U : 0U;
+            MemoryFileSystem disk(interrupted);
             std::mt19937 random(chance);
             chance == 0 ? disk.cut_power() : disk.cut_power(random);
             const Repository repository = Repository::open_or_create(disk, "/r", {}, staying);

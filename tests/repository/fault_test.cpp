@@ -122,14 +122,14 @@ TEST_CASE("a first backup meets a fault at every call") {
 }
 
 TEST_CASE("a second backup meets a fault at every call") {
+    MemoryFileSystem prepared;
+    const std::string first = write_sample(Repository::open_or_create(prepared, "/r"), first_time);
     for (const Fault& kind : kinds) {
         std::unique_ptr<MemoryFileSystem> disk;
-        std::string first;
         fail_every_call(
             kind,
             [&](const Fault& fault, bool& struck, bool& failed) {
-                disk = std::make_unique<MemoryFileSystem>();
-                first = write_sample(Repository::open_or_create(*disk, "/r"), first_time);
+                disk = std::make_unique<MemoryFileSystem>(prepared);
                 run_faulty(*disk, fault, struck, failed, [](FileSystem& faulty) {
                     write_sample(Repository::open(faulty, "/r"), second_time);
                 });
@@ -150,17 +150,15 @@ TEST_CASE("a second backup meets a fault at every call") {
 }
 
 TEST_CASE("a deletion meets a fault at every call") {
+    MemoryFileSystem prepared;
+    const std::string first = write_sample(Repository::open_or_create(prepared, "/r"), first_time);
+    const std::string second = write_sample(Repository::open(prepared, "/r"), second_time);
     for (const Fault& kind : kinds) {
         std::unique_ptr<MemoryFileSystem> disk;
-        std::string first;
-        std::string second;
         fail_every_call(
             kind,
             [&](const Fault& fault, bool& struck, bool& failed) {
-                disk = std::make_unique<MemoryFileSystem>();
-                const Repository repository = Repository::open_or_create(*disk, "/r");
-                first = write_sample(repository, first_time);
-                second = write_sample(repository, second_time);
+                disk = std::make_unique<MemoryFileSystem>(prepared);
                 run_faulty(*disk, fault, struck, failed, [&](FileSystem& faulty) {
                     const Repository again = Repository::open(faulty, "/r");
                     const Lock lock(faulty, "/r", "delete");

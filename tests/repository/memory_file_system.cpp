@@ -62,9 +62,37 @@ private:
     bool has_lock_ = false;
 };
 
+using SharedNode = std::shared_ptr<MemoryFileSystem::Node>;
+
+// `copies` keeps a node one node, under however many names it is seen or durable.
+SharedNode copy_of(const SharedNode& node, std::map<SharedNode, SharedNode>& copies) {
+    SharedNode& copy = copies[node];
+    if (!copy) {
+        copy = std::make_shared<MemoryFileSystem::Node>(*node);
+        copy->locked = false;
+        for (auto* entries : {&copy->entries, &copy->durable_entries}) {
+            for (auto& [name, child] : *entries) {
+                child = copy_of(child, copies);
+            }
+        }
+    }
+    return copy;
+}
+
+SharedNode copy_of(const SharedNode& root) {
+    std::map<SharedNode, SharedNode> copies;
+    return copy_of(root, copies);
+}
+
 }  // namespace
 
 MemoryFileSystem::MemoryFileSystem() : root_(make_node(FileStatus::Type::directory)) {}
+
+MemoryFileSystem::MemoryFileSystem(const MemoryFileSystem& other)
+    : FileSystem(),
+      root_(copy_of(other.root_)),
+      last_inode_(other.last_inode_),
+      refuses_holes_(other.refuses_holes_) {}
 
 MemoryFileSystem::NodePointer MemoryFileSystem::make_node(FileStatus::Type type) {
     auto node = std::make_shared<Node>();

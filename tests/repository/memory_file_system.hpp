@@ -20,6 +20,8 @@ using hot_backup::Path;
 class MemoryFileSystem final : public hot_backup::FileSystem {
 public:
     MemoryFileSystem();
+    // Has both states of `other`, and shares nothing with it. No file is open or locked.
+    MemoryFileSystem(const MemoryFileSystem& other);
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
     std::unique_ptr<OpenFile> open(const Path& path) override;

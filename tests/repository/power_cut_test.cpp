@@ -43,20 +43,22 @@ void cut(MemoryFileSystem& disk, unsigned number) {
 void cut_at_every_call(const std::function<void(MemoryFileSystem&)>& prepare,
                        const std::function<void(FileSystem&)>& action,
                        const std::function<void(MemoryFileSystem&, bool done)>& check) {
-    for (unsigned number = 0; number < cuts; ++number) {
-        bool struck = true;
-        for (std::uint64_t at = 1; struck; ++at) {
+    MemoryFileSystem prepared;
+    prepare(prepared);
+    bool struck = true;
+    for (std::uint64_t at = 1; struck; ++at) {
+        MemoryFileSystem interrupted(prepared);
+        FaultyFileSystem faulty(interrupted, {.at = at, .error = EIO, .lasting = true});
+        bool done = false;
+        try {
+            action(faulty);
+            done = true;
+        } catch (const Error&) {
+        }
+        struck = faulty.struck();
+        for (unsigned number = 0; number < cuts; ++number) {
             CAPTURE(number, at);
-            MemoryFileSystem disk;
-            prepare(disk);
-            FaultyFileSystem faulty(disk, {.at = at, .error = EIO, .lasting = true});
-            bool done = false;
-            try {
-                action(faulty);
-                done = true;
-            } catch (const Error&) {
-            }
-            struck = faulty.struck();
+            MemoryFileSystem disk(interrupted);
             cut(disk, number);
             check(disk, done);
         }
@@ -76,6 +78,25 @@ bool lists(const Repository& repository, const std::string& id) {
 }
 
 }  // namespace
+
+TEST_CASE("a copy of the disk loses what the disk would lose, and leaves it alone") {
+    MemoryFileSystem disk;
+    disk.put("/kept", "old");
+    disk.open("/kept")->append(" and new");
+    disk.create("/unsynced");
+    MemoryFileSystem copy(disk);
+    CHECK(copy.content("/kept") == "old and new");
+    copy.cut_power();
+    CHECK(copy.files() == std::vector<Path>{"/kept"});
+    CHECK(copy.content("/kept") == "old");
+
+    MemoryFileSystem synced(disk);
+    synced.open("/kept")->sync();
+    synced.cut_power();
+    CHECK(synced.content("/kept") == "old and new");
+    disk.cut_power();
+    CHECK(disk.content("/kept") == "old");
+}
 
 TEST_CASE("the power goes during a first backup") {
     cut_at_every_call(
