@@ -228,6 +228,7 @@ TEST_CASE("whenever the power goes while keys change, the key that stays opens t
         [&](KeyRing& ring, MasterKeys& masters) { ring.add(new_key_from(other), masters); },
         [&](KeyRing& ring, MasterKeys& masters) { ring.rotate(masters); },
         [&](KeyRing& ring, MasterKeys&) { ring.remove(ring.keys().back().name); }};
+    constexpr unsigned chances = 4;
     unsigned cuts = 0;
     bool struck = true;
     for (std::uint64_t at = 1; struck; ++at) {
@@ -244,11 +245,11 @@ TEST_CASE("whenever the power goes while keys change, the key that stays opens t
                 ring.write(faulty, "/r/keys");
             }
         } catch (const Error&) {
+            cuts += chances;
         }
         struck = faulty.struck();
-        for (unsigned chance = 0; chance < 4; ++chance) {
+        for (unsigned chance = 0; chance < chances; ++chance) {
             CAPTURE(chance, at);
-            cuts += struck ? 1U : 0U;
             MemoryFileSystem disk(interrupted);
             std::mt19937 random(chance);
             chance == 0 ? disk.cut_power() : disk.cut_power(random);
