@@ -79,6 +79,17 @@ void remove_some(const Repository& repository, Contents& all, std::mt19937& rand
     removal.finish();
 }
 
+// A backup each minute, and a change of the node before each.
+Contents back_up_changes(ChangingNode& node, const Repository& repository, unsigned count) {
+    Contents all;
+    for (unsigned i = 0; i < count; ++i) {
+        node.change();
+        const auto id = node.back_up(repository, sample_time() + std::chrono::minutes(i), false);
+        all.emplace(id, node.files());
+    }
+    return all;
+}
+
 }  // namespace
 
 TEST_CASE("copies stay whole, whichever are copied, deleted or made on either side") {
@@ -194,12 +205,7 @@ TEST_CASE("a copy that is cut off leaves nothing half-done, and goes on") {
     Repository::open_or_create(prepared, "/t");
     std::mt19937 changes(1);
     ChangingNode node("rabbit@a", changes);
-    Contents all;
-    for (unsigned i = 0; i < 3; ++i) {
-        node.change();
-        const auto id = node.back_up(original, sample_time() + std::chrono::minutes(i), false);
-        all.emplace(id, node.files());
-    }
+    const Contents all = back_up_changes(node, original, 3);
     protect(original, all.begin()->first, {sample_time(), "kept"});
     bool struck = true;
     for (std::uint64_t at = 1; struck; at += 1 + at / 20) {
@@ -394,12 +400,7 @@ TEST_CASE("what an archive cut down is a source and a target like any other") {
     auto& disk = posix_file_system();
     const Repository source = Repository::open_or_create(disk, place / "s");
     ChangingNode node("rabbit@a", random);
-    Contents all;
-    for (unsigned i = 0; i < 4; ++i) {
-        node.change();
-        const auto id = node.back_up(source, sample_time() + std::chrono::minutes(i), false);
-        all.emplace(id, node.files());
-    }
+    const Contents all = back_up_changes(node, source, 4);
     const auto last = all.rbegin()->first;
     {
         std::ofstream tar(place / "it.tar", std::ios::binary);
