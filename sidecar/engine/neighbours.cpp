@@ -132,23 +132,38 @@ bool runs(const std::string& node, const NeighbourQuestion& question) {
                                  erlang::Clock::now() + patience, question.interrupt);
 }
 
-Neighbour ask(const std::string& node, const NeighbourQuestion& question) {
-    Neighbour neighbour{node, State::unknown, {}};
-    try {
-        if (!runs(node, question)) {
-            neighbour.state = State::down;
-        } else if (question.cookie.empty()) {
-            neighbour.reason = "a node of that name runs, and " + question.no_cookie;
-        } else {
-            neighbour.state = state_of(node, question);
-        }
-    } catch (const Error& error) {
-        if (error.code() == ErrorCode::interrupted) {
-            throw;
-        }
-        neighbour.reason = error.what();
+// An interrupt is no answer: it is thrown again.
+Neighbour unknown_because(const std::string& node, const Error& error) {
+    if (error.code() == ErrorCode::interrupted) {
+        throw error;
     }
-    return neighbour;
+    return {node, State::unknown, error.what()};
+}
+
+Neighbour ask_itself(const std::string& node, const NeighbourQuestion& question) {
+    if (question.cookie.empty()) {
+        return {node, State::unknown, "a node of that name runs, and " + question.no_cookie};
+    }
+    try {
+        return {node, state_of(node, question), {}};
+    } catch (const Error& error) {
+        return unknown_because(node, error);
+    }
+}
+
+Neighbour ask(const std::string& node, const NeighbourQuestion& question) {
+    try {
+        if (runs(node, question)) {
+            auto neighbour = ask_itself(node, question);
+            // The node may have ended meanwhile. A busy epmd also names one that has just ended.
+            if (neighbour.state != State::unknown || runs(node, question)) {
+                return neighbour;
+            }
+        }
+        return {node, State::down, {}};
+    } catch (const Error& error) {
+        return unknown_because(node, error);
+    }
 }
 
 }  // namespace

@@ -19,6 +19,7 @@ public:
     explicit Epmd(const NetworkHost& host);
 
     std::string port() const { return port_; }
+    pid_t pid() const { return process_.pid(); }
     // Connections of this process find their epmd by the environment.
     void select() const;
 

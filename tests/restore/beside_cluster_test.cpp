@@ -148,7 +148,9 @@ TEST_CASE("a whole cluster is restored node by node, also where some have starte
     cluster.kill9();
     for (std::size_t number = 0; number < cluster.size(); ++number) {
         Broker& node = cluster.at(number);
-        const auto found = states(restore(node, repository, {"--part", node.node()}));
+        const auto restored = restore(node, repository, {"--part", node.node()});
+        INFO(restored.output);
+        const auto found = states(restored);
         CHECK(std::ranges::count(found, "restored") == static_cast<std::ptrdiff_t>(number));
         CHECK(std::ranges::count(found, "down") == static_cast<std::ptrdiff_t>(2 - number));
         node.start();
