@@ -289,25 +289,27 @@ TEST_CASE("damage leaves nothing at the target") {
 }
 
 TEST_CASE("an interrupted restore leaves nothing, whenever that is") {
-    NodeBackup backup;
-    const std::string id = restore_test::with_node_files(backup).write();
-    int calls = 0;
-    RestoreCallbacks callbacks;
-    callbacks.interrupt = [&] { ++calls; };
-    backup.restore(id, {}, callbacks);
-    REQUIRE(calls > 20);
-    for (int last = 1; last <= calls - 20; ++last) {
-        NodeBackup again;
-        const std::string same = restore_test::with_node_files(again).write();
-        int left = last;
+    // Until a restore gets through: how often it looks for an interrupt depends on its threads.
+    for (int last = 1;; ++last) {
+        CAPTURE(last);
+        NodeBackup backup;
+        const std::string id = restore_test::with_node_files(backup).write();
+        int looks = 0;
+        RestoreCallbacks callbacks;
         callbacks.interrupt = [&] {
-            if (--left == 0) {
+            if (++looks == last) {
                 throw Error(ErrorCode::interrupted, "interrupted");
             }
         };
-        CHECK(error_of([&] { again.restore(same, {.durable = false}, callbacks); }).code() ==
-              ErrorCode::interrupted);
-        CHECK(again.around().empty());
+        try {
+            backup.restore(id, {.durable = false}, callbacks);
+            CHECK(looks < last);
+            CHECK(looks > 20);
+            return;
+        } catch (const Error& error) {
+            REQUIRE(error.code() == ErrorCode::interrupted);
+            CHECK(backup.around().empty());
+        }
     }
 }
 
