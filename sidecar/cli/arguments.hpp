@@ -1,6 +1,7 @@
 // The command line: what can be asked, and its defaults.
 #pragma once
 
+#include "sidecar/cli/node_access.hpp"
 #include "sidecar/repository/codec.hpp"
 #include "sidecar/repository/retention.hpp"
 #include "sidecar/transfer/message_choice.hpp"
@@ -156,9 +157,7 @@ struct Arguments {
 
     // create; but for the node and its pause also restore --into
     std::string node;
-    bool long_names = false;
-    std::optional<std::string> cookie_file;  // none: the usual places
-    std::optional<std::string> tls_file;     // as a node has it for -ssl_dist_optfile
+    NodeCredentials credentials;
     // None: what the node is configured for.
     std::optional<std::chrono::milliseconds> max_pause;
     std::optional<std::uint64_t> rate_limit;  // bytes a second; 0: no limit

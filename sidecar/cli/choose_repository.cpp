@@ -59,7 +59,7 @@ std::optional<ChosenRepository> ask_node_here(const Arguments& arguments) {
         const auto port =
             erlang::epmd_port_of(name.substr(0, at), "localhost", {htonl(INADDR_LOOPBACK)},
                                  erlang::Clock::now() + patience, throw_if_interrupted);
-        auto access = node_access(arguments, name);
+        auto access = node_access(arguments.credentials, name);
         access.loopback_port = port;
         access.timeout = patience;
         return ask_for_repository(access);

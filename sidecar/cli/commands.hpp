@@ -5,9 +5,6 @@
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/exit_code.hpp"
 #include "sidecar/cli/output.hpp"
-#include "sidecar/repository/manifest.hpp"
-
-#include <string>
 
 namespace hot_backup {
 
@@ -34,12 +31,5 @@ ExitCode note_command(const Arguments& arguments, Output& output);
 ExitCode prune_command(const Arguments& arguments, Output& output);
 // `key ACTION`: of encrypted repositories.
 ExitCode key_command(const Arguments& arguments, Output& output);
-
-// What create, list and show say of a backup with --json.
-OrderedJson to_json(const std::string& backup_id, const Summary& summary);
-// "3 vhosts, 12 queues, ...": what it holds, for people.
-std::string describe_counts(const Counts& counts);
-// "6.1 ms (0.9 ms to stop everything, 5.2 ms held), 1 attempt, 3 passes".
-std::string describe_cut(const CutSummary& cut);
 
 }  // namespace hot_backup

@@ -3,6 +3,7 @@
 #include "sidecar/cli/absent_files.hpp"
 #include "sidecar/cli/cluster_output.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/summary_output.hpp"
 #include "sidecar/engine/fields.hpp"
 #include "sidecar/engine/interrupt.hpp"
 #include "sidecar/repository/names.hpp"

@@ -32,7 +32,7 @@ ExitCode create_command(const Arguments& arguments, Output& output) {
     if (!arguments.directory.directory.empty()) {
         return create_from_directory_command(arguments, output);
     }
-    const auto node = node_access(arguments, arguments.node);
+    const auto node = node_access(arguments.credentials, arguments.node);
     Broker broker(std::make_unique<erlang::NodeChannel>(node), throw_if_interrupted);
     if (broker.identity().members.size() > 1) {
         if (!arguments.cluster.this_node) {

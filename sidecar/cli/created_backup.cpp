@@ -2,6 +2,7 @@
 
 #include "sidecar/cli/absent_files.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/summary_output.hpp"
 #include "sidecar/storage/storage.hpp"
 
 #include <chrono>

@@ -3,6 +3,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/list_stamp.hpp"
 #include "sidecar/cli/marks_output.hpp"
+#include "sidecar/cli/summary_output.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/repository/parallel.hpp"
 #include "sidecar/storage/storage.hpp"

@@ -4,6 +4,7 @@
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/node_access.hpp"
 #include "sidecar/engine/interrupt.hpp"
+#include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
 
 #include <algorithm>
@@ -192,10 +193,10 @@ std::vector<Neighbour> check_neighbours(const Repository& repository,
     question.restored_before = last_restore(repository, cluster_backup, nodes);
     question.interrupt = throw_if_interrupted;
     try {
-        question.tls = tls_options(arguments);
-        question.cookie = erlang::find_cookie(arguments.cookie_file);
+        question.tls = tls_options(arguments.credentials);
+        question.cookie = erlang::find_cookie(arguments.credentials.cookie_file);
     } catch (const Error& error) {
-        if (arguments.cookie_file || arguments.tls_file) {
+        if (arguments.credentials.cookie_file || arguments.credentials.tls_file) {
             throw;
         }
         question.no_cookie = error.what();

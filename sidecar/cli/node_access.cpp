@@ -86,14 +86,14 @@ erlang::TlsOptions parse_tls_options(std::string_view erlang_text) {
             .authorities = client["verify"] == "verify_peer" ? client["cacertfile"] : ""};
 }
 
-std::optional<erlang::TlsOptions> tls_options(const Arguments& arguments) {
-    const auto file = arguments.tls_file.value_or(configured_tls_file());
+std::optional<erlang::TlsOptions> tls_options(const NodeCredentials& credentials) {
+    const auto file = credentials.tls_file.value_or(configured_tls_file());
     if (file.empty()) {
         return std::nullopt;
     }
     const auto text = content_of(file);
     if (text.find("certfile") == std::string::npos) {
-        throw Error(arguments.tls_file ? ErrorCode::usage : ErrorCode::unreachable,
+        throw Error(credentials.tls_file ? ErrorCode::usage : ErrorCode::unreachable,
                     file + (text.empty() ? " cannot be read" : " names no certificate"),
                     "The nodes talk TLS. Name the file that they have for -ssl_dist_optfile with "
                     "--tls FILE, as a user who may read it: root or rabbitmq.");
@@ -101,11 +101,11 @@ std::optional<erlang::TlsOptions> tls_options(const Arguments& arguments) {
     return parse_tls_options(text);
 }
 
-erlang::NodeOptions node_access(const Arguments& arguments, const std::string& node) {
+erlang::NodeOptions node_access(const NodeCredentials& credentials, const std::string& node) {
     return {.node = node,
-            .cookie = erlang::find_cookie(arguments.cookie_file),
-            .long_names = arguments.long_names,
-            .tls = tls_options(arguments),
+            .cookie = erlang::find_cookie(credentials.cookie_file),
+            .long_names = credentials.long_names,
+            .tls = tls_options(credentials),
             .interrupt = throw_if_interrupted};
 }
 

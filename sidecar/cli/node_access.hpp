@@ -2,7 +2,6 @@
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
-#include "sidecar/cli/arguments.hpp"
 
 #include <optional>
 #include <string>
@@ -10,12 +9,18 @@
 
 namespace hot_backup {
 
+struct NodeCredentials {
+    bool long_names = false;
+    std::optional<std::string> cookie_file;  // none: the usual places
+    std::optional<std::string> tls_file;     // as a node has it for -ssl_dist_optfile
+};
+
 // From --tls; else from the file that RabbitMQ's environment here names with -ssl_dist_optfile.
 // None: the nodes talk plainly. Error usage: --tls names a file that is no such one.
-std::optional<erlang::TlsOptions> tls_options(const Arguments& arguments);
+std::optional<erlang::TlsOptions> tls_options(const NodeCredentials& credentials);
 
 // What connects to a node. Errors as of find_cookie() and tls_options().
-erlang::NodeOptions node_access(const Arguments& arguments, const std::string& node);
+erlang::NodeOptions node_access(const NodeCredentials& credentials, const std::string& node);
 
 // ---- Of one text --------------------------------------------------------------------------------
 

@@ -75,16 +75,16 @@ void Parser::require_backup(CLI::App& subcommand, CLI::Option& id, Arguments::Co
 }
 
 void Parser::add_connection(CLI::App& subcommand) {
-    subcommand.add_flag("-l,--longnames", arguments.long_names,
+    subcommand.add_flag("-l,--longnames", arguments.credentials.long_names,
                         "The node uses long (fully qualified) names.");
     subcommand
-        .add_option("--cookie-file", arguments.cookie_file,
+        .add_option("--cookie-file", arguments.credentials.cookie_file,
                     "File with the Erlang cookie. Default: the environment's "
                     "RABBITMQ_ERLANG_COOKIE, then ~/.erlang.cookie, then RabbitMQ's "
                     "own.")
         ->type_name("FILE");
     subcommand
-        .add_option("--tls", arguments.tls_file,
+        .add_option("--tls", arguments.credentials.tls_file,
                     "The file that the nodes have for -ssl_dist_optfile, where they talk TLS. "
                     "Default: the one that rabbitmq-env.conf names.")
         ->type_name("FILE");

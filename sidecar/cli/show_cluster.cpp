@@ -1,6 +1,7 @@
 #include "sidecar/cli/show_cluster.hpp"
 
 #include "sidecar/cli/absent_files.hpp"
+#include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_output.hpp"
 #include "sidecar/cli/cluster_parts_output.hpp"
 #include "sidecar/cli/commands.hpp"
@@ -8,6 +9,7 @@
 #include "sidecar/cli/show_list.hpp"
 #include "sidecar/cli/show_queues.hpp"
 #include "sidecar/cli/stray_bindings_output.hpp"
+#include "sidecar/cli/summary_output.hpp"
 
 #include <algorithm>
 
@@ -105,7 +107,8 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
         std::find(wanted.without.begin(), wanted.without.end(), "queues") == wanted.without.end();
     const auto vhosts = read_queues(repository, cluster_id, parts, arguments);
     const auto strays =
-        vhosts ? read_stray_bindings(repository, cluster_id) : std::vector<StrayBinding>{};
+        vhosts ? read_stray_bindings(repository, choose_part(repository, cluster_id, {}))
+               : std::vector<StrayBinding>{};
     print_stray_bindings(strays, stray_label, output);
     if (!vhosts) {
         output.line("queues      in the repository of " +

@@ -6,6 +6,7 @@
 #include "sidecar/engine/named_files.hpp"
 #include "sidecar/engine/stored_snapshot.hpp"
 #include "sidecar/engine/stored_statistics.hpp"
+#include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
 #include "sidecar/repository/marks.hpp"
 

@@ -1,14 +1,12 @@
 #include "sidecar/cli/stray_bindings_output.hpp"
 
-#include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
 #include "sidecar/engine/stored_snapshot.hpp"
 
 namespace hot_backup {
 
 std::vector<StrayBinding> read_stray_bindings(const Repository& repository,
-                                              const std::string& backup_id) {
-    const auto part = choose_part(repository, backup_id, {});
+                                              const std::string& part) {
     const auto release = repository.read_manifest(part).summary().rabbitmq_version;
     if (!stops_at_stray_bindings(release)) {
         return {};

@@ -10,9 +10,10 @@
 
 namespace hot_backup {
 
-// Those of a backup that has metadata, or of which a part in this repository has it.
+// The stray bindings that a restore removes. `part`: the backup of a node, or the part of a cluster
+// backup that has the metadata.
 std::vector<StrayBinding> read_stray_bindings(const Repository& repository,
-                                              const std::string& backup_id);
+                                              const std::string& part);
 
 // In `show`.
 inline constexpr std::string_view stray_label = "not restored  ";

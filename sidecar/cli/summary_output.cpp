@@ -1,5 +1,7 @@
+#include "sidecar/cli/summary_output.hpp"
+
 #include "sidecar/cli/cluster_output.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/output.hpp"
 
 namespace hot_backup {
 

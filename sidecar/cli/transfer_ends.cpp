@@ -10,7 +10,7 @@
 namespace hot_backup {
 
 Broker connect_to_target(const Arguments& arguments, const std::string& node) {
-    return Broker(std::make_unique<erlang::NodeChannel>(node_access(arguments, node)),
+    return Broker(std::make_unique<erlang::NodeChannel>(node_access(arguments.credentials, node)),
                   throw_if_interrupted);
 }
 

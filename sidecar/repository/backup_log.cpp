@@ -22,14 +22,6 @@ void cut(std::string& text) {
 
 }  // namespace
 
-OrderedJson to_json(const LogEvent& event) {
-    return {{"when", to_text(event.when)}, {"event", event.event}, {"text", event.text}};
-}
-
-LogEvent read_log_event(const Fields& fields) {
-    return {fields.time("when"), fields.text("event"), fields.text("text")};
-}
-
 void LogWriter::add(std::string_view event, std::string text) {
     if (events_.size() + 1 >= most_log_events) {
         ++left_out_;

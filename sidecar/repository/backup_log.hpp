@@ -5,8 +5,7 @@
 // the repository wherever it is taken.
 #pragma once
 
-#include "sidecar/json.hpp"
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/repository/log_event.hpp"
 
 #include <string>
 #include <string_view>
@@ -14,26 +13,9 @@
 
 namespace hot_backup {
 
-class Fields;
 class Repository;
 
-struct LogEvent {
-    Timestamp when;
-    std::string event;  // a word that says of what sort it is: docs/format.md, "The log"
-    std::string text;
-    bool operator==(const LogEvent&) const = default;
-};
-
 inline constexpr std::string_view log_mark = "log";
-
-// Of a manifest or a mark: the rest belongs to a backup that goes round in circles.
-inline constexpr std::size_t most_log_events = 200;
-// In bytes. A longer one is cut.
-inline constexpr std::size_t longest_log_text = 1000;
-
-OrderedJson to_json(const LogEvent& event);
-// Throws BadField.
-LogEvent read_log_event(const Fields& fields);
 
 // Gathers what happens while a backup is made.
 class LogWriter {

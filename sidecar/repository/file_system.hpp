@@ -25,6 +25,9 @@ namespace hot_backup {
 
 using Path = std::filesystem::path;
 
+// Ends the name of a file that is not complete yet.
+inline constexpr std::string_view temporary_suffix = ".tmp";
+
 // Whether `path` is `directory` or lies below it. By their text alone: symbolic links and dots are
 // resolved before.
 bool is_within(std::string_view path, std::string_view directory);

@@ -1,5 +1,6 @@
 #include "sidecar/repository/marks.hpp"
 
+#include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/json_fields.hpp"
 

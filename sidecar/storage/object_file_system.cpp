@@ -1,7 +1,6 @@
 #include "sidecar/storage/object_file_system.hpp"
 
 #include "sidecar/repository/checksum.hpp"
-#include "sidecar/repository/names.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -2,6 +2,7 @@
 // whatever is deleted on either side.
 #include "sidecar/repository/copy.hpp"
 #include "sidecar/repository/archive.hpp"
+#include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/removal.hpp"

@@ -1,5 +1,6 @@
 // Marks: to the byte, damaged, and beside a deletion.
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"

@@ -1,0 +1,18 @@
+// Backup summary: the fields that `create`, `list` and `show` print, as text and as JSON.
+#pragma once
+
+#include "sidecar/json.hpp"
+#include "sidecar/repository/manifest.hpp"
+
+#include <string>
+
+namespace hot_backup {
+
+// What create, list and show say of a backup with --json.
+OrderedJson to_json(const std::string& backup_id, const Summary& summary);
+// "3 vhosts, 12 queues, ...": what it holds, for people.
+std::string describe_counts(const Counts& counts);
+// "6.1 ms (0.9 ms to stop everything, 5.2 ms held), 1 attempt, 3 passes".
+std::string describe_cut(const CutSummary& cut);
+
+}  // namespace hot_backup
