@@ -3,6 +3,7 @@
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "sidecar/storage/storage.hpp"
 
 #include <algorithm>
@@ -71,7 +72,7 @@ ExitCode delete_command(const Arguments& arguments, Output& output) {
     for (const auto& id : ids) {
         const auto elsewhere = parts_elsewhere(repository, id);
         const bool of_cluster = repository.has_cluster(id);
-        const auto removed = repository.remove(*lock, id);
+        const auto removed = delete_backup(repository, *lock, id);
         output.line("deleted " + id + ", " + format_bytes(removed.bytes) + " freed");
         if (removed.kept > 0) {
             output.warning(std::to_string(removed.kept) +

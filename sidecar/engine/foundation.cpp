@@ -1,6 +1,7 @@
 #include "sidecar/engine/foundation.hpp"
 
 #include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/repository_sweep.hpp"
 
 #include <algorithm>
 #include <unordered_map>
@@ -79,8 +80,8 @@ bool Turns::includes(std::string_view path) const {
     return passed >= whole || (since > std::chrono::microseconds{0} && since <= passed);
 }
 
-Foundation::Foundation(const Repository& repository, const Repository::Swept& swept,
-                       std::string_view node, Timestamp started, bool full)
+Foundation::Foundation(const Repository& repository, const Swept& swept, std::string_view node,
+                       Timestamp started, bool full)
     : turns_(started, started) {
     const auto newest = newest_of_node(repository, swept.manifests, node);
     if (!newest) {

@@ -6,6 +6,7 @@
 #include "sidecar/engine/broker.hpp"
 #include "sidecar/repository/earlier_backup.hpp"
 #include "sidecar/repository/healing.hpp"
+#include "sidecar/repository/repository_sweep.hpp"
 
 #include <future>
 #include <memory>
@@ -35,7 +36,7 @@ public:
     // left out: stored anew they do not keep a pack from being removed, and nothing is so old that
     // nobody remembers how it was written. A backup that may share damage is no foundation, and a
     // `full` backup has none.
-    Foundation(const Repository& repository, const Repository::Swept& swept, std::string_view node,
+    Foundation(const Repository& repository, const Swept& swept, std::string_view node,
                Timestamp started, bool full = false);
 
     // Null: there is none. Waits for the thread that reads its list of files.

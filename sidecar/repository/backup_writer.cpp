@@ -4,6 +4,7 @@
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/json_fields.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/repository/repository_sweep.hpp"
 
 #include <algorithm>
 
@@ -14,7 +15,7 @@ constexpr auto mistake_hint = "Report this: it is a mistake in rabbitmq-hot-back
 
 // Of a new backup, after what earlier ones left is gone.
 std::string choose_id(const Repository& repository, const Lock& lock, Timestamp started,
-                      const std::string& cluster_backup, Repository::Swept& swept) {
+                      const std::string& cluster_backup, Swept& swept) {
     if (!lock.group().empty() && lock.group() != cluster_backup) {
         throw Error(ErrorCode::failed,
                     "the repository is locked for parts of cluster backup " + lock.group(),
@@ -24,7 +25,7 @@ std::string choose_id(const Repository& repository, const Lock& lock, Timestamp 
     lock.exclusively([&] {
         // Leases first: who gives one up meanwhile has published its manifest by then.
         const std::string chosen = lock.last_chosen_by_others();
-        swept = repository.sweep(lock);
+        swept = sweep(repository, lock);
         if (!cluster_backup.empty() && repository.has_backup(cluster_backup)) {
             throw Error(ErrorCode::failed,
                         "repository " + repository.directory().string() +

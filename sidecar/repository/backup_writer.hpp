@@ -23,6 +23,7 @@
 
 #include "sidecar/repository/codec.hpp"
 #include "sidecar/repository/next_lists.hpp"
+#include "sidecar/repository/repository_sweep.hpp"
 
 #include <functional>
 #include <mutex>
@@ -92,7 +93,7 @@ public:
     BackupWriter& operator=(const BackupWriter&) = delete;
 
     const std::string& id() const noexcept { return id_; }
-    const Repository::Swept& swept() const noexcept { return swept_; }
+    const Swept& swept() const noexcept { return swept_; }
     // Its lists, and of files that are streamed its extents, are named again where they are the
     // same. Before the first file. Null: all is stored.
     void build_upon(std::shared_ptr<const EarlierBackup> earlier) { earlier_ = std::move(earlier); }
@@ -153,7 +154,7 @@ private:
     Timestamp started_;
     Options options_;
     std::shared_ptr<const EarlierBackup> earlier_;
-    Repository::Swept swept_;
+    Swept swept_;
     std::string id_;
     PackWriter packs_;
     FileSet files_;

@@ -5,6 +5,7 @@
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/repository/repository_sweep.hpp"
 
 #include <algorithm>
 
@@ -153,7 +154,7 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
 // A disk that is full is of no use to anybody: what is half there goes, as far as it can.
 void BackupCopy::give_up() const noexcept {
     try {
-        target_.sweep(lock_);
+        sweep(target_, lock_);
     } catch (const std::exception&) {
         // The next writer does it.
     }
@@ -410,7 +411,7 @@ std::string BackupCopy::file_at(const std::string& manifest_id, const std::strin
 }
 
 void BackupCopy::finish() {
-    target_.sweep(lock_);
+    sweep(target_, lock_);
 }
 
 }  // namespace hot_backup

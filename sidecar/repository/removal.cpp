@@ -133,11 +133,39 @@ std::optional<std::uint64_t> Removal::punch_holes(const std::vector<std::string>
     return bytes;
 }
 
-Repository::Swept Removal::finish() {
-    auto swept = repository_.sweep(lock_);
+Swept Removal::finish() {
+    auto swept = sweep(repository_, lock_);
     const auto punched =
         repository_.file_system().has_holes() ? punch_holes(swept.manifests) : std::nullopt;
     swept.bytes += punched ? *punched : thin_out(repository_, lock_);
+    return swept;
+}
+
+Swept delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id) {
+    Removal removal(repository, lock);
+    if (removal.withdraw({std::string(backup_id)}).empty()) {
+        throw protected_error(repository, backup_id);
+    }
+    return removal.finish();
+}
+
+Swept discard_doubtful(const Repository& repository, const Lock& lock,
+                       std::string_view cluster_id) {
+    if (repository.has_cluster(cluster_id)) {
+        throw Error(ErrorCode::failed,
+                    "cluster backup " + std::string(cluster_id) +
+                        " is not discarded: its manifest is in repository " +
+                        repository.directory().string(),
+                    "If it is to go, delete it.");
+    }
+    Swept swept;
+    lock.exclusively([&] {
+        lock.throw_unless_held();
+        for (const std::string& part : repository.parts_here(cluster_id)) {
+            repository.file_system().remove(repository.manifest_path(part));
+        }
+        swept = sweep(repository, lock);
+    });
     return swept;
 }
 

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
+#include "sidecar/repository/repository_sweep.hpp"
 
 #include <functional>
 #include <map>
@@ -30,8 +31,8 @@ public:
     std::vector<std::string> withdraw(
         const std::vector<std::string>& backup_ids,
         const std::function<void()>& before_each = [] {});
-    // As Repository::sweep(). `bytes` counts what was given back of packs that stay, too.
-    Repository::Swept finish();
+    // As sweep(). `bytes` counts what was given back of packs that stay, too.
+    Swept finish();
 
 private:
     std::vector<std::string> manifests_of(const std::string& backup_id);
@@ -45,6 +46,12 @@ private:
     // Of each pack, the most that a withdrawn backup needed.
     std::map<std::string, std::uint64_t> used_;
 };
+
+// Deletes one backup, by a Removal. Error kept: it is protected.
+Swept delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id);
+// Removes the parts in doubt of a cluster backup that is known to have failed. Error failed: its
+// manifest is here, so it has not.
+Swept discard_doubtful(const Repository& repository, const Lock& lock, std::string_view cluster_id);
 
 // What no other backup needs of the bytes of these manifests. Where there are no holes, a Removal
 // gives a part of that back only later. Needs no lock.

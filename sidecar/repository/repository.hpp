@@ -146,25 +146,6 @@ public:
     // As it is now.
     unsigned version() const;
 
-    struct Swept {
-        std::uint64_t packs = 0;   // removed
-        std::uint64_t bytes = 0;   // the space that they took
-        std::uint64_t kept = 0;    // only because a manifest that cannot be read may name them
-        std::string last_id = {};  // the highest of a backup, a part or a pack that is left
-        // What it saw, oldest first: a backup need not list ten thousand names again.
-        std::vector<std::string> manifests = {};
-        std::vector<std::string> once_damaged = {};  // as MarkIndex has them
-    };
-    // Removes what unfinished backups left: temporary files, and packs and marks of no backup.
-    // Parts in doubt stay, and what others of the lock's group write. Error locked, here and below:
-    // the lock was lost, and what is left stays.
-    Swept sweep(const Lock& lock) const;
-    // Deletes a backup, by a Removal. Error kept: it is protected.
-    Swept remove(const Lock& lock, std::string_view backup_id) const;
-    // Removes the parts in doubt of a cluster backup that is known to have failed. Error failed:
-    // its manifest is here, so it has not.
-    Swept discard_doubtful(const Lock& lock, std::string_view cluster_id) const;
-
 private:
     Repository(FileSystem& file_system, Path directory, std::string id)
         : file_system_(&file_system), directory_(std::move(directory)), id_(std::move(id)) {}

@@ -1,10 +1,9 @@
-// What goes: deletions, and what unfinished backups left.
+#include "sidecar/repository/repository_sweep.hpp"
+
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/repository/needed_packs.hpp"
-#include "sidecar/repository/removal.hpp"
-#include "sidecar/repository/repository.hpp"
 
 #include <algorithm>
 
@@ -40,25 +39,27 @@ std::vector<std::string> tidy(FileSystem& file_system, const Path& directory,
 
 }  // namespace
 
-Repository::Swept Repository::sweep(const Lock& lock) const {
+Swept sweep(const Repository& repository, const Lock& lock) {
     lock.throw_unless_held();
+    FileSystem& file_system = repository.file_system();
     const std::string spared = lock.begin_of_others();
-    auto ids = tidy(*file_system_, manifests(), manifest_suffix, spared);
-    const auto of_clusters = file_system_->status(cluster_manifests())
-                                 ? tidy(*file_system_, cluster_manifests(), cluster_suffix, spared)
-                                 : std::vector<std::string>();
-    const auto names = tidy(*file_system_, packs(), pack_suffix, spared);
+    auto ids = tidy(file_system, repository.manifests(), manifest_suffix, spared);
+    const auto of_clusters =
+        file_system.status(repository.cluster_manifests())
+            ? tidy(file_system, repository.cluster_manifests(), cluster_suffix, spared)
+            : std::vector<std::string>();
+    const auto names = tidy(file_system, repository.packs(), pack_suffix, spared);
     if (spared.empty()) {
-        file_system_->forget_unfinished(directory_);
+        file_system.forget_unfinished(repository.directory());
     }
     std::vector<std::string_view> all;
     std::ranges::merge(ids, of_clusters, std::back_inserter(all));
-    const MarkIndex marks(*this);
+    const MarkIndex marks(repository);
     marks.sweep(all);
 
     Swept swept{.last_id = std::string(all.empty() ? "" : all.back()),
                 .once_damaged = marks.once_damaged()};
-    NeededPacks needed(*this, ids);
+    NeededPacks needed(repository, ids);
     auto next_id = ids.begin();  // both are in order
     for (const std::string& name : names) {
         const auto owner = backup_of_pack(name);
@@ -73,41 +74,14 @@ Repository::Swept Repository::sweep(const Lock& lock) const {
             }
             continue;
         }
-        const auto status = file_system_->status(pack_path(name));
+        const auto status = file_system.status(repository.pack_path(name));
         // A pack may be that of a new holder's unfinished backup.
         lock.throw_unless_held();
-        file_system_->remove(pack_path(name));
+        file_system.remove(repository.pack_path(name));
         swept.packs += 1;
         swept.bytes += status ? status->taken() : 0;
     }
     swept.manifests = std::move(ids);
-    return swept;
-}
-
-Repository::Swept Repository::remove(const Lock& lock, std::string_view backup_id) const {
-    Removal removal(*this, lock);
-    if (removal.withdraw({std::string(backup_id)}).empty()) {
-        throw protected_error(*this, backup_id);
-    }
-    return removal.finish();
-}
-
-Repository::Swept Repository::discard_doubtful(const Lock& lock,
-                                               std::string_view cluster_id) const {
-    if (has_cluster(cluster_id)) {
-        throw Error(ErrorCode::failed,
-                    "cluster backup " + std::string(cluster_id) +
-                        " is not discarded: its manifest is in repository " + directory_.string(),
-                    "If it is to go, delete it.");
-    }
-    Swept swept;
-    lock.exclusively([&] {
-        lock.throw_unless_held();
-        for (const std::string& part : parts_here(cluster_id)) {
-            file_system_->remove(manifest_path(part));
-        }
-        swept = sweep(lock);
-    });
     return swept;
 }
 

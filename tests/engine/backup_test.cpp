@@ -1,6 +1,7 @@
 // The story of a backup with a fault at every place where one can strike: of the file system, of
 // the plugin, of the operator.
 #include "sidecar/engine/backup.hpp"
+#include "sidecar/repository/repository_sweep.hpp"
 
 #include "sidecar/capture/node_file.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
@@ -240,7 +241,7 @@ TEST_CASE("what is hardly used, or very old, is stored anew") {
         return writer.publish(summary, started), writer.id();
     };
     const auto is_used = [&](Timestamp started, const std::string& path) {
-        const Foundation foundation(repository, repository.sweep(lock), "rabbit@a", started);
+        const Foundation foundation(repository, sweep(repository, lock), "rabbit@a", started);
         return foundation.backup()->find(path)->extents.at(0).digest != Digest{};
     };
     const Timestamp begin = now();
@@ -248,7 +249,7 @@ TEST_CASE("what is hardly used, or very old, is stored anew") {
     make(begin, "data/little", 20'000, {});
     CHECK(is_used(begin + std::chrono::minutes(59), "data/little"));
     CHECK_FALSE(is_used(begin + 2 * hour, "data/little"));
-    CHECK_FALSE(Foundation(repository, repository.sweep(lock), "rabbit@b", begin).backup());
+    CHECK_FALSE(Foundation(repository, sweep(repository, lock), "rabbit@b", begin).backup());
 
     const auto old = make(begin + hour, "data/much", 5'000, {});
     CHECK(is_used(begin + 100 * hour, "data/much"));
@@ -260,7 +261,7 @@ TEST_CASE("what is hardly used, or very old, is stored anew") {
 
     record_check(repository, repository.list().back(), CheckKind::verified,
                  {.when = begin, .findings = 1, .program = "0", .rabbitmq_version = ""}, {});
-    CHECK_FALSE(Foundation(repository, repository.sweep(lock), "rabbit@a", begin).backup());
+    CHECK_FALSE(Foundation(repository, sweep(repository, lock), "rabbit@a", begin).backup());
 }
 
 TEST_CASE("what was found damaged is not built upon, and gets its bytes back from the node") {

@@ -2,6 +2,7 @@
 #include "sidecar/repository/archive.hpp"
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "sidecar/repository/tar.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -193,13 +194,13 @@ TEST_CASE("a pack that is missing or cut off is damage, a backup that is deleted
     }
     SECTION("deleted before") {
         const Lock lock(disk, "/r", "delete");
-        repository.remove(lock, id);
+        delete_backup(repository, lock, id);
         CHECK(error_of([&] { Archive(repository, id); }).code() == ErrorCode::not_found);
     }
     SECTION("deleted meanwhile") {
         const Archive archive(repository, id);
         const Lock lock(disk, "/r", "delete");
-        repository.remove(lock, id);
+        delete_backup(repository, lock, id);
         const Error error = error_of([&] { to_string(archive); });
         CHECK(error.code() == ErrorCode::not_found);
         CHECK(has(error.what(), "was deleted while it was read"));

@@ -77,7 +77,7 @@ TEST_CASE("any backups of a chain may be deleted, in any order") {
         while (!backups.empty()) {
             auto one = backups.begin();
             std::advance(one, random() % backups.size());
-            repository.remove(lock, one->first);
+            delete_backup(repository, lock, one->first);
             backups.erase(one);
             require_as_they_were(repository, backups);
         }
@@ -174,7 +174,8 @@ TEST_CASE("space comes back with holes and without, and a power cut meanwhile ha
         std::uint64_t freed = 0;
         try {
             freed =
-                Repository::open(faulty, "/r").remove(Lock(faulty, "/r", "delete"), first).bytes;
+                delete_backup(Repository::open(faulty, "/r"), Lock(faulty, "/r", "delete"), first)
+                    .bytes;
         } catch (const Error&) {
             REQUIRE(faulty.struck());
         }
@@ -216,7 +217,7 @@ TEST_CASE("what a backup shares is left unread only after a recent, good verific
     mark(ids[1], sample_time(), 0);
     CHECK(verify().bytes == 1000);
     CHECK(verify_backup(repository, ids[2]).bytes == all);
-    repository.remove(Lock(disk, "/r", "delete"), ids[1]);
+    delete_backup(repository, Lock(disk, "/r", "delete"), ids[1]);
     CHECK(verify().bytes == 2000);
     disk.remove(repository.pack_path(ids[0] + ".0001"));
     CHECK_FALSE(verify().whole());
@@ -256,7 +257,7 @@ TEST_CASE("a deletion takes nothing from a backup that cannot be read just now")
     const Lock lock(disk, "/r", "delete");
     repository.raise_version(lock, version);
     disk.content(repository.manifest_path(second))[300] ^= 1;
-    repository.remove(lock, repository.list().front());
+    delete_backup(repository, lock, repository.list().front());
     disk.content(repository.manifest_path(second))[300] ^= 1;
     CHECK((read_backup(repository, second) == expected));
 }

@@ -1,6 +1,7 @@
 // Cluster backups in a repository: published, listed, in doubt, deleted.
 #include "sidecar/repository/archive.hpp"
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "tests/repository/cluster_sample.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -30,9 +31,9 @@ struct Place {
     MemoryFileSystem disk;
     Repository repository = Repository::open_or_create(disk, "/r");
 
-    Repository::Swept sweep() {
+    Swept sweep() {
         const Lock lock(disk, "/r", "create");
-        return repository.sweep(lock);
+        return hot_backup::sweep(repository, lock);
     }
     template <class Action>
     auto locked(Action&& action) {
@@ -104,8 +105,9 @@ TEST_CASE("a part without its cluster manifest is in doubt: neither listed nor s
         CHECK(in_doubt(repository).empty());
     }
     SECTION("it goes when the cluster backup is known to have failed") {
-        CHECK(place.locked([&](const Lock& lock) { return repository.discard_doubtful(lock, cid); })
-                  .packs > 0);
+        CHECK(
+            place.locked([&](const Lock& lock) { return discard_doubtful(repository, lock, cid); })
+                .packs > 0);
         CHECK_FALSE(repository.has_backup(part.backup));
         CHECK(in_doubt(repository).empty());
         CHECK(repository.list().size() == 1);
@@ -118,8 +120,10 @@ TEST_CASE("a part without its cluster manifest is in doubt: neither listed nor s
             const auto doubtful = in_doubt(repository);
             REQUIRE(doubtful.size() == 1);
             const auto& name = id == cid ? cid : doubtful[0];
-            CHECK(place.locked([&](const Lock& lock) { return repository.remove(lock, name); })
-                      .packs > 0);
+            CHECK(
+                place
+                    .locked([&](const Lock& lock) { return delete_backup(repository, lock, name); })
+                    .packs > 0);
             CHECK(in_doubt(repository).empty());
         }
         CHECK(repository.list().size() == 1);
@@ -223,26 +227,26 @@ TEST_CASE("a deletion removes the cluster manifest first, then the parts, and no
     const auto other = write_sample(repository, sample_time() - std::chrono::hours{1});
     const auto parts = write_cluster(repository);
     for (const std::string& part : ids_of(parts)) {
-        const Error error =
-            error_of([&] { place.locked([&](const Lock& l) { repository.remove(l, part); }); });
+        const Error error = error_of(
+            [&] { place.locked([&](const Lock& l) { delete_backup(repository, l, part); }); });
         CHECK(has(error.what(), "is a part of cluster backup " + cid));
         CHECK(has(error.hint(), "delete " + cid));
     }
     CHECK(has(error_of([&] {
-                  place.locked([&](const Lock& l) { repository.discard_doubtful(l, cid); });
+                  place.locked([&](const Lock& l) { discard_doubtful(repository, l, cid); });
               }).what(),
               "is not discarded"));
     protect(repository, cid, {sample_time(), ""});
     CHECK(read_marks(repository, cid).protection);
     CHECK(place.sweep().packs == 0);
     CHECK(error_of([&] {
-              place.locked([&](const Lock& l) { repository.remove(l, cid); });
+              place.locked([&](const Lock& l) { delete_backup(repository, l, cid); });
           }).code() == ErrorCode::kept);
     CHECK(repository.list() == std::vector{other, cid});
     unprotect(repository, cid);
 
     SECTION("at once") {
-        place.locked([&](const Lock& l) { repository.remove(l, cid); });
+        place.locked([&](const Lock& l) { delete_backup(repository, l, cid); });
         CHECK(repository.parts_here(cid).empty());
         CHECK(place.disk.list(repository.cluster_manifests()).empty());
         CHECK(place.disk.list(repository.marks()).empty());
@@ -255,18 +259,18 @@ TEST_CASE("a deletion removes the cluster manifest first, then the parts, and no
         {
             const auto broken = Repository::open(faulty, "/r");
             const Lock lock(place.disk, "/r", "delete");
-            CHECK_THROWS_AS(broken.remove(lock, cid), Error);
+            CHECK_THROWS_AS(delete_backup(broken, lock, cid), Error);
         }
         CHECK(repository.list() == std::vector{other});
         CHECK(in_doubt(repository).size() == 3);
-        place.locked([&](const Lock& l) { repository.remove(l, cid); });
+        place.locked([&](const Lock& l) { delete_backup(repository, l, cid); });
         CHECK(in_doubt(repository).empty());
     }
     SECTION("also one whose manifests cannot be read") {
         place.disk.content(repository.cluster_path(cid))[10] ^= 1;
         place.disk.content(repository.manifest_path(parts[1].backup))[200] ^= 1;
         CHECK(repository.list() == std::vector{other, cid});
-        place.locked([&](const Lock& l) { repository.remove(l, cid); });
+        place.locked([&](const Lock& l) { delete_backup(repository, l, cid); });
         CHECK(repository.parts_here(cid).empty());
     }
     CHECK(repository.list() == std::vector{other});

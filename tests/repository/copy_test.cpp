@@ -64,7 +64,7 @@ std::uint64_t copy(const Repository& source, const Repository& target,
 
 void remove(const Repository& repository, const std::string& id) {
     const Lock lock(repository.file_system(), repository.directory(), "delete");
-    repository.remove(lock, id);
+    delete_backup(repository, lock, id);
 }
 
 void remove_some(const Repository& repository, Contents& all, std::mt19937& random) {

@@ -1,6 +1,7 @@
 // Corrupt on purpose: whatever byte of a repository changes, verify names the file that it belongs
 // to, and nothing else.
 #include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
 
@@ -222,7 +223,7 @@ TEST_CASE("a backup that is deleted while it is verified is not called damaged")
         verify_backup(sample.repository, id, {.progress = {}, .interrupt = [&] {
                                                   if (!sample.repository.list().empty()) {
                                                       const Lock lock(sample.disk, "/r", "delete");
-                                                      sample.repository.remove(lock, id);
+                                                      delete_backup(sample.repository, lock, id);
                                                   }
                                               }});
     });

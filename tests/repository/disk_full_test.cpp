@@ -2,6 +2,7 @@
 // small for anything to large enough.
 #include "sidecar/repository/copy.hpp"
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/sample.hpp"
@@ -157,7 +158,7 @@ TEST_CASE("on a full disk a backup can be deleted, and then another one fits") {
         }
         {
             const Lock lock(disk, repository.directory(), "delete");
-            repository.remove(lock, first);
+            delete_backup(repository, lock, first);
         }
         write_large(repository, 100'000);
         return verify_backup(repository, repository.resolve("latest")).whole() ? 0 : 3;
@@ -188,7 +189,7 @@ TEST_CASE(
         }
         unprotect(repository, id);
         const Lock lock(disk, repository.directory(), "delete");
-        repository.remove(lock, id);
+        delete_backup(repository, lock, id);
         return repository.list().empty() && disk.list(repository.marks()).empty() ? 0 : 4;
     });
     CHECK(result == 0);

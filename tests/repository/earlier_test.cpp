@@ -1,4 +1,5 @@
 // What an earlier backup of the node has of a streamed file is not stored again.
+#include "sidecar/repository/removal.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/repository/upon_newest.hpp"
@@ -92,7 +93,7 @@ TEST_CASE("the earlier backup may be deleted") {
     place.write("metadata/snapshot", content);
     const auto ids = place.repository.list();
     REQUIRE(ids.size() == 2);
-    place.repository.remove(place.lock, ids.front());
+    delete_backup(place.repository, place.lock, ids.front());
     CHECK(read_backup(place.repository, ids.back()).at("metadata/snapshot") == content);
     CHECK(verify_backup(place.repository, ids.back()).whole());
     CHECK(place.write("metadata/snapshot", content) == 0);

@@ -1,6 +1,7 @@
 // Fails every call to the file system, one after the other: each ends in one clear Error, no backup
 // is listed that does not verify, the others stay whole, and the next run works and clears up.
 #include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -162,7 +163,7 @@ TEST_CASE("a deletion meets a fault at every call") {
                 run_faulty(*disk, fault, struck, failed, [&](FileSystem& faulty) {
                     const Repository again = Repository::open(faulty, "/r");
                     const Lock lock(faulty, "/r", "delete");
-                    again.remove(lock, first);
+                    delete_backup(again, lock, first);
                 });
             },
             [&](bool failed) {
@@ -298,8 +299,8 @@ TEST_CASE("who has lost the lock sweeps and deletes nothing") {
     const auto before = disk.files();
     const Lock lock(disk, "/r", "delete");
     disk.remove("/r/lock");
-    CHECK(error_of([&] { repository.sweep(lock); }).code() == ErrorCode::locked);
-    CHECK(error_of([&] { repository.remove(lock, first); }).code() == ErrorCode::locked);
+    CHECK(error_of([&] { sweep(repository, lock); }).code() == ErrorCode::locked);
+    CHECK(error_of([&] { delete_backup(repository, lock, first); }).code() == ErrorCode::locked);
     CHECK(disk.files() == before);
 }
 
@@ -313,7 +314,7 @@ TEST_CASE("who loses the lock during a sweep removes no further pack") {
         disk, {.at = 1, .calls = {Call::remove}, .meanwhile = [&] { disk.remove("/r/lock"); }});
     const Repository slowly = Repository::open(slow, "/r");
     const Lock lock(slow, "/r", "delete");
-    CHECK(error_of([&] { slowly.sweep(lock); }).code() == ErrorCode::locked);
+    CHECK(error_of([&] { sweep(slowly, lock); }).code() == ErrorCode::locked);
     CHECK(disk.list(repository.packs()).size() == 1);
 }
 

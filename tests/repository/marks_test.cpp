@@ -109,9 +109,9 @@ TEST_CASE("a check that cannot be read is none, and a protection protects all th
         CHECK_FALSE(marks.booted);
         {
             const Lock lock(disk, "/r", "delete");
-            CHECK(error_of([&] { repository.remove(lock, id); }).code() == ErrorCode::kept);
+            CHECK(error_of([&] { delete_backup(repository, lock, id); }).code() == ErrorCode::kept);
             CHECK(unprotect(repository, id));
-            repository.remove(lock, id);
+            delete_backup(repository, lock, id);
         }
         CHECK(disk.list("/r/marks").empty());
     }
@@ -155,7 +155,7 @@ TEST_CASE("a protected backup is not deleted, in one clear error") {
     write_sample(repository);
     protect(repository, id, {sample_time(), "audit"});
     const Lock lock(disk, "/r", "delete");
-    const Error error = error_of([&] { repository.remove(lock, id); });
+    const Error error = error_of([&] { delete_backup(repository, lock, id); });
     CHECK(error.code() == ErrorCode::kept);
     CHECK(error.what() == "backup " + std::string(id) + " is protected: audit");
     CHECK(has(error.hint(), "unprotect " + std::string(id)));
@@ -164,7 +164,7 @@ TEST_CASE("a protected backup is not deleted, in one clear error") {
 
     CHECK(unprotect(repository, id));
     CHECK_FALSE(unprotect(repository, id));
-    repository.remove(lock, id);
+    delete_backup(repository, lock, id);
     CHECK(repository.list().empty());
 }
 
@@ -182,7 +182,7 @@ TEST_CASE("marks go with their backup, and what is left over is swept") {
     disk.put("/r/marks/README", "not ours");
 
     const Lock lock(disk, "/r", "delete");
-    repository.remove(lock, id);
+    delete_backup(repository, lock, id);
     CHECK(disk.list("/r/marks") ==
           std::vector<std::string>{other + ".of a newer version", other + ".verified", "README"});
     CHECK(verify_backup(repository, other).whole());
@@ -236,7 +236,7 @@ TEST_CASE("whoever protects a backup at any moment of its deletion knows whether
         try {
             const Repository repository = Repository::open(faulty, "/r");
             const Lock lock(faulty, "/r", "delete");
-            repository.remove(lock, id);
+            delete_backup(repository, lock, id);
             deleted = true;
         } catch (const Error& error) {
             REQUIRE(has(error.what(), "is protected"));

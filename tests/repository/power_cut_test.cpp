@@ -140,7 +140,7 @@ TEST_CASE("the power goes during a deletion") {
         [&](FileSystem& disk) {
             const Repository repository = Repository::open(disk, "/r");
             const Lock lock(disk, "/r", "delete");
-            repository.remove(lock, first);
+            delete_backup(repository, lock, first);
         },
         [&](MemoryFileSystem& disk, bool done) {
             const Repository repository = Repository::open(disk, "/r");
@@ -209,7 +209,7 @@ TEST_CASE("the power goes while several backups are pruned") {
             const Repository repository = Repository::open(disk, "/r");
             const Lock lock(disk, "/r", "prune");
             Removal(repository, lock).withdraw({first, second, third});
-            repository.sweep(lock);
+            sweep(repository, lock);
         },
         [&](MemoryFileSystem& disk, bool done) {
             const Repository repository = Repository::open(disk, "/r");

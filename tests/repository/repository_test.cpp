@@ -1,5 +1,6 @@
 // Opening, creating, listing, naming, sweeping and deleting.
 #include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -207,7 +208,7 @@ TEST_CASE("a pack of no backup does not push IDs into the future") {
     const Repository repository = Repository::open_or_create(disk, "/r");
     const Lock lock(disk, "/r", "create");
     disk.put(repository.pack_path("20301122T073241.512Z.0001"), "x");
-    CHECK(repository.sweep(lock).last_id.empty());
+    CHECK(sweep(repository, lock).last_id.empty());
     const auto id = BackupWriter(repository, lock, sample_time()).id();
     CHECK(id == "20261122T073241.512Z");
 }
@@ -249,13 +250,13 @@ TEST_CASE("a deletion removes the backup's packs and nothing else") {
     const ManifestReader manifest = repository.read_manifest(first);
     const Lock lock(disk, "/r", "delete");
     const auto& packs = manifest.summary().packs;
-    const Repository::Swept swept = repository.remove(lock, first);
+    const Swept swept = delete_backup(repository, lock, first);
     CHECK(swept.packs == packs.size());
     CHECK(swept.bytes == new_bytes(manifest.summary()) + 128 * swept.packs);
     CHECK(repository.list() == std::vector{second});
     CHECK(verify_backup(repository, second).whole());
     for (const std::string& none : {first, std::string("latest")}) {
-        const Error error = error_of([&] { repository.remove(lock, none); });
+        const Error error = error_of([&] { delete_backup(repository, lock, none); });
         CHECK(error.code() == ErrorCode::not_found);
         CHECK(has(error.hint(), "`list`"));
     }
@@ -270,14 +271,14 @@ TEST_CASE("a deletion keeps the packs that another backup needs") {
     const PackName shared = repository.find_file(first, "metadata/snapshot").extents.front().pack;
     const Lock lock(disk, "/r", "delete");
 
-    repository.remove(lock, first);
+    delete_backup(repository, lock, first);
     CHECK(verify_backup(repository, second).whole());
-    repository.remove(lock, second);
+    delete_backup(repository, lock, second);
     CHECK(verify_backup(repository, third).whole());
     CHECK(read_backup(repository, third).at("metadata/snapshot") ==
           sample_files().at("metadata/snapshot"));
     CHECK(disk.status(repository.pack_path(shared.text())));
-    repository.remove(lock, third);
+    delete_backup(repository, lock, third);
     CHECK(disk.list(repository.packs()).empty());
 }
 
@@ -291,14 +292,14 @@ TEST_CASE("what a backup that cannot be read may need is kept") {
     disk.put(repository.pack_path(pack_name("20301122T073241.512Z", 1)), "left over");
     {
         const Lock lock(disk, "/r", "delete");
-        const Repository::Swept swept = repository.remove(lock, first);
+        const Swept swept = delete_backup(repository, lock, first);
         CHECK(swept.kept == packs.size());
         CHECK(swept.packs == 1);
         CHECK(disk.list(repository.packs()) == packs);
     }
     // A damaged backup can be deleted, and then nobody needs them.
     const Lock lock(disk, "/r", "delete");
-    CHECK(repository.remove(lock, second).packs == packs.size());
+    CHECK(delete_backup(repository, lock, second).packs == packs.size());
     CHECK(disk.list(repository.packs()).empty());
 }
 
@@ -310,7 +311,7 @@ TEST_CASE("what is not ours is not swept") {
     disk.put(repository.packs() / "notes.txt", "x");
     disk.put(repository.manifests() / "20301122T073241.512Z.manifest.tmp", "x");
     const Lock lock(disk, "/r", "create");
-    CHECK(repository.sweep(lock).packs == 0);
+    CHECK(sweep(repository, lock).packs == 0);
     CHECK(disk.status(repository.packs() / "notes.pack"));
     CHECK(disk.status(repository.packs() / "notes.txt"));
     CHECK_FALSE(disk.status(repository.manifests() / "20301122T073241.512Z.manifest.tmp"));
@@ -377,8 +378,8 @@ TEST_CASE("a backup that is deleted while it is read is not called damaged") {
     };
     SECTION("deleted") {
         const Lock lock(disk, "/r", "delete");
-        repository.remove(lock, second);
-        repository.remove(lock, first);
+        delete_backup(repository, lock, second);
+        delete_backup(repository, lock, first);
         for (FileReader* file : {&reader, &named}) {
             const Error error = read_on(*file);
             CHECK(error.code() == ErrorCode::not_found);
@@ -388,7 +389,7 @@ TEST_CASE("a backup that is deleted while it is read is not called damaged") {
     }
     SECTION("a backup whose packs are missing is damaged, whatever was deleted before") {
         const Lock lock(disk, "/r", "delete");
-        repository.remove(lock, first);
+        delete_backup(repository, lock, first);
         for (const std::string& pack : disk.list(repository.packs())) {
             disk.remove(repository.packs() / pack);
         }

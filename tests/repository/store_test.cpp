@@ -1,6 +1,7 @@
 // store() and add_entry(): a file's parts are stored in any order, by several threads, and some of
 // them in vain.
 #include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -274,7 +275,7 @@ TEST_CASE("a backup may name extents of an earlier one, and outlives it") {
     CHECK(summary.stored_bytes == 27);
 
     // The copy of the list of its files goes, the pack with the extent stays.
-    CHECK(place.repository.remove(place.lock, first).packs == 1);
+    CHECK(delete_backup(place.repository, place.lock, first).packs == 1);
     CHECK(place.disk.status(place.repository.pack_path(shared.pack.text())));
     CHECK(read_backup(place.repository, writer.id()).at("data/a") == "of the first, of the second");
     CHECK(verify_backup(place.repository, writer.id()).whole());

@@ -2,6 +2,7 @@
 
 #include "sidecar/repository/cluster_manifest.hpp"
 #include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/repository_sweep.hpp"
 #include "sidecar/sandbox/sandbox_hosts.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/wait.hpp"
@@ -128,7 +129,7 @@ std::string rewrite_part(const fs::path& directory, const std::string& backup,
                          const std::string& node, const Contents& contents) {
     const auto repository = Repository::open(posix_file_system(), directory);
     const Lock lock(posix_file_system(), repository.directory(), "test");
-    const auto id = next_backup_id(now(), repository.sweep(lock).last_id);
+    const auto id = next_backup_id(now(), sweep(repository, lock).last_id);
     auto manifest = repository.read_cluster(backup);
     for (auto& part : manifest.parts) {
         BackupWriter::Options options;

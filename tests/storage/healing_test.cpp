@@ -2,6 +2,7 @@
 #include "sidecar/repository/healing.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "sidecar/storage/object_file_system.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -59,7 +60,7 @@ TEST_CASE("a flipped bit is healed from a file that has grown since") {
         back_up(repository, {{"data/gone", sample_bytes(200'000, 2)}, {"data/log", log}});
     const auto second = back_up(repository, {{"data/log", log}});
     if (cut_down) {
-        repository.remove(Lock(repository.file_system(), root, "delete"), first);
+        delete_backup(repository, Lock(repository.file_system(), root, "delete"), first);
     }
     const auto pack = first + ".0001";
     REQUIRE(repository.open_pack(pack).is_cut_down() == cut_down);

@@ -1,6 +1,7 @@
 // Object lock: whatever a locked backup needs is locked at least as long.
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/copy.hpp"
+#include "sidecar/repository/removal.hpp"
 #include "sidecar/storage/object_file_system.hpp"
 #include "tests/repository/changing_node.hpp"
 #include "tests/repository/cluster_sample.hpp"
@@ -63,7 +64,7 @@ TEST_CASE("what is locked with a backup is all that it needs") {
         locked.emplace(id, node.files());
         // These replace objects: packs are cut down, and the description is written anew.
         for (const auto& old : std::exchange(unlocked, {})) {
-            repository.remove(writing, old);
+            delete_backup(repository, writing, old);
         }
         repository.raise_version(writing, newest_repository_version);
         for (const auto& [each, expected] : locked) {

@@ -107,12 +107,12 @@ TEST_CASE("a repository is made in a store, and filled, read and emptied there")
     require_whole(same);
     protect(same, first, {});
     const Lock lock(process.files, root, "delete");
-    CHECK(error_of([&] { repository.remove(lock, first); }).code() == ErrorCode::kept);
+    CHECK(error_of([&] { delete_backup(repository, lock, first); }).code() == ErrorCode::kept);
     CHECK(error_of([&] { const Lock two(other.files, root, "delete"); }).code() ==
           ErrorCode::locked);
     unprotect(same, first);
-    repository.remove(lock, first);
-    repository.remove(lock, second);
+    delete_backup(repository, lock, first);
+    delete_backup(repository, lock, second);
     CHECK(same.list().empty());
 }
 
@@ -211,7 +211,7 @@ TEST_CASE("a deletion that dies at any step harms no other backup") {
         [](Process& process) {
             const Repository repository = process.open();
             const Lock lock(process.files, root, "delete");
-            repository.remove(lock, repository.list().front());
+            delete_backup(repository, lock, repository.list().front());
         },
         [](Contents& contents, Process& next, bool died) {
             const Repository repository = next.open();
@@ -261,7 +261,7 @@ TEST_CASE("backups that build upon each other are copied into a store and out of
         while (!order.empty()) {
             {
                 const Lock lock(process.files, root, "delete");
-                store.remove(lock, order.back());
+                delete_backup(store, lock, order.back());
             }
             order.pop_back();
             for (const auto& id : order) {
