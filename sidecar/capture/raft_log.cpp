@@ -45,9 +45,9 @@ private:
 };
 
 // The file's bytes, read ahead.
-class Window {
+class WalWindow {
 public:
-    Window(const Descriptor& file, const std::string& path)
+    WalWindow(const Descriptor& file, const std::string& path)
         : file_(file), path_(path), buffer_(window_size, '\0') {}
 
     // At most `window_size`; fewer than `size` only where the file ends.
@@ -67,14 +67,14 @@ private:
     std::uint64_t held_ = 0;
 };
 
-struct Entry {
+struct WalEntry {
     std::uint64_t checked = 0;  // where index and term begin
     std::uint64_t end = 0;
     std::uint32_t adler32 = 0;
 };
 
 // Nothing where none begins.
-std::optional<Entry> entry_at(Window& window, std::uint64_t offset) {
+std::optional<WalEntry> entry_at(WalWindow& window, std::uint64_t offset) {
     constexpr std::uint64_t known = 0x400000;
     std::uint64_t at = offset + 3;
     if ((big_endian(window.bytes(offset, 3)) & known) == 0) {
@@ -89,11 +89,11 @@ std::optional<Entry> entry_at(Window& window, std::uint64_t offset) {
     if (data_size == 0) {
         return {};
     }
-    return Entry{at + 8, at + 8 + checked_header_size + data_size,
-                 static_cast<std::uint32_t>(big_endian(head.substr(0, 4)))};
+    return WalEntry{at + 8, at + 8 + checked_header_size + data_size,
+                    static_cast<std::uint32_t>(big_endian(head.substr(0, 4)))};
 }
 
-bool is_whole(Window& window, const Entry& entry) {
+bool is_whole(WalWindow& window, const WalEntry& entry) {
     if (entry.adler32 == 0) {
         return true;
     }
@@ -117,12 +117,12 @@ bool may_be_allocated_ahead(const Descriptor& file, const std::string& path, std
 
 std::optional<std::uint64_t> raft_log_end(const Descriptor& file, const std::string& path,
                                           std::uint64_t from, std::uint64_t size) {
-    Window window(file, path);
+    WalWindow window(file, path);
     if (window.bytes(0, magic.size()) != magic) {
         return {};
     }
     std::uint64_t begin = std::max<std::uint64_t>(from, magic.size());
-    std::optional<Entry> last;
+    std::optional<WalEntry> last;
     for (auto next = entry_at(window, begin); next && next->end <= size;
          next = entry_at(window, next->end)) {
         begin = last ? last->end : begin;

@@ -15,7 +15,7 @@ namespace hot_backup {
 namespace {
 
 // People see the queues that changed most, unless they want all of them.
-constexpr std::size_t most_queues = 50;
+constexpr std::size_t max_changed_queues = 50;
 
 struct Side {
     std::string id;
@@ -201,9 +201,9 @@ void print_queues(std::vector<QueuePair> pairs, bool all, Output& output) {
                         {"after", side_json(pair.after)}});
     }
     const auto total = pairs.size();
-    if (!all && total > most_queues) {
+    if (!all && total > max_changed_queues) {
         std::ranges::stable_sort(pairs, std::ranges::greater{}, &QueuePair::distance);
-        pairs.resize(most_queues);
+        pairs.resize(max_changed_queues);
     }
     for (const auto& pair : pairs) {
         const auto& known = pair.known().statistics;

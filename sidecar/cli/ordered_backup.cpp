@@ -14,10 +14,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto quick = 15s;
+constexpr auto call_timeout = 15s;
 // The node's program has half a minute to accept, and as long to begin.
-constexpr auto beginning = 90s;
-constexpr auto look_again = 300ms;
+constexpr auto start_timeout = 90s;
+constexpr auto job_poll_interval = 300ms;
 
 // What a function of rabbit_hot_backup says after `ok`.
 erlang::Term ask(erlang::NodeConnection& connection, const std::string& function,
@@ -64,7 +64,7 @@ erlang::Term wishes(const Arguments& arguments, const std::string& repository) {
 std::string await(erlang::NodeConnection& connection, const erlang::Term& job,
                   const ProgressListener& listener) {
     for (;;) {
-        const auto answer = ask(connection, "job", job, quick);
+        const auto answer = ask(connection, "job", job, call_timeout);
         const auto* map = answer.as<erlang::Map>();
         if (map == nullptr) {
             MapFields::throw_unexpected("answer", "job");
@@ -84,7 +84,7 @@ std::string await(erlang::NodeConnection& connection, const erlang::Term& job,
             listener(status.text("phase"), progress->element(0)->as_unsigned().value_or(0),
                      progress->element(1)->as_unsigned().value_or(0));
         }
-        std::this_thread::sleep_for(look_again);
+        std::this_thread::sleep_for(job_poll_interval);
         throw_if_interrupted();
     }
 }
@@ -93,7 +93,7 @@ void cancel(erlang::NodeOptions node, const erlang::Term& job) noexcept {
     try {
         node.interrupt = {};
         erlang::NodeConnection connection(node);
-        ask(connection, "cancel", job, quick);
+        ask(connection, "cancel", job, call_timeout);
     } catch (const std::exception&) {
         // `cancel` says only ok; and a node that cannot be reached has lost its program, or goes
         // on.
@@ -105,7 +105,7 @@ void cancel(erlang::NodeOptions node, const erlang::Term& job) noexcept {
 BackupResult order_backup(const erlang::NodeOptions& node, const Arguments& arguments,
                           const std::string& repository, const ProgressListener& listener) {
     erlang::NodeConnection connection(node);
-    const auto job = ask(connection, "start_backup", wishes(arguments, repository), beginning);
+    const auto job = ask(connection, "start_backup", wishes(arguments, repository), start_timeout);
     try {
         const auto id = await(connection, job, listener);
         return {id, open_repository(repository).read_manifest(id).summary(), {}};

@@ -8,7 +8,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::size_t block_size = 512;
+constexpr std::size_t tar_block = 512;
 constexpr std::uint64_t max_plain_size = (std::uint64_t{1} << 33) - 1;  // eleven octal digits
 
 // Where the fields of a header begin.
@@ -32,7 +32,7 @@ void put_octal(std::string& header, std::size_t at, int digits, std::uint64_t nu
 
 std::string header_block(const std::string& path, char type, std::uint64_t size, Timestamp mtime) {
     const auto seconds = std::chrono::floor<std::chrono::seconds>(mtime).time_since_epoch().count();
-    std::string header(block_size, '\0');
+    std::string header(tar_block, '\0');
     header.replace(name_at, path.size(), path);
     put_octal(header, mode_at, 7, type == '5' ? 0700 : 0600);
     put_octal(header, uid_at, 7, 0);
@@ -80,11 +80,11 @@ std::string tar_header(const TarEntry& entry) {
 }
 
 std::uint64_t tar_padding(std::uint64_t size) {
-    return (block_size - size % block_size) % block_size;
+    return (tar_block - size % tar_block) % tar_block;
 }
 
 std::string tar_end() {
-    return std::string(2 * block_size, '\0');
+    return std::string(2 * tar_block, '\0');
 }
 
 }  // namespace hot_backup

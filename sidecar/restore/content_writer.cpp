@@ -17,7 +17,7 @@ constexpr std::size_t max_pieces = 64;
 constexpr std::uint64_t piece_size = std::uint64_t{64} << 20;
 // Smaller writes are left to the sync at the end, which gathers them.
 constexpr std::uint64_t written_through = std::uint64_t{256} << 10;
-constexpr auto patience = std::chrono::milliseconds(100);
+constexpr auto progress_interval = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -106,7 +106,7 @@ void ContentWriter::push(Piece piece) {
 void ContentWriter::wait(const std::function<bool()>& until) {
     std::unique_lock lock(mutex_);
     while (!failure_ && !until()) {
-        progress_.wait_for(lock, patience);
+        progress_.wait_for(lock, progress_interval);
         lock.unlock();
         on_wait_(done_);
         lock.lock();

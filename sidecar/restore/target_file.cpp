@@ -15,7 +15,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string hint_for(int number, const Path& path) {
+std::string target_hint(int number, const Path& path) {
     switch (number) {
         case ENOSPC:
             return "Free space on the file system of " + path.string() +
@@ -56,7 +56,7 @@ Error target_error(int number, std::string_view action, const Path& path) {
     return {ErrorCode::failed,
             "cannot " + std::string(action) + " " + path.string() + ": " +
                 std::system_category().message(number),
-            hint_for(number, path)};
+            target_hint(number, path)};
 }
 
 bool is_there(const Path& path) {

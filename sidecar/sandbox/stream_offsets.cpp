@@ -15,9 +15,9 @@ namespace fs = std::filesystem;
 
 // A chunk's header has its number of records at 4, its ID at 24 and the lengths of its data and of
 // its trailer at 36 and 40.
-constexpr std::uint64_t chunk_header = 48;
+constexpr std::uint64_t chunk_header_size = 48;
 
-std::uint64_t number(std::span<const char> bytes, std::size_t offset, std::size_t size) {
+std::uint64_t read_number(std::span<const char> bytes, std::size_t offset, std::size_t size) {
     std::uint64_t value = 0;
     for (const char byte : bytes.subspan(offset, size)) {
         value = value << 8U | static_cast<unsigned char>(byte);
@@ -37,18 +37,18 @@ public:
     }
 
     std::optional<std::uint64_t> first() const {
-        return records_ == 0 ? std::nullopt : std::optional(number(record(0), 0, 8));
+        return records_ == 0 ? std::nullopt : std::optional(read_number(record(0), 0, 8));
     }
 
     // Of the last record whose chunk is whole.
     std::optional<std::uint64_t> last() const {
         for (auto n = records_; n > 0; --n) {
             const auto entry = record(n - 1);
-            const auto chunk = read<chunk_header>(*chunks_, number(entry, 24, 4));
-            const auto end =
-                number(entry, 24, 4) + chunk_header + number(chunk, 36, 4) + number(chunk, 40, 4);
-            if (number(chunk, 24, 8) == number(entry, 0, 8) && end <= chunks_size_) {
-                return number(entry, 0, 8) + number(chunk, 4, 4) - 1;
+            const auto chunk = read<chunk_header_size>(*chunks_, read_number(entry, 24, 4));
+            const auto end = read_number(entry, 24, 4) + chunk_header_size +
+                             read_number(chunk, 36, 4) + read_number(chunk, 40, 4);
+            if (read_number(chunk, 24, 8) == read_number(entry, 0, 8) && end <= chunks_size_) {
+                return read_number(entry, 0, 8) + read_number(chunk, 4, 4) - 1;
             }
         }
         return std::nullopt;
