@@ -66,6 +66,7 @@ option(HOT_BACKUP_STATIC "Executables that need no shared library, not even libc
 if(HOT_BACKUP_STATIC)
     set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
     set(Boost_USE_STATIC_LIBS ON)
+    set(OPENSSL_USE_STATIC_LIBS ON)
 endif()
 
 find_package(Threads REQUIRED)
@@ -101,8 +102,6 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
     add_compile_options(-fsigned-char -Wno-maybe-uninitialized -Wno-psabi)
 endif()
 
-# The program's files are compiled many at once, which takes a fraction of the time. So a name that a file has for itself is that file's
-# alone within its folder.
 set(CMAKE_UNITY_BUILD ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 36)
 add_subdirectory(erlang_port)

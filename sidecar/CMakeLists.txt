@@ -1,127 +1,99 @@
-find_package(nlohmann_json REQUIRED)
+# The program, as one library for each layer. docs/architecture.md says what each folder is for, and
+# the test tools.layers that it includes only the folders below it.
+find_package(Boost 1.74 REQUIRED COMPONENTS filesystem)
 find_package(CLI11 REQUIRED)
+find_package(nlohmann_json 3.11 REQUIRED)
+find_package(OpenSSL 3.0 REQUIRED)
+find_library(PCRE2_LIBRARY pcre2-8 REQUIRED)
+find_path(RABBITMQ_C_INCLUDE amqp.h REQUIRED)
+find_library(RABBITMQ_C_LIBRARY rabbitmq REQUIRED)
+find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)
+find_library(ZSTD_LIBRARY zstd REQUIRED)
 
-add_subdirectory(object_store)
-add_subdirectory(repository)
-add_subdirectory(storage)
-add_subdirectory(capture)
-add_subdirectory(definitions)
-add_subdirectory(restore)
-add_subdirectory(sandbox)
+# add_folders(TARGET FOLDER...): the files of a folder are compiled together, which takes a fraction
+# of the time. So a file-local name has to be unique within its folder.
+function(add_folders target)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+    foreach(folder ${ARGN})
+        file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cpp)
+        string(MAKE_C_IDENTIFIER ${folder} group)
+        set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${group})
+        target_sources(${target} PRIVATE ${sources})
+    endforeach()
+endfunction()
+
+# add_layer(NAME FOLDER...): the library hot_backup_NAME, on top of the layer that was added last.
+function(add_layer name)
+    add_library(hot_backup_${name} STATIC)
+    add_folders(hot_backup_${name} ${ARGN})
+    target_link_libraries(hot_backup_${name} PUBLIC ${top_layer})
+    set(top_layer hot_backup_${name} PARENT_SCOPE)
+endfunction()
+
+set(top_layer erlang_port nlohmann_json::nlohmann_json Threads::Threads)
+add_layer(object_storage object_store)
+add_layer(repository repository/encryption repository)
+add_layer(definitions definitions)
+add_layer(storage storage)
+add_layer(capture capture)
+add_layer(restore restore)
+add_layer(engine engine)
+add_layer(sandbox sandbox)
+add_layer(transfer transfer)
+
+add_executable(rabbitmq-hot-backup)
+add_folders(rabbitmq-hot-backup
+    cli)
+target_link_libraries(rabbitmq-hot-backup PRIVATE ${top_layer} CLI11::CLI11)
 
 configure_file(engine/version.hpp.in ${PROJECT_BINARY_DIR}/generated/sidecar/engine/version.hpp @ONLY)
-
-add_library(hot_backup_engine STATIC
-    engine/affected_queues.cpp
-    engine/backup.cpp
-    engine/broker.cpp
-    engine/broker_snapshot.cpp
-    engine/cluster.cpp
-    engine/configuration_files.cpp
-    engine/fields.cpp
-    engine/foundation.cpp
-    engine/image.cpp
-    engine/interrupt.cpp
-    engine/making_log.cpp
-    engine/named_files.cpp
-    engine/neighbours.cpp
-    engine/node_files.cpp
-    engine/oom_score.cpp
-    engine/own_repository.cpp
-    engine/part.cpp
-    engine/port_program.cpp
-    engine/prompt_wakeup.cpp
-    engine/self_check.cpp
-    engine/stored_snapshot.cpp
-    engine/stored_statistics.cpp)
 target_include_directories(hot_backup_engine PUBLIC ${PROJECT_BINARY_DIR}/generated)
-target_link_libraries(hot_backup_engine
-    PUBLIC hot_backup_flags hot_backup_repository hot_backup_storage hot_backup_capture hot_backup_definitions erlang_port)
 
-add_subdirectory(transfer)
+target_link_libraries(hot_backup_definitions PRIVATE ${PCRE2_LIBRARY})
+target_link_libraries(hot_backup_object_storage PRIVATE OpenSSL::SSL)
+target_link_libraries(hot_backup_repository PRIVATE ${ZSTD_LIBRARY} OpenSSL::Crypto)
+target_link_libraries(hot_backup_sandbox PRIVATE Boost::filesystem)
+target_link_libraries(hot_backup_transfer PRIVATE ${RABBITMQ_C_LIBRARY})
+target_include_directories(hot_backup_transfer SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
 
-add_executable(rabbitmq-hot-backup
-    # These include CLI11: side by side, it is compiled once.
-    cli/arguments.cpp
-    cli/create_options.cpp
-    cli/key_command.cpp
-    cli/messages_options.cpp
-    cli/parser.cpp
-    cli/restore_options.cpp
-    cli/show_options.cpp
-    cli/upkeep_options.cpp
+# All of Asio and Beast is in this file: it takes longer than all the others.
+set_source_files_properties(object_store/http_client.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-    cli/main.cpp
-    cli/absent_files.cpp
-    cli/archive_command.cpp
-    cli/argument_checks.cpp
-    cli/choose_backup.cpp
-    cli/choose_repository.cpp
-    cli/cluster_output.cpp
-    cli/cluster_parts_output.cpp
-    cli/configured_repository.cpp
-    cli/copy_command.cpp
-    cli/create_cluster_command.cpp
-    cli/create_command.cpp
-    cli/create_from_directory.cpp
-    cli/created_backup.cpp
-    cli/definitions_command.cpp
-    cli/delete_command.cpp
-    cli/diff_command.cpp
-    cli/drill_command.cpp
-    cli/framed_output.cpp
-    cli/given_keys.cpp
-    cli/help_text.cpp
-    cli/import_command.cpp
-    cli/line_reader.cpp
-    cli/list_command.cpp
-    cli/list_part.cpp
-    cli/list_stamp.cpp
-    cli/marks_output.cpp
-    cli/message_server.cpp
-    cli/messages_command.cpp
-    cli/moment.cpp
-    cli/neighbour_check.cpp
-    cli/node_access.cpp
-    cli/note_command.cpp
-    cli/occupied_queues.cpp
-    cli/ordered_backup.cpp
-    cli/output.cpp
-    cli/output_file.cpp
-    cli/protect_command.cpp
-    cli/proven_renaming.cpp
-    cli/prune_command.cpp
-    cli/quantity.cpp
-    cli/recovery_forecast.cpp
-    cli/restore_command.cpp
-    cli/restore_into_command.cpp
-    cli/restored_node.cpp
-    cli/sandbox_options.cpp
-    cli/show_cluster.cpp
-    cli/show_command.cpp
-    cli/show_list.cpp
-    cli/show_queues.cpp
-    cli/start_steps.cpp
-    cli/store_environment.cpp
-    cli/stray_bindings_output.cpp
-    cli/summary_output.cpp
-    cli/text_filter.cpp
-    cli/transfer_ends.cpp
-    cli/transfer_output.cpp
-    cli/usage_error.cpp
-    cli/verify_command.cpp
-    cli/verify_stored.cpp
-    cli/writer_lock.cpp)
-target_link_libraries(rabbitmq-hot-backup
-    PRIVATE hot_backup_engine hot_backup_transfer hot_backup_restore hot_backup_sandbox nlohmann_json::nlohmann_json CLI11::CLI11)
+# xxh3_functions(NAME OPTION...): XXH3 for the processors that the options are for.
+function(xxh3_functions name)
+    add_library(${name} OBJECT repository/xxh3.c)
+    target_compile_definitions(${name} PRIVATE HOT_BACKUP_XXH3=${name})
+    # It does not compile with -Og.
+    target_compile_options(${name} PRIVATE -O2 ${ARGN})
+    target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR} SYSTEM PRIVATE ${XXHASH_INCLUDE_DIR})
+    target_sources(hot_backup_repository PRIVATE $<TARGET_OBJECTS:${name}>)
+endfunction()
+xxh3_functions(xxh3_generic)
+include(CheckCCompilerFlag)
+check_c_compiler_flag(-mavx2 has_avx2)
+if(has_avx2)
+    xxh3_functions(xxh3_avx2 -mavx2)
+    target_compile_definitions(hot_backup_repository PRIVATE HOT_BACKUP_XXH3_AVX2)
+endif()
 
-# What it boots needs these beside it.
+# Preloaded into the Erlang VM of a sandbox, which is not built with sanitizers and whose C library
+# may be older than ours. It is installed beside the program.
+add_library(rabbitmq_hot_backup_sandbox MODULE sandbox/preload/clock.cpp sandbox/preload/loopback.cpp)
+target_link_libraries(rabbitmq_hot_backup_sandbox PRIVATE hot_backup_flags)
+target_link_options(rabbitmq_hot_backup_sandbox PRIVATE -static-libgcc -static-libstdc++)
+if(HOT_BACKUP_SANITIZE)
+    target_compile_options(rabbitmq_hot_backup_sandbox PRIVATE -fno-sanitize=all)
+    target_link_options(rabbitmq_hot_backup_sandbox PRIVATE -fno-sanitize=all)
+    # With options of its own it would need a precompiled header of its own.
+    set_target_properties(rabbitmq_hot_backup_sandbox PROPERTIES CXX_COMPILER_LAUNCHER "${without_precompiled_header}")
+endif()
 add_dependencies(rabbitmq-hot-backup rabbitmq_hot_backup_sandbox)
 
-# The program goes into every image of a broker. What mostly waits for others is compiled for size, and what nothing calls is left out.
+# The program goes into every image of a broker. Layers that mostly wait are compiled for size, and
+# unused code is dropped.
 if(HOT_BACKUP_STATIC)
-    foreach(target rabbitmq-hot-backup hot_backup_engine hot_backup_object_store hot_backup_restore hot_backup_sandbox hot_backup_storage
-            hot_backup_transfer)
+    foreach(target rabbitmq-hot-backup
+            hot_backup_object_storage hot_backup_restore hot_backup_engine hot_backup_sandbox hot_backup_transfer)
         target_compile_options(${target} PRIVATE -Os)
     endforeach()
     target_link_options(rabbitmq-hot-backup PRIVATE LINKER:--gc-sections)
