@@ -1,4 +1,4 @@
-# RabbitMQ Hot Backup. Dependencies point down: sidecar -> erlang_port -> ei. The plugin shares only docs/protocol.md.
+# RabbitMQ Hot Backup. Dependencies point down: sidecar -> erlang_port -> sidecar/base. The plugin shares only docs/protocol.md.
 cmake_minimum_required(VERSION 3.18...3.25)
 
 # A plugin is compiled for one release of Erlang, the program once for all: so on a machine with another Erlang only the plugin is.
@@ -81,6 +81,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
 endif()
 target_include_directories(hot_backup_flags INTERFACE ${PROJECT_SOURCE_DIR})
 if(HOT_BACKUP_STATIC)
+    target_compile_definitions(hot_backup_flags INTERFACE HOT_BACKUP_STATIC)
     target_link_options(hot_backup_flags INTERFACE
         $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-static-pie>)
 endif()
@@ -110,7 +111,7 @@ set(CMAKE_UNITY_BUILD OFF)
 
 # Unoptimized, Clang compiles with sanitizers in less than half the time of GCC. These are optimized: the unit tests spend their time there.
 if(HOT_BACKUP_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Debug")
-    foreach(target erlang_port hot_backup_repository hot_backup_capture)
+    foreach(target hot_backup_base erlang_port hot_backup_repository hot_backup_capture)
         target_compile_options(${target} PRIVATE -O1)
     endforeach()
 endif()

@@ -30,7 +30,6 @@ add_library(erlang_port STATIC
     external_encode.cpp
     external_term.cpp
     frame.cpp
-    name_services.cpp
     node_channel.cpp
     node_connection.cpp
     plugin_error.cpp
@@ -40,7 +39,4 @@ add_library(erlang_port STATIC
     term_text.cpp
     tls_tunnel.cpp)
 find_package(OpenSSL REQUIRED)
-target_link_libraries(erlang_port PUBLIC hot_backup_flags PRIVATE ei OpenSSL::SSL Threads::Threads)
-if(HOT_BACKUP_STATIC)
-    target_compile_definitions(erlang_port PRIVATE HOT_BACKUP_STATIC)
-endif()
+target_link_libraries(erlang_port PUBLIC hot_backup_base PRIVATE ei OpenSSL::SSL Threads::Threads)

@@ -11,7 +11,7 @@
 #pragma once
 
 #include "erlang_port/channel.hpp"
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "erlang_port/cookie.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <cerrno>
 #include <cstdlib>

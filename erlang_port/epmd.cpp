@@ -2,9 +2,9 @@
 // `Length:16 Bytes`; the answer ends where epmd closes the connection.
 #include "erlang_port/epmd.hpp"
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_bytes.hpp"
-#include "erlang_port/name_services.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/name_services.hpp"
 
 #include <netdb.h>
 #include <poll.h>

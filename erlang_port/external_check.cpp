@@ -1,8 +1,8 @@
 // The walk over untrusted bytes: nothing here may read beyond the end, recurse or allocate in
 // proportion to a number that the bytes claim.
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_bytes.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <vector>
 

@@ -1,6 +1,6 @@
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_bytes.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <algorithm>
 #include <bit>

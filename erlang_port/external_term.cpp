@@ -1,7 +1,7 @@
 #include "erlang_port/external_term.hpp"
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_bytes.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <array>
 #include <bit>

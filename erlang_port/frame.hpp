@@ -10,7 +10,7 @@
 #pragma once
 
 #include "erlang_port/channel.hpp"
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <cstddef>
 #include <optional>

@@ -1,7 +1,7 @@
 #include "erlang_port/node_channel.hpp"
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/plugin_error.hpp"
+#include "sidecar/base/error.hpp"
 
 namespace erlang {
 namespace {

@@ -1,8 +1,8 @@
 #include "erlang_port/node_connection.hpp"
 
 #include "erlang_port/ei_socket.hpp"
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <unistd.h>
 

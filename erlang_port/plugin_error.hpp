@@ -1,8 +1,8 @@
 // Errors as they cross the protocol: docs/protocol.md, "Grammar", Error.
 #pragma once
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/term.hpp"
+#include "sidecar/base/error.hpp"
 
 namespace erlang {
 

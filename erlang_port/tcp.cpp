@@ -1,6 +1,6 @@
 #include "erlang_port/tcp.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <poll.h>
 #include <sys/socket.h>

@@ -1,6 +1,6 @@
 #include "erlang_port/tls_tunnel.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>

@@ -30,10 +30,12 @@ function(add_layer name)
     set(top_layer hot_backup_${name} PARENT_SCOPE)
 endfunction()
 
-set(top_layer erlang_port nlohmann_json::nlohmann_json Threads::Threads)
+set(top_layer hot_backup_flags nlohmann_json::nlohmann_json Threads::Threads)
+add_layer(base base)
+set(top_layer erlang_port)
 add_layer(object_storage object_store)
-add_layer(repository repository/encryption repository)
 add_layer(definitions definitions)
+add_layer(repository repository/encryption repository)
 add_layer(storage storage)
 add_layer(capture capture)
 add_layer(restore restore)
@@ -46,10 +48,10 @@ add_folders(rabbitmq-hot-backup
     cli)
 target_link_libraries(rabbitmq-hot-backup PRIVATE ${top_layer} CLI11::CLI11)
 
-configure_file(engine/version.hpp.in ${PROJECT_BINARY_DIR}/generated/sidecar/engine/version.hpp @ONLY)
-target_include_directories(hot_backup_engine PUBLIC ${PROJECT_BINARY_DIR}/generated)
+configure_file(base/version.hpp.in ${PROJECT_BINARY_DIR}/generated/sidecar/base/version.hpp @ONLY)
+target_include_directories(hot_backup_base PUBLIC ${PROJECT_BINARY_DIR}/generated)
 
-target_link_libraries(hot_backup_definitions PRIVATE ${PCRE2_LIBRARY})
+target_link_libraries(hot_backup_base PRIVATE ${PCRE2_LIBRARY})
 target_link_libraries(hot_backup_object_storage PRIVATE OpenSSL::SSL)
 target_link_libraries(hot_backup_repository PRIVATE ${ZSTD_LIBRARY} OpenSSL::Crypto)
 target_link_libraries(hot_backup_sandbox PRIVATE Boost::filesystem)
@@ -61,19 +63,19 @@ set_source_files_properties(object_store/http_client.cpp PROPERTIES SKIP_UNITY_B
 
 # xxh3_functions(NAME OPTION...): XXH3 for the processors that the options are for.
 function(xxh3_functions name)
-    add_library(${name} OBJECT repository/xxh3.c)
+    add_library(${name} OBJECT base/xxh3.c)
     target_compile_definitions(${name} PRIVATE HOT_BACKUP_XXH3=${name})
     # It does not compile with -Og.
     target_compile_options(${name} PRIVATE -O2 ${ARGN})
     target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR} SYSTEM PRIVATE ${XXHASH_INCLUDE_DIR})
-    target_sources(hot_backup_repository PRIVATE $<TARGET_OBJECTS:${name}>)
+    target_sources(hot_backup_base PRIVATE $<TARGET_OBJECTS:${name}>)
 endfunction()
 xxh3_functions(xxh3_generic)
 include(CheckCCompilerFlag)
 check_c_compiler_flag(-mavx2 has_avx2)
 if(has_avx2)
     xxh3_functions(xxh3_avx2 -mavx2)
-    target_compile_definitions(hot_backup_repository PRIVATE HOT_BACKUP_XXH3_AVX2)
+    target_compile_definitions(hot_backup_base PRIVATE HOT_BACKUP_XXH3_AVX2)
 endif()
 
 # Preloaded into the Erlang VM of a sandbox, which is not built with sanitizers and whose C library

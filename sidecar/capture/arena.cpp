@@ -1,6 +1,6 @@
 #include "sidecar/capture/arena.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <sys/mman.h>
 #include <unistd.h>

@@ -5,10 +5,10 @@
 // rest into extents. Both are called by several threads at once.
 #pragma once
 
+#include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/capture/file_rules.hpp"
 #include "sidecar/capture/live_copy.hpp"
 #include "sidecar/capture/node_file.hpp"
-#include "sidecar/capture/rate_limiter.hpp"
 
 #include <atomic>
 

@@ -1,6 +1,6 @@
 #include "sidecar/capture/image_entries.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 namespace hot_backup {
 namespace {

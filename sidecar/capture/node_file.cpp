@@ -1,6 +1,6 @@
 #include "sidecar/capture/node_file.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -5,7 +5,7 @@
 // goes wrong is an Error that names the file.
 #pragma once
 
-#include "sidecar/repository/descriptor.hpp"
+#include "sidecar/base/descriptor.hpp"
 
 #include <cstdint>
 #include <optional>

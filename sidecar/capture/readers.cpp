@@ -1,6 +1,6 @@
 #include "sidecar/capture/readers.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <sys/eventfd.h>
 #include <sys/resource.h>

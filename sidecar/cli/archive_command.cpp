@@ -1,8 +1,8 @@
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/framed_output.hpp"
 #include "sidecar/cli/output_file.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/repository/archive.hpp"
 #include "sidecar/storage/storage.hpp"
 

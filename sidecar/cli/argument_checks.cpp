@@ -1,6 +1,6 @@
 #include "sidecar/cli/argument_checks.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/cli/quantity.hpp"
 
 namespace hot_backup {

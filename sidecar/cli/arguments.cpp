@@ -1,11 +1,11 @@
 #include "sidecar/cli/arguments.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/version.hpp"
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/help_text.hpp"
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/cli/usage_error.hpp"
-#include "sidecar/engine/version.hpp"
 
 #include <unistd.h>
 

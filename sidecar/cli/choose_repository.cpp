@@ -1,11 +1,11 @@
 #include "sidecar/cli/choose_repository.hpp"
 
 #include "erlang_port/epmd.hpp"
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/configured_repository.hpp"
 #include "sidecar/cli/node_access.hpp"
 #include "sidecar/cli/store_environment.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/names.hpp"
 

@@ -1,7 +1,7 @@
 // What create, list and show say of a backup of a whole cluster.
 #pragma once
 
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 #include "sidecar/repository/cluster_manifest.hpp"
 
 #include <string>

@@ -1,9 +1,9 @@
 #include "sidecar/repository/copy.hpp"
 
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/writer_lock.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/storage/storage.hpp"
 

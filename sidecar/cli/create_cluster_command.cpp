@@ -1,11 +1,11 @@
 #include "sidecar/cli/create_cluster_command.hpp"
 
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/absent_files.hpp"
 #include "sidecar/cli/cluster_output.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/summary_output.hpp"
 #include "sidecar/engine/fields.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/storage/storage.hpp"
 

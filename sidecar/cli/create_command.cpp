@@ -1,4 +1,5 @@
 #include "erlang_port/node_channel.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_repository.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/create_cluster_command.hpp"
@@ -7,7 +8,6 @@
 #include "sidecar/cli/node_access.hpp"
 #include "sidecar/cli/ordered_backup.hpp"
 #include "sidecar/engine/backup.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/storage/storage.hpp"
 

@@ -1,9 +1,9 @@
 #include "sidecar/cli/create_from_directory.hpp"
 
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_repository.hpp"
 #include "sidecar/cli/created_backup.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/restore/untouched.hpp"
 #include "sidecar/sandbox/revived_node.hpp"

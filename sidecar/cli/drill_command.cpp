@@ -1,9 +1,9 @@
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/absent_files.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/sandbox/restore_drill.hpp"
 
 namespace hot_backup {

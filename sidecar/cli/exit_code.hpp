@@ -2,7 +2,7 @@
 // docs/command-line.md list them.
 #pragma once
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 namespace hot_backup {
 

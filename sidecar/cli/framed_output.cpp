@@ -1,7 +1,7 @@
 #include "sidecar/cli/framed_output.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/engine/interrupt.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/interrupt.hpp"
 
 #include <unistd.h>
 

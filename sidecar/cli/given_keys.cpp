@@ -1,8 +1,8 @@
 #include "sidecar/cli/given_keys.hpp"
 
+#include "sidecar/base/descriptor.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/output.hpp"
-#include "sidecar/engine/interrupt.hpp"
-#include "sidecar/repository/descriptor.hpp"
 
 #include <fcntl.h>
 #include <termios.h>

@@ -1,6 +1,6 @@
 #include "sidecar/cli/line_reader.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -1,3 +1,4 @@
+#include "sidecar/base/parallel.hpp"
 #include "sidecar/cli/cluster_output.hpp"
 #include "sidecar/cli/cluster_parts_output.hpp"
 #include "sidecar/cli/commands.hpp"
@@ -5,7 +6,6 @@
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/summary_output.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/repository/parallel.hpp"
 #include "sidecar/storage/storage.hpp"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 // never hold more than what is on the page.
 #pragma once
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/text_filter.hpp"
 

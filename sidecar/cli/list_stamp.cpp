@@ -1,8 +1,8 @@
 #include "sidecar/cli/list_stamp.hpp"
 
-#include "sidecar/repository/checksum.hpp"
+#include "sidecar/base/checksum.hpp"
+#include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/repository/parallel.hpp"
 
 #include <algorithm>
 #include <charconv>

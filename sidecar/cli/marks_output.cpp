@@ -1,6 +1,6 @@
 #include "sidecar/cli/marks_output.hpp"
 
-#include "sidecar/engine/version.hpp"
+#include "sidecar/base/version.hpp"
 #include "sidecar/repository/backup_log.hpp"
 
 #include <algorithm>

@@ -1,10 +1,10 @@
 #include "sidecar/cli/message_server.hpp"
 
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/cli/line_reader.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer_ends.hpp"
-#include "sidecar/engine/interrupt.hpp"
-#include "sidecar/repository/json_fields.hpp"
 #include "sidecar/transfer/queue_pages.hpp"
 #include "sidecar/transfer/source_contents.hpp"
 

@@ -1,9 +1,9 @@
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/message_server.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer_ends.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/transfer/message_json.hpp"
 #include "sidecar/transfer/source_contents.hpp"
 

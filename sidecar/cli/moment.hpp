@@ -1,7 +1,7 @@
 // A moment as people say it: "2026-12-18 14:05", "14:05", "yesterday 14:05", "2 hours ago".
 #pragma once
 
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <string>
 #include <string_view>

@@ -1,9 +1,9 @@
 #include "sidecar/cli/neighbour_check.hpp"
 
 #include "erlang_port/cookie.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/node_access.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
 

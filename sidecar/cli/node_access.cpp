@@ -1,9 +1,9 @@
 #include "sidecar/cli/node_access.hpp"
 
 #include "erlang_port/cookie.hpp"
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/configured_repository.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/restore/erlang_text.hpp"
 
 #include <cstdlib>

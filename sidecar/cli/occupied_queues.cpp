@@ -1,6 +1,6 @@
 #include "sidecar/cli/occupied_queues.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <poll.h>
 #include <unistd.h>

@@ -1,8 +1,8 @@
 #include "sidecar/cli/ordered_backup.hpp"
 
 #include "erlang_port/plugin_error.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/engine/fields.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/storage/storage.hpp"
 
 #include <thread>

@@ -5,8 +5,8 @@
 // "message_type": "status", "summary", "damage" or "error".
 #pragma once
 
-#include "erlang_port/error.hpp"
-#include "sidecar/json.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/json.hpp"
 
 #include <chrono>
 #include <cstdint>

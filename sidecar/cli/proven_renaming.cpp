@@ -1,7 +1,7 @@
 #include "sidecar/cli/proven_renaming.hpp"
 
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/engine/self_check.hpp"
 #include "sidecar/restore/target.hpp"
 #include "sidecar/sandbox/renaming.hpp"

@@ -1,3 +1,4 @@
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/absent_files.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
@@ -5,7 +6,6 @@
 #include "sidecar/cli/proven_renaming.hpp"
 #include "sidecar/cli/restored_node.hpp"
 #include "sidecar/cli/start_steps.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "sidecar/storage/storage.hpp"
 

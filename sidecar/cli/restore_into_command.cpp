@@ -1,3 +1,4 @@
+#include "sidecar/base/checksum.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/node_access.hpp"
@@ -7,7 +8,6 @@
 #include "sidecar/cli/transfer_output.hpp"
 #include "sidecar/engine/stored_snapshot.hpp"
 #include "sidecar/engine/stored_statistics.hpp"
-#include "sidecar/repository/checksum.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"

@@ -1,8 +1,8 @@
 #include "sidecar/cli/start_steps.hpp"
 
 #include "erlang_port/epmd.hpp"
-#include "erlang_port/name_services.hpp"
-#include "sidecar/rabbitmq_version.hpp"
+#include "sidecar/base/name_services.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>

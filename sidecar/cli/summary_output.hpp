@@ -1,7 +1,7 @@
 // Backup summary: the fields that `create`, `list` and `show` print, as text and as JSON.
 #pragma once
 
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 #include "sidecar/repository/manifest.hpp"
 
 #include <string>

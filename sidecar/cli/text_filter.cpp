@@ -1,6 +1,6 @@
 #include "sidecar/cli/text_filter.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 namespace hot_backup {
 namespace {

@@ -1,7 +1,7 @@
 // Finds names that the operator has only a part of, or a pattern for.
 #pragma once
 
-#include "sidecar/definitions/pattern.hpp"
+#include "sidecar/base/pattern.hpp"
 
 #include <string>
 #include <string_view>

@@ -1,8 +1,8 @@
 #include "sidecar/cli/transfer_ends.hpp"
 
 #include "erlang_port/node_channel.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/node_access.hpp"
-#include "sidecar/engine/interrupt.hpp"
 #include "sidecar/engine/stored_snapshot.hpp"
 
 #include <memory>

@@ -1,6 +1,6 @@
 #include "sidecar/cli/usage_error.hpp"
 
-#include "sidecar/definitions/nearest.hpp"
+#include "sidecar/base/nearest.hpp"
 
 #include <algorithm>
 #include <optional>

@@ -2,7 +2,7 @@
 // mistyped or guessed.
 #pragma once
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <string>
 #include <vector>

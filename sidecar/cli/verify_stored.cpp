@@ -1,6 +1,6 @@
 #include "sidecar/cli/verify_stored.hpp"
 
-#include "sidecar/engine/interrupt.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/encryption/stored_check.hpp"
 #include "sidecar/storage/storage.hpp"
 

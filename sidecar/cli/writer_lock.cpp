@@ -1,6 +1,6 @@
 #include "sidecar/cli/writer_lock.hpp"
 
-#include "sidecar/engine/interrupt.hpp"
+#include "sidecar/base/interrupt.hpp"
 
 #include <algorithm>
 #include <thread>

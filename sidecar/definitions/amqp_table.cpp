@@ -1,7 +1,7 @@
 #include "sidecar/definitions/amqp_table.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
-#include "sidecar/definitions/text.hpp"
 
 #include <cstddef>
 #include <string_view>

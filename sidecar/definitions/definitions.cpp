@@ -1,11 +1,11 @@
 #include "sidecar/definitions/definitions.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/definitions/amqp_table.hpp"
 #include "sidecar/definitions/json_writer.hpp"
 #include "sidecar/definitions/records.hpp"
-#include "sidecar/definitions/text.hpp"
-#include "sidecar/rabbitmq_version.hpp"
 
 #include <array>
 #include <ostream>

@@ -1,7 +1,7 @@
 #include "sidecar/definitions/item.hpp"
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <array>
 #include <optional>

@@ -1,7 +1,7 @@
 #include "sidecar/definitions/json_writer.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/definitions/text.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,8 +1,8 @@
 #include "sidecar/definitions/queue_inventory.hpp"
 
+#include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
-#include "sidecar/definitions/text.hpp"
-#include "sidecar/rabbitmq_version.hpp"
 
 #include <algorithm>
 #include <map>

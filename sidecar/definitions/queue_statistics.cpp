@@ -1,8 +1,8 @@
 #include "sidecar/definitions/queue_statistics.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/definitions/text.hpp"
-#include "sidecar/json.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/json.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #include "sidecar/definitions/standing_counter.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <algorithm>
 #include <functional>

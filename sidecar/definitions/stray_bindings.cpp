@@ -1,8 +1,8 @@
 #include "sidecar/definitions/stray_bindings.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/definitions/item.hpp"
-#include "sidecar/rabbitmq_version.hpp"
 
 #include <algorithm>
 #include <iterator>

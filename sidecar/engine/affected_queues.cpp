@@ -1,7 +1,7 @@
 #include "sidecar/engine/affected_queues.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
-#include "sidecar/definitions/text.hpp"
 
 #include <algorithm>
 

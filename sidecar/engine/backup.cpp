@@ -1,5 +1,6 @@
 #include "sidecar/engine/backup.hpp"
 
+#include "sidecar/base/version.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
 #include "sidecar/engine/configuration_files.hpp"
@@ -10,7 +11,6 @@
 #include "sidecar/engine/own_repository.hpp"
 #include "sidecar/engine/part.hpp"
 #include "sidecar/engine/self_check.hpp"
-#include "sidecar/engine/version.hpp"
 #include "sidecar/repository/backup_writer.hpp"
 #include "sidecar/repository/healing.hpp"
 #include "sidecar/repository/names.hpp"

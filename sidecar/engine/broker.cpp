@@ -1,8 +1,8 @@
 #include "sidecar/engine/broker.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/version.hpp"
 #include "sidecar/engine/fields.hpp"
-#include "sidecar/engine/version.hpp"
 
 #include <unistd.h>
 

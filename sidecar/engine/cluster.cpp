@@ -1,9 +1,9 @@
 #include "sidecar/engine/cluster.hpp"
 
+#include "sidecar/base/json_fields.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/base/version.hpp"
 #include "sidecar/engine/affected_queues.hpp"
-#include "sidecar/engine/version.hpp"
-#include "sidecar/rabbitmq_version.hpp"
-#include "sidecar/repository/json_fields.hpp"
 
 #include <algorithm>
 

@@ -1,9 +1,9 @@
 // Typed values out of the maps that the plugin sends: docs/protocol.md.
 #pragma once
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/term.hpp"
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <chrono>
 #include <cstdint>

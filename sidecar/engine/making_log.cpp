@@ -1,6 +1,6 @@
 #include "sidecar/engine/making_log.hpp"
 
-#include "sidecar/engine/version.hpp"
+#include "sidecar/base/version.hpp"
 
 #include <array>
 #include <cstdio>

@@ -1,7 +1,7 @@
 #include "sidecar/engine/neighbours.hpp"
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/node_connection.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/restore/restore.hpp"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "erlang_port/tls_tunnel.hpp"
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <functional>
 #include <optional>

@@ -1,8 +1,8 @@
 #include "sidecar/engine/port_program.hpp"
 
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/oom_score.hpp"
 #include "sidecar/engine/backup.hpp"
-#include "sidecar/engine/interrupt.hpp"
-#include "sidecar/engine/oom_score.hpp"
 #include "sidecar/storage/storage.hpp"
 
 #include <iostream>

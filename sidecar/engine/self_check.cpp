@@ -1,9 +1,9 @@
 #include "sidecar/engine/self_check.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/definitions/item.hpp"
 #include "sidecar/definitions/records.hpp"
-#include "sidecar/rabbitmq_version.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #include "sidecar/engine/stored_snapshot.hpp"
 
-#include "sidecar/engine/interrupt.hpp"
+#include "sidecar/base/interrupt.hpp"
 
 namespace hot_backup {
 

@@ -1,6 +1,6 @@
 #include "sidecar/engine/stored_statistics.hpp"
 
-#include "sidecar/engine/interrupt.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/file_reader.hpp"
 
 namespace hot_backup {

@@ -1,6 +1,6 @@
 #include "sidecar/object_store/credential_services.hpp"
 
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 #include "sidecar/object_store/times.hpp"
 #include "sidecar/object_store/xml.hpp"
 

@@ -1,6 +1,6 @@
 #include "sidecar/object_store/digest.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>

@@ -1,6 +1,6 @@
 #include "sidecar/object_store/http_client.hpp"
 
-#include "erlang_port/name_services.hpp"
+#include "sidecar/base/name_services.hpp"
 #include "sidecar/object_store/digest.hpp"
 
 #include <utility>  // which Asio 1.74 forgets

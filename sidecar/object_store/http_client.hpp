@@ -6,7 +6,7 @@
 // for itself.
 #pragma once
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/object_store/http_url.hpp"
 
 #include <chrono>

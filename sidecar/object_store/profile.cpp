@@ -1,6 +1,6 @@
 #include "sidecar/object_store/profile.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/object_store/http_url.hpp"
 
 #include <algorithm>

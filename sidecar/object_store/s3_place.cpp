@@ -1,4 +1,4 @@
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/object_store/http_url.hpp"
 #include "sidecar/object_store/profile.hpp"
 #include "sidecar/object_store/s3_client.hpp"

@@ -1,6 +1,6 @@
 #include "sidecar/repository/backup_log.hpp"
 
-#include "sidecar/repository/json_fields.hpp"
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/mark_file.hpp"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 #include "sidecar/repository/backup_writer.hpp"
 
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/byte_ranges.hpp"
 #include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/json_fields.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/repository_sweep.hpp"
 

@@ -1,6 +1,6 @@
 #include "sidecar/repository/file_entry.hpp"
 
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/pack.hpp"
 

@@ -1,9 +1,9 @@
 // One file of a backup: what it is and where its bytes lie. docs/format.md, "ID.manifest".
 #pragma once
 
-#include "sidecar/repository/checksum.hpp"
+#include "sidecar/base/checksum.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/pack_name.hpp"
-#include "sidecar/repository/timestamp.hpp"
 
 #include <cstdint>
 #include <memory>

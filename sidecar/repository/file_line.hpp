@@ -1,8 +1,8 @@
 // One file of a backup as a line of JSON: docs/format.md, "Lines of files".
 #pragma once
 
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/file_entry.hpp"
-#include "sidecar/repository/json_fields.hpp"
 
 #include <string>
 #include <string_view>

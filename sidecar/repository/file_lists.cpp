@@ -1,6 +1,6 @@
 #include "sidecar/repository/file_lists.hpp"
 
-#include "sidecar/repository/json_fields.hpp"
+#include "sidecar/base/json_fields.hpp"
 
 namespace hot_backup {
 

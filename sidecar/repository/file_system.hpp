@@ -9,7 +9,7 @@
 // time; a FileSystem may be used by several.
 #pragma once
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <chrono>
 #include <cstdint>

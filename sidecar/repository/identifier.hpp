@@ -2,7 +2,7 @@
 // order in time.
 #pragma once
 
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <string>
 #include <string_view>

@@ -1,8 +1,8 @@
 #include "sidecar/repository/lock.hpp"
 
+#include "sidecar/base/random_uuid.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/repository/random_uuid.hpp"
-#include "sidecar/repository/timestamp.hpp"
 
 #include <algorithm>
 #include <thread>

@@ -1,6 +1,6 @@
 #include "sidecar/repository/lock_file.hpp"
 
-#include "sidecar/repository/json_fields.hpp"
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/names.hpp"
 
 namespace hot_backup {

@@ -6,8 +6,8 @@
 // system may not share the flock.
 #pragma once
 
+#include "sidecar/base/process_identity.hpp"
 #include "sidecar/repository/file_system.hpp"
-#include "sidecar/repository/process_identity.hpp"
 
 #include <memory>
 #include <optional>

@@ -1,6 +1,6 @@
 #include "sidecar/repository/log_event.hpp"
 
-#include "sidecar/repository/json_fields.hpp"
+#include "sidecar/base/json_fields.hpp"
 
 namespace hot_backup {
 

@@ -2,8 +2,8 @@
 // "The log".
 #pragma once
 
-#include "sidecar/json.hpp"
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/json.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <string>
 

@@ -1,8 +1,8 @@
 #include "sidecar/repository/manifest.hpp"
 
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/file_lists.hpp"
 #include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/json_fields.hpp"
 #include "sidecar/repository/summary_fields.hpp"
 
 #include <algorithm>

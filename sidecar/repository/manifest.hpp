@@ -4,10 +4,10 @@
 // does not know, which it ignores. Both sides hold one file's line at a time.
 #pragma once
 
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/file_lists.hpp"
 #include "sidecar/repository/log_event.hpp"
 #include "sidecar/repository/sealed_text.hpp"
-#include "sidecar/repository/timestamp.hpp"
 
 #include <cstdint>
 #include <map>

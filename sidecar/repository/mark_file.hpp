@@ -2,7 +2,7 @@
 // backup_log.hpp.
 #pragma once
 
-#include "sidecar/repository/json_fields.hpp"
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <chrono>

@@ -1,8 +1,8 @@
 #include "sidecar/repository/marks.hpp"
 
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/json_fields.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -1,8 +1,8 @@
 #include "sidecar/repository/needed_packs.hpp"
 
+#include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/needed_extents.hpp"
-#include "sidecar/repository/parallel.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #include "sidecar/repository/next_lists.hpp"
 
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/json_fields.hpp"
 
 #include <algorithm>
 

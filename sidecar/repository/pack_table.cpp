@@ -1,6 +1,6 @@
 #include "sidecar/repository/pack_table.hpp"
 
-#include "sidecar/repository/checksum.hpp"
+#include "sidecar/base/checksum.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 // POSIX file system: the implementation of FileSystem for local disks and network shares.
-#include "sidecar/repository/descriptor.hpp"
+#include "sidecar/base/descriptor.hpp"
+#include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/file_system.hpp"
-#include "sidecar/repository/parallel.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>

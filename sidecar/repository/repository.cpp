@@ -1,11 +1,11 @@
 #include "sidecar/repository/repository.hpp"
 
+#include "sidecar/base/json_fields.hpp"
+#include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/encryption/encrypted_file_system.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/json_fields.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/repository/parallel.hpp"
 
 #include <algorithm>
 #include <thread>

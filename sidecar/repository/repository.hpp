@@ -22,12 +22,12 @@
 // A Repository holds no open file and no state that can grow old; several threads may use one.
 #pragma once
 
+#include "sidecar/base/random_uuid.hpp"
 #include "sidecar/repository/cluster_manifest.hpp"
 #include "sidecar/repository/encryption/master_keys.hpp"
 #include "sidecar/repository/lock.hpp"
 #include "sidecar/repository/manifest.hpp"
 #include "sidecar/repository/pack.hpp"
-#include "sidecar/repository/random_uuid.hpp"
 
 namespace hot_backup {
 

@@ -1,8 +1,8 @@
 // Cluster backups in a repository: their manifests, their parts, and parts in doubt.
+#include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/repository/object_lock.hpp"
-#include "sidecar/repository/parallel.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <algorithm>

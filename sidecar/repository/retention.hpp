@@ -8,7 +8,7 @@
 // "within" keeps all that are younger than that.
 #pragma once
 
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <functional>
 #include <optional>

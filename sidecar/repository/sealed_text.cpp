@@ -1,6 +1,6 @@
 #include "sidecar/repository/sealed_text.hpp"
 
-#include "sidecar/repository/json_fields.hpp"
+#include "sidecar/base/json_fields.hpp"
 
 #include <algorithm>
 

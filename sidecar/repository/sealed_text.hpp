@@ -5,7 +5,7 @@
 // the first line, so nobody parses bytes that are not what was written.
 #pragma once
 
-#include "sidecar/repository/checksum.hpp"
+#include "sidecar/base/checksum.hpp"
 #include "sidecar/repository/file_system.hpp"
 
 namespace hot_backup {

@@ -2,8 +2,8 @@
 // docs/format.md, "ID.manifest".
 #pragma once
 
-#include "sidecar/json.hpp"
-#include "sidecar/repository/json_fields.hpp"
+#include "sidecar/base/json.hpp"
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/manifest.hpp"
 
 namespace hot_backup {

@@ -1,6 +1,6 @@
 #include "sidecar/repository/tar.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <array>
 #include <cstdio>

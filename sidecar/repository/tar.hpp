@@ -2,7 +2,7 @@
 // only their owner may read. What lies between the parts is the caller's.
 #pragma once
 
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <cstdint>
 #include <string>

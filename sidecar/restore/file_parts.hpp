@@ -1,7 +1,7 @@
 // Takes bytes out of a file, in place.
 #pragma once
 
-#include "sidecar/repository/descriptor.hpp"
+#include "sidecar/base/descriptor.hpp"
 #include "sidecar/repository/file_system.hpp"
 
 #include <cstdint>

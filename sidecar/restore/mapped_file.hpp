@@ -1,7 +1,7 @@
 // A file's content in memory, as it is at any time.
 #pragma once
 
-#include "sidecar/repository/descriptor.hpp"
+#include "sidecar/base/descriptor.hpp"
 #include "sidecar/repository/file_system.hpp"
 
 #include <string_view>

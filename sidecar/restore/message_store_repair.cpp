@@ -1,6 +1,6 @@
 #include "sidecar/restore/message_store_repair.hpp"
 
-#include "sidecar/rabbitmq_version.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/restore/mapped_file.hpp"
 #include "sidecar/restore/stored_messages.hpp"
 #include "sidecar/restore/target_file.hpp"

@@ -1,7 +1,7 @@
 #include "sidecar/restore/mnesia_log.hpp"
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/restore/mapped_file.hpp"
 #include "sidecar/restore/target_file.hpp"
 

@@ -2,9 +2,9 @@
 // where RabbitMQ has it around that. Nothing is changed (untouched.hpp).
 #pragma once
 
-#include "sidecar/rabbitmq_version.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/file_system.hpp"
-#include "sidecar/repository/timestamp.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
 #include "sidecar/restore/ownership.hpp"
 
-#include "erlang_port/name_services.hpp"
+#include "sidecar/base/name_services.hpp"
 
 #include <fcntl.h>
 #include <grp.h>

@@ -1,6 +1,6 @@
 #include "sidecar/restore/staging.hpp"
 
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>

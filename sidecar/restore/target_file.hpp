@@ -2,7 +2,7 @@
 // (failed): with the path, what the system said, and what the operator can do about it.
 #pragma once
 
-#include "sidecar/repository/descriptor.hpp"
+#include "sidecar/base/descriptor.hpp"
 #include "sidecar/repository/file_system.hpp"
 
 #include <sys/types.h>

@@ -2,7 +2,7 @@
 // last access changes, where the system lets us ask for that (as their owner, or as root).
 #pragma once
 
-#include "sidecar/repository/descriptor.hpp"
+#include "sidecar/base/descriptor.hpp"
 #include "sidecar/repository/file_system.hpp"
 
 #include <sys/stat.h>

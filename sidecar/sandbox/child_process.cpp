@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/child_process.hpp"
 
-#include "sidecar/engine/oom_score.hpp"
+#include "sidecar/base/oom_score.hpp"
 
 #include <boost/process/args.hpp>
 #include <boost/process/child.hpp>

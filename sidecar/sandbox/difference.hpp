@@ -1,7 +1,7 @@
 // What a broker booted from a backup does not serve as the backup says.
 #pragma once
 
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 
 #include <functional>
 #include <string>

@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/last_writes.hpp"
 
-#include "sidecar/definitions/text.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <fstream>

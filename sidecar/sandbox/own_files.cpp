@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/own_files.hpp"
 
-#include "sidecar/engine/version.hpp"
+#include "sidecar/base/version.hpp"
 
 #include <string>
 #include <system_error>

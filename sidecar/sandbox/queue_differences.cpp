@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/queue_differences.hpp"
 
-#include "sidecar/definitions/text.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/rabbitmq_installation.hpp"
 
-#include "sidecar/rabbitmq_version.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
 
 #include <unistd.h>
 

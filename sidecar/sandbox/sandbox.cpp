@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/sandbox.hpp"
 
-#include "sidecar/repository/random_uuid.hpp"
+#include "sidecar/base/random_uuid.hpp"
 
 #include <algorithm>
 #include <fstream>

@@ -10,9 +10,9 @@
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
+#include "sidecar/base/claimed_port.hpp"
 #include "sidecar/repository/whole_backup.hpp"
 #include "sidecar/restore/restore.hpp"
-#include "sidecar/sandbox/claimed_port.hpp"
 #include "sidecar/sandbox/sandbox_configuration.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
 

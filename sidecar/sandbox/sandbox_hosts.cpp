@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/sandbox_hosts.hpp"
 
-#include "sidecar/repository/process_identity.hpp"
+#include "sidecar/base/process_identity.hpp"
 #include "sidecar/restore/erlang_text.hpp"
 
 #include <algorithm>

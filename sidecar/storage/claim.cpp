@@ -1,9 +1,9 @@
 #include "sidecar/storage/claim.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/repository/json_fields.hpp"
-#include "sidecar/repository/process_identity.hpp"
-#include "sidecar/repository/random_uuid.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/json_fields.hpp"
+#include "sidecar/base/process_identity.hpp"
+#include "sidecar/base/random_uuid.hpp"
 
 #include <unistd.h>
 

@@ -1,6 +1,6 @@
 #include "sidecar/storage/new_object.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <algorithm>
 #include <utility>

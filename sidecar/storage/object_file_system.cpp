@@ -1,6 +1,6 @@
 #include "sidecar/storage/object_file_system.hpp"
 
-#include "sidecar/repository/checksum.hpp"
+#include "sidecar/base/checksum.hpp"
 
 #include <algorithm>
 #include <cerrno>

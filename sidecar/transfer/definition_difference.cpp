@@ -1,6 +1,6 @@
 #include "sidecar/transfer/definition_difference.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/transfer/declaration.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "sidecar/transfer/definition_set.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/definitions/definitions.hpp"
 #include "sidecar/transfer/declaration.hpp"
 

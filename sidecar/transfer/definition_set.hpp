@@ -1,9 +1,9 @@
 // The definitions of some vhosts, to compare those of a backup with those of a live broker.
 #pragma once
 
-#include "sidecar/definitions/pattern.hpp"
+#include "sidecar/base/json.hpp"
+#include "sidecar/base/pattern.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/json.hpp"
 #include "sidecar/transfer/queue_name.hpp"
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 #include "sidecar/transfer/delayed_messages.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/rabbitmq_version.hpp"
-#include "sidecar/repository/random_uuid.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/base/random_uuid.hpp"
 
 #include <algorithm>
 #include <map>

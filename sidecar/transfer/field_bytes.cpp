@@ -1,6 +1,6 @@
 #include "sidecar/transfer/field_bytes.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 namespace hot_backup {
 

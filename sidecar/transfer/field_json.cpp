@@ -1,7 +1,7 @@
 #include "sidecar/transfer/field_json.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/definitions/text.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/transfer/field_bytes.hpp"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 // send; a value of another type is an object with one key, which begins with "$": {"$uint8": 7}.
 #pragma once
 
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 
 #include <cstddef>
 #include <cstdint>

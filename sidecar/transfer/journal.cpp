@@ -1,9 +1,9 @@
 #include "sidecar/transfer/journal.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/json.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/json.hpp"
+#include "sidecar/base/random_uuid.hpp"
 #include "sidecar/repository/file_system.hpp"
-#include "sidecar/repository/random_uuid.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>

@@ -1,6 +1,6 @@
 #include "sidecar/transfer/message_json.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/transfer/field_bytes.hpp"
 #include "sidecar/transfer/field_json.hpp"
 

@@ -1,7 +1,7 @@
 // A message as the JSON object that `messages` prints and `import` reads: docs/messages.md.
 #pragma once
 
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 #include "sidecar/transfer/body_directory.hpp"
 #include "sidecar/transfer/message.hpp"
 

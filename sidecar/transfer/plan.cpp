@@ -1,4 +1,4 @@
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/lifetimes.hpp"

@@ -4,7 +4,7 @@
 // comes from there. The queue is read no further than somebody has looked.
 #pragma once
 
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 #include "sidecar/repository/file_system.hpp"
 #include "sidecar/transfer/message.hpp"
 

@@ -1,7 +1,7 @@
 #include "sidecar/transfer/queue_reader.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/repository/random_uuid.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/random_uuid.hpp"
 #include "sidecar/transfer/message_properties.hpp"
 
 #include <amqp.h>

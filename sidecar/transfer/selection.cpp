@@ -1,9 +1,9 @@
 #include "sidecar/transfer/selection.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/definitions/nearest.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/nearest.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
-#include "sidecar/definitions/text.hpp"
 
 #include <fnmatch.h>
 

@@ -1,7 +1,7 @@
 #include "sidecar/transfer/source_contents.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/repository/random_uuid.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/random_uuid.hpp"
 #include "sidecar/transfer/compressed_batches.hpp"
 
 #include <algorithm>

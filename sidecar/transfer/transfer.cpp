@@ -1,9 +1,9 @@
 #include "sidecar/transfer/transfer.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/capture/rate_limiter.hpp"
+#include "sidecar/base/checksum.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/engine/fields.hpp"
-#include "sidecar/repository/checksum.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/delivery.hpp"
 #include "sidecar/transfer/queue_keeper.hpp"

@@ -1,6 +1,6 @@
 #include "sidecar/transfer/version_changes.hpp"
 
-#include "sidecar/rabbitmq_version.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
 
 #include <array>
 

@@ -3,8 +3,8 @@
 // deletes all the time. Beside it, with Khepri, what its own export costs such a client.
 //
 // Prints medians and ends with 1 when the store stands still for longer than 50 ms.
-#include "erlang_port/error.hpp"
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/harness/broker.hpp"
 #include "tests/harness/cli.hpp"

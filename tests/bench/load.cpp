@@ -1,6 +1,6 @@
 #include "tests/bench/load.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/bench/publisher.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/harness/amqp_client.hpp"

@@ -4,7 +4,7 @@
 //
 // Ends with 1 when a promise is broken: a median pause of at most 10 ms, a 95th percentile of at
 // most 50 ms, and a pause that does not grow with the number of messages.
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "tests/bench/load.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"

@@ -1,6 +1,6 @@
 #include "tests/bench/publisher.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <cstring>
 

@@ -1,6 +1,6 @@
 #include "tests/bench/steps.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <unistd.h>
 

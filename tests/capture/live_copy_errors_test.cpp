@@ -1,7 +1,7 @@
 // What ends a copy: files that no image can hold or that may not be read, and whoever listens.
 #include "tests/capture/live_copy_fixture.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <catch2/catch.hpp>
 

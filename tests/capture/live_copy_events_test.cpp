@@ -2,7 +2,7 @@
 #include "tests/capture/flood.hpp"
 #include "tests/capture/live_copy_fixture.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -4,7 +4,7 @@
 #include "tests/capture/image.hpp"
 #include "tests/harness/temp_dir.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/capture/live_copy.hpp"
 
 #include <catch2/catch.hpp>

@@ -3,7 +3,7 @@
 #include "tests/capture/live_copy_fixture.hpp"
 #include "tests/capture/raft_entries.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/capture/watched_tree.hpp"
 
 #include <catch2/catch.hpp>

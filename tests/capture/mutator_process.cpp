@@ -1,7 +1,7 @@
 #include "tests/capture/mutator_process.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/repository/descriptor.hpp"
+#include "sidecar/base/descriptor.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 

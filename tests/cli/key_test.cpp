@@ -1,5 +1,5 @@
 // Encrypted repositories, as an operator makes and uses them.
-#include "sidecar/repository/descriptor.hpp"
+#include "sidecar/base/descriptor.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"

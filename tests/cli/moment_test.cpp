@@ -1,7 +1,7 @@
 // Moments as people write them, and what nobody means.
 #include "sidecar/cli/moment.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/time_zone.hpp"
 
 #include <catch2/catch.hpp>

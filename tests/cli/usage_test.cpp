@@ -1,6 +1,6 @@
 // What somebody sees who mistypes, guesses, or has not read the manual.
+#include "sidecar/base/nearest.hpp"
 #include "sidecar/cli/usage_error.hpp"
-#include "sidecar/definitions/nearest.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"

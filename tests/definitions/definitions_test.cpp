@@ -1,7 +1,7 @@
 // From records to definitions: every category, the older and newer shapes, and what is left out.
 #include "sidecar/definitions/definitions.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,6 +1,6 @@
 #include "sidecar/definitions/queue_statistics.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -2,7 +2,7 @@
 // bytes.
 #include "sidecar/definitions/snapshot_reader.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 
 #include <catch2/catch.hpp>

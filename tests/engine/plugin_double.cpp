@@ -1,9 +1,9 @@
 #include "tests/engine/plugin_double.hpp"
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/error.hpp"
 
-#include "sidecar/repository/process_identity.hpp"
+#include "sidecar/base/process_identity.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 #include "erlang_port/cookie.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,7 +1,7 @@
 #include "erlang_port/epmd.hpp"
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/node_connection.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/port.hpp"
 
 #include <catch2/catch.hpp>

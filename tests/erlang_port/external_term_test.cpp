@@ -1,6 +1,6 @@
 #include "erlang_port/external_term.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/erlang_port/recorded.hpp"
 #include "tests/harness/process.hpp"
 

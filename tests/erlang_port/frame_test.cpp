@@ -1,8 +1,8 @@
 #include "erlang_port/frame.hpp"
 
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_term.hpp"
 #include "erlang_port/stdio_channel.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <catch2/catch.hpp>
 

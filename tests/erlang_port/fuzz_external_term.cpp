@@ -1,7 +1,7 @@
 // libFuzzer: whatever the bytes are, they are refused with an Error or decode to a term that
 // encodes and decodes to itself.
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <cstdint>
 #include <cstdlib>

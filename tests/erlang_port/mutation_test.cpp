@@ -1,8 +1,8 @@
 // Hostile bytes: a great many damaged copies of good messages. Whatever they are, the checker
 // refuses them or they decode to a term that encodes and decodes to itself; the sanitizers watch
 // for everything else.
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/erlang_port/recorded.hpp"
 
 #include <catch2/catch.hpp>

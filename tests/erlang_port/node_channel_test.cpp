@@ -1,7 +1,7 @@
 // Against real Erlang nodes, in which a fake plugin echoes what it is sent.
 #include "erlang_port/node_channel.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/erlang_port/test_node.hpp"
 #include "tests/harness/port.hpp"
 

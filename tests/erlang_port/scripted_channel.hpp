@@ -3,8 +3,8 @@
 #pragma once
 
 #include "erlang_port/channel.hpp"
-#include "erlang_port/error.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <deque>
 #include <functional>

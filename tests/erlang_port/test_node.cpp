@@ -1,7 +1,7 @@
 #include "tests/erlang_port/test_node.hpp"
 
 #include "erlang_port/epmd.hpp"
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/port.hpp"
 #include "tests/harness/wait.hpp"

@@ -1,6 +1,6 @@
 // Against real Erlang nodes that talk to others over TLS only.
-#include "erlang_port/error.hpp"
 #include "erlang_port/node_connection.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/erlang_port/test_node.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,6 +1,6 @@
 // The proof for clusters: a message that is on its way from one node to another is in the backup.
 #include "tests/harness/cluster.hpp"
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "tests/exactness/examination.hpp"
 #include "tests/harness/cli.hpp"
 

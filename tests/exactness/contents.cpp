@@ -1,6 +1,6 @@
 #include "tests/exactness/contents.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/exactness/message.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"

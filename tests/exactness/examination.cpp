@@ -1,6 +1,6 @@
 #include "tests/exactness/examination.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/exactness/contents.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/integration/broker_definitions.hpp"

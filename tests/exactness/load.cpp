@@ -1,6 +1,6 @@
 #include "tests/exactness/load.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"

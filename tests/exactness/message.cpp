@@ -1,6 +1,6 @@
 #include "tests/exactness/message.hpp"
 
-#include "sidecar/repository/checksum.hpp"
+#include "sidecar/base/checksum.hpp"
 
 #include <algorithm>
 #include <cstring>

@@ -25,7 +25,7 @@ add_library(test_harness STATIC
     s3_server.cpp
     temp_dir.cpp)
 target_link_libraries(test_harness
-    PUBLIC erlang_port hot_backup_sandbox test_paths nlohmann_json::nlohmann_json
+    PUBLIC erlang_port test_paths nlohmann_json::nlohmann_json
     PRIVATE Boost::filesystem ${RABBITMQ_C_LIBRARY} Threads::Threads)
 target_include_directories(test_harness SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
 

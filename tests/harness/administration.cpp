@@ -1,6 +1,6 @@
 #include "tests/harness/administration.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 namespace harness {
 namespace {

@@ -1,6 +1,6 @@
 #include "tests/harness/amqp_client.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <amqp.h>
 #include <amqp_framing.h>

@@ -1,6 +1,6 @@
 #include "tests/harness/broker.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/quick_boot.hpp"

@@ -8,7 +8,7 @@
 
 #include "erlang_port/node_connection.hpp"
 #include "erlang_port/term.hpp"
-#include "sidecar/rabbitmq_version.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
 #include "tests/harness/epmd.hpp"
 #include "tests/harness/network.hpp"
 #include "tests/harness/port.hpp"

@@ -1,6 +1,6 @@
 #include "tests/harness/cli.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/paths.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "tests/harness/datagrams.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

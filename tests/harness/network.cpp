@@ -1,6 +1,6 @@
 #include "tests/harness/network.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <arpa/inet.h>
 #include <fcntl.h>

@@ -5,7 +5,7 @@
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <catch2/catch.hpp>
 

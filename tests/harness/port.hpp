@@ -1,7 +1,7 @@
 // Free TCP ports on the loopback interface that no other test or sandbox takes at the same time.
 #pragma once
 
-#include "sidecar/sandbox/claimed_port.hpp"
+#include "sidecar/base/claimed_port.hpp"
 
 #include <cstdint>
 

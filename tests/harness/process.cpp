@@ -1,6 +1,6 @@
 #include "tests/harness/process.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <boost/process.hpp>
 #include <boost/process/extend.hpp>

@@ -1,6 +1,6 @@
 #include "tests/harness/process.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>

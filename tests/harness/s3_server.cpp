@@ -1,6 +1,6 @@
 #include "tests/harness/s3_server.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/http_client.hpp"
 #include "tests/harness/wait.hpp"
 

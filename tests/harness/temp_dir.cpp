@@ -1,6 +1,6 @@
 #include "tests/harness/temp_dir.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <cstdlib>
 #include <fstream>

@@ -2,7 +2,7 @@
 // bare sleep.
 #pragma once
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <algorithm>
 #include <chrono>

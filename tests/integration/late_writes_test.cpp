@@ -1,5 +1,5 @@
 // State that RabbitMQ keeps in memory and writes later: a backup has it.
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"

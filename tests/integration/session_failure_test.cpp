@@ -1,7 +1,7 @@
 // An engine that fails at any step of a backup: it disappears, or it goes silent. The broker must
 // not notice, and nothing may be left that only the engine could have ended.
-#include "erlang_port/error.hpp"
 #include "erlang_port/node_channel.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/engine/broker.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"

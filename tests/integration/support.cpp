@@ -1,6 +1,6 @@
 #include "tests/integration/support.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"

@@ -2,7 +2,7 @@
 // what is said then.
 #include "sidecar/object_store/s3_store.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/object_store/stand_in.hpp"
 #include "tests/object_store/variables.hpp"
 

@@ -1,5 +1,5 @@
 // Where a store is: addresses, the environment, the profile, proxies. Nothing here speaks to one.
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/object_store/credential_services.hpp"
 #include "sidecar/object_store/profile.hpp"
 #include "sidecar/object_store/s3_client.hpp"

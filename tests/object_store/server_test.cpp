@@ -1,6 +1,6 @@
 // The client of S3 against a real server, over https: what a repository does with its store, and
 // what happens to a server at night.
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/object_store/s3_client.hpp"
 #include "sidecar/object_store/s3_store.hpp"
 #include "tests/harness/s3_server.hpp"

@@ -1,6 +1,6 @@
 #include "tests/object_store/stand_in.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,7 +1,7 @@
 // What stores answer, and what damage makes of it.
 #include "sidecar/object_store/xml.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
 // Digests, times, IDs and sealed text.
-#include "sidecar/repository/checksum.hpp"
+#include "sidecar/base/checksum.hpp"
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/sealed_text.hpp"
 #include "tests/repository/memory_file_system.hpp"

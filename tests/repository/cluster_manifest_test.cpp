@@ -1,7 +1,7 @@
 // The strict reader of cluster manifests, and the manifests of parts.
 #include "sidecar/repository/cluster_manifest.hpp"
-#include "sidecar/json.hpp"
-#include "sidecar/repository/json_fields.hpp"
+#include "sidecar/base/json.hpp"
+#include "sidecar/base/json_fields.hpp"
 #include "tests/repository/cluster_sample.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/old_manifest.hpp"

@@ -1,5 +1,5 @@
 // Parts of one cluster backup that are written into one repository at once.
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/repository_sweep.hpp"
 #include "tests/harness/temp_dir.hpp"

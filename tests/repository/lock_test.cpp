@@ -1,6 +1,6 @@
 // The lock: one holder at a time, whatever happened to the one before.
 #include "sidecar/repository/lock.hpp"
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/faulty_file_system.hpp"

@@ -1,6 +1,6 @@
 // The strict reader of manifests: what the format allows, and nothing else.
 #include "sidecar/repository/manifest.hpp"
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/old_manifest.hpp"
 #include "tests/repository/sample.hpp"

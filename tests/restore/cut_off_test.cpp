@@ -1,5 +1,5 @@
 // A restore that was cut off at any moment leaves nothing that boots, and does not hinder the next.
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/restore/node_backup.hpp"
 

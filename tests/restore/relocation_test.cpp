@@ -1,7 +1,7 @@
 // Absolute paths in Ra's files, as io:format("~p") writes them, follow the files.
 #include "sidecar/restore/relocation.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/restore/erlang_text.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,7 +1,7 @@
 // A node's directory is made from a backup: all of it, where it belongs, or nothing.
 #include "sidecar/restore/restore.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/restore/node_backup.hpp"
 

@@ -1,5 +1,5 @@
 // With damaged files goes what could not be used without them, and no more.
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/restore/node_backup.hpp"
 

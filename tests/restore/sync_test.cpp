@@ -1,7 +1,7 @@
 // What a restore relies on when it says that all is on stable storage.
 #include "sidecar/restore/target_file.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/sample.hpp"
 

@@ -1,6 +1,6 @@
 // What had little of its lifetime left at the instant of a backup is still there in a sandbox,
 // which takes longer to boot.
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"

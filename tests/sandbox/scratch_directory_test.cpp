@@ -1,7 +1,7 @@
 #include "sidecar/sandbox/scratch_directory.hpp"
 
+#include "sidecar/base/claimed_port.hpp"
 #include "sidecar/sandbox/child_process.hpp"
-#include "sidecar/sandbox/claimed_port.hpp"
 #include "tests/harness/port.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"

@@ -1,6 +1,6 @@
 #include "tests/sandbox/support.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/repository/file_reader.hpp"
 #include "sidecar/sandbox/queue_differences.hpp"
 #include "tests/harness/administration.hpp"

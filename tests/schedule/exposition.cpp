@@ -1,6 +1,6 @@
 #include "tests/schedule/exposition.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <cmath>
 #include <limits>

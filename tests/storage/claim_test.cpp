@@ -1,7 +1,7 @@
 // Locks in a store: never two have one, whatever comes in between.
 #include "sidecar/storage/claim.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/storage/memory_store.hpp"
 

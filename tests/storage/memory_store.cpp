@@ -1,6 +1,6 @@
 #include "tests/storage/memory_store.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <atomic>
 

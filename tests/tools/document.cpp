@@ -1,6 +1,6 @@
 #include "tests/tools/document.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
 

@@ -1,6 +1,6 @@
 #include "tests/tools/image.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/restore/relocation.hpp"
 
 #include <chrono>

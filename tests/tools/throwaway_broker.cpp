@@ -4,7 +4,7 @@
 // For scripts: once everything is there, a file with shell assignments that say how to reach it
 // appears. With several nodes, which are a cluster, there is one for each: the names of the others'
 // end with .2, .3, ...
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/tools/topology.hpp"

@@ -1,6 +1,6 @@
 #include "tests/tools/traffic.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/amqp_client.hpp"
 
 #include <chrono>

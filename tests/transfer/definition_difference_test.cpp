@@ -2,7 +2,7 @@
 #include "sidecar/transfer/lifetimes.hpp"
 #include "sidecar/transfer/version_changes.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <catch2/catch.hpp>
 

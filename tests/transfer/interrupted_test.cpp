@@ -1,5 +1,5 @@
 // Transfers that are cut off or held up, and go on.
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/engine/fields.hpp"
 #include "sidecar/transfer/delivery.hpp"
 #include "sidecar/transfer/queue_reader.hpp"

@@ -1,6 +1,6 @@
 #include "sidecar/transfer/journal.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <sys/stat.h>

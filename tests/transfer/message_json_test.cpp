@@ -1,7 +1,7 @@
 // Messages as lines of JSON, and exactly back.
 #include "sidecar/transfer/message_json.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/transfer/field_bytes.hpp"
 #include "tests/harness/temp_dir.hpp"
 

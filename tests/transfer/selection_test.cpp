@@ -1,6 +1,6 @@
 #include "sidecar/transfer/selection.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 
 #include <catch2/catch.hpp>

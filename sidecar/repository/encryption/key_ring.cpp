@@ -1,7 +1,7 @@
 #include "sidecar/repository/encryption/key_ring.hpp"
 
+#include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/encryption/key_wrapping.hpp"
-#include "sidecar/repository/json_fields.hpp"
 #include "sidecar/repository/names.hpp"
 #include "sidecar/repository/sealed_text.hpp"
 

@@ -10,9 +10,9 @@
 // whatever happens, one of them is whole, and opens.
 #pragma once
 
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/encryption/master_keys.hpp"
 #include "sidecar/repository/file_system.hpp"
-#include "sidecar/repository/timestamp.hpp"
 
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 #include "sidecar/repository/encryption/sealed_block.hpp"
 
-#include "erlang_port/error.hpp"
-#include "sidecar/repository/checksum.hpp"
+#include "sidecar/base/checksum.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <algorithm>
 

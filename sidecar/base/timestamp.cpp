@@ -1,4 +1,4 @@
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <array>
 #include <cstdio>

@@ -1,4 +1,4 @@
-#include "sidecar/repository/process_identity.hpp"
+#include "sidecar/base/process_identity.hpp"
 
 #include <unistd.h>
 #include <array>

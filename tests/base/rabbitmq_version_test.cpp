@@ -1,4 +1,4 @@
-#include "sidecar/rabbitmq_version.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
 
 #include <catch2/catch.hpp>
 

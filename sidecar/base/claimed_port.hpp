@@ -1,7 +1,7 @@
 // A free TCP port on the loopback interface, for a program that will listen on it later.
 #pragma once
 
-#include "sidecar/repository/descriptor.hpp"
+#include "sidecar/base/descriptor.hpp"
 
 #include <cstdint>
 

@@ -1,6 +1,6 @@
 // Lines of JSON, damaged at random: JsonValue reads just what nlohmann/json does.
-#include "sidecar/repository/json_value.hpp"
-#include "sidecar/json.hpp"
+#include "sidecar/base/json_value.hpp"
+#include "sidecar/base/json.hpp"
 
 #include <catch2/catch.hpp>
 #include <random>

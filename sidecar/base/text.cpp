@@ -1,4 +1,4 @@
-#include "sidecar/definitions/text.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <cstdint>

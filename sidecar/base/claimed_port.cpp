@@ -1,6 +1,6 @@
-#include "sidecar/sandbox/claimed_port.hpp"
+#include "sidecar/base/claimed_port.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <netinet/in.h>
 #include <sys/socket.h>

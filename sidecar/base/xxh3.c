@@ -1,5 +1,5 @@
 /* HOT_BACKUP_XXH3 is the name of the functions that are compiled: see CMakeLists.txt. */
-#include "sidecar/repository/xxh3.h"
+#include "sidecar/base/xxh3.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

@@ -1,6 +1,6 @@
-#include "sidecar/repository/json_value.hpp"
+#include "sidecar/base/json_value.hpp"
 
-#include "sidecar/json.hpp"
+#include "sidecar/base/json.hpp"
 
 #include <algorithm>
 #include <charconv>

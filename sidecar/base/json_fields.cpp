@@ -1,4 +1,4 @@
-#include "sidecar/repository/json_fields.hpp"
+#include "sidecar/base/json_fields.hpp"
 
 namespace hot_backup {
 namespace {

@@ -1,4 +1,4 @@
-#include "sidecar/repository/random_uuid.hpp"
+#include "sidecar/base/random_uuid.hpp"
 
 #include <cstddef>
 #include <random>

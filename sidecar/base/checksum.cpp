@@ -1,6 +1,6 @@
-#include "sidecar/repository/checksum.hpp"
+#include "sidecar/base/checksum.hpp"
 
-#include "sidecar/repository/xxh3.h"
+#include "sidecar/base/xxh3.h"
 
 #include <cstddef>
 

@@ -1,4 +1,4 @@
-#include "sidecar/definitions/nearest.hpp"
+#include "sidecar/base/nearest.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,8 +1,8 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 
-#include "sidecar/definitions/pattern.hpp"
+#include "sidecar/base/pattern.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <pcre2.h>
 

@@ -1,4 +1,4 @@
-#include "erlang_port/name_services.hpp"
+#include "sidecar/base/name_services.hpp"
 
 #ifdef HOT_BACKUP_STATIC
 #include <nss.h>

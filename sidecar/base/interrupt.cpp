@@ -1,6 +1,6 @@
-#include "sidecar/engine/interrupt.hpp"
+#include "sidecar/base/interrupt.hpp"
 
-#include "erlang_port/error.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <atomic>
 #include <csignal>

@@ -1,10 +1,10 @@
 // Strict access to the members of a JSON object that was read from a repository.
 #pragma once
 
-#include "sidecar/json.hpp"
-#include "sidecar/repository/checksum.hpp"
-#include "sidecar/repository/json_value.hpp"
-#include "sidecar/repository/timestamp.hpp"
+#include "sidecar/base/checksum.hpp"
+#include "sidecar/base/json.hpp"
+#include "sidecar/base/json_value.hpp"
+#include "sidecar/base/timestamp.hpp"
 
 #include <cstdint>
 #include <stdexcept>

@@ -1,4 +1,4 @@
-#include "sidecar/engine/oom_score.hpp"
+#include "sidecar/base/oom_score.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>

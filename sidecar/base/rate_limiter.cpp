@@ -1,4 +1,4 @@
-#include "sidecar/capture/rate_limiter.hpp"
+#include "sidecar/base/rate_limiter.hpp"
 
 #include <algorithm>
 #include <thread>
