@@ -33,10 +33,10 @@ endfunction()
 set(top_layer hot_backup_flags nlohmann_json::nlohmann_json Threads::Threads)
 add_layer(base base)
 set(top_layer erlang_port)
-add_layer(object_storage object_store)
+add_layer(storage storage)
+add_layer(object_storage storage/s3 storage/object)
 add_layer(definitions definitions)
 add_layer(repository repository/encryption repository)
-add_layer(storage storage)
 add_layer(capture capture)
 add_layer(restore restore)
 add_layer(engine engine)
@@ -59,7 +59,7 @@ target_link_libraries(hot_backup_transfer PRIVATE ${RABBITMQ_C_LIBRARY})
 target_include_directories(hot_backup_transfer SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
 
 # All of Asio and Beast is in this file: it takes longer than all the others.
-set_source_files_properties(object_store/http_client.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(storage/s3/http_client.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # xxh3_functions(NAME OPTION...): XXH3 for the processors that the options are for.
 function(xxh3_functions name)

@@ -8,7 +8,7 @@
 #include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/capture/file_rules.hpp"
 #include "sidecar/capture/live_copy.hpp"
-#include "sidecar/capture/node_file.hpp"
+#include "sidecar/storage/node_file.hpp"
 
 #include <atomic>
 

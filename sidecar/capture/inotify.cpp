@@ -1,6 +1,6 @@
 #include "sidecar/capture/inotify.hpp"
 
-#include "sidecar/capture/node_file.hpp"
+#include "sidecar/storage/node_file.hpp"
 
 #include <sys/ioctl.h>
 #include <unistd.h>

@@ -6,7 +6,7 @@
 // there is none. Each is written behind the one before, and nothing that is written changes.
 #pragma once
 
-#include "sidecar/capture/node_file.hpp"
+#include "sidecar/storage/node_file.hpp"
 
 namespace hot_backup {
 

@@ -4,7 +4,7 @@
 #include "sidecar/cli/framed_output.hpp"
 #include "sidecar/cli/output_file.hpp"
 #include "sidecar/repository/archive.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <unistd.h>
 

@@ -3,7 +3,7 @@
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/repository/cluster_parts.hpp"
 #include "sidecar/repository/identifier.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -5,7 +5,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <algorithm>
 

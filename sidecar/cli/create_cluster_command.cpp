@@ -7,7 +7,7 @@
 #include "sidecar/cli/summary_output.hpp"
 #include "sidecar/engine/fields.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -9,7 +9,7 @@
 #include "sidecar/cli/ordered_backup.hpp"
 #include "sidecar/engine/backup.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <memory>
 

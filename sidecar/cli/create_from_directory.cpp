@@ -5,8 +5,8 @@
 #include "sidecar/cli/created_backup.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/restore/untouched.hpp"
 #include "sidecar/sandbox/revived_node.hpp"
+#include "sidecar/storage/untouched.hpp"
 
 #include <algorithm>
 #include <array>

@@ -3,7 +3,7 @@
 #include "sidecar/cli/absent_files.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/summary_output.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <chrono>
 #include <cstdint>

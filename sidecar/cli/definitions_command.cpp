@@ -3,7 +3,7 @@
 #include "sidecar/cli/output_file.hpp"
 #include "sidecar/definitions/definitions.hpp"
 #include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <iostream>
 

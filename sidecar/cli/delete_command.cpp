@@ -3,8 +3,8 @@
 #include "sidecar/repository/identifier.hpp"
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/repository/removal.hpp"
-#include "sidecar/storage/storage.hpp"
 
 #include <algorithm>
 

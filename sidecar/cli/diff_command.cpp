@@ -4,8 +4,8 @@
 #include "sidecar/cli/show_list.hpp"
 #include "sidecar/cli/show_queues.hpp"
 #include "sidecar/engine/stored_snapshot.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/sandbox/definition_differences.hpp"
-#include "sidecar/storage/storage.hpp"
 
 #include <algorithm>
 #include <map>

@@ -4,7 +4,7 @@
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>

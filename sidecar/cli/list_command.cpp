@@ -6,7 +6,7 @@
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/summary_output.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <algorithm>
 #include <array>

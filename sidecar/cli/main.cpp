@@ -8,7 +8,7 @@
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/engine/port_program.hpp"
 #include "sidecar/repository/names.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <algorithm>
 #include <exception>

@@ -1,7 +1,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/repository/backup_log.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/repository/repository.hpp"
-#include "sidecar/storage/storage.hpp"
 
 namespace hot_backup {
 

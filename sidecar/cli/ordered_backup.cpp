@@ -3,7 +3,7 @@
 #include "erlang_port/plugin_error.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/engine/fields.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <thread>
 #include <utility>

@@ -1,7 +1,7 @@
 // A file that the operator named for a command's result.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <functional>
 #include <ostream>

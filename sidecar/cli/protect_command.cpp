@@ -1,7 +1,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/marks_output.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 namespace hot_backup {
 namespace {

@@ -5,9 +5,9 @@
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/cluster_parts.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/repository/removal.hpp"
 #include "sidecar/repository/retention.hpp"
-#include "sidecar/storage/storage.hpp"
 
 #include <array>
 #include <cstdlib>

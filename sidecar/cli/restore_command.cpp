@@ -6,8 +6,8 @@
 #include "sidecar/cli/proven_renaming.hpp"
 #include "sidecar/cli/restored_node.hpp"
 #include "sidecar/cli/start_steps.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/repository/repository.hpp"
-#include "sidecar/storage/storage.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -7,7 +7,7 @@
 #include "sidecar/cli/show_queues.hpp"
 #include "sidecar/cli/stray_bindings_output.hpp"
 #include "sidecar/cli/summary_output.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <algorithm>
 

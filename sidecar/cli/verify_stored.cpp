@@ -2,7 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/encryption/stored_check.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 namespace hot_backup {
 

@@ -3,7 +3,7 @@
 
 #include "sidecar/capture/live_copy.hpp"
 #include "sidecar/engine/broker.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
 #include <vector>

@@ -3,7 +3,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/oom_score.hpp"
 #include "sidecar/engine/backup.hpp"
-#include "sidecar/storage/storage.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <iostream>
 #include <optional>

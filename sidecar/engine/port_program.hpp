@@ -3,7 +3,7 @@
 #pragma once
 
 #include "erlang_port/channel.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <memory>
 

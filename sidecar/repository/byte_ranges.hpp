@@ -1,7 +1,7 @@
 // Which bytes of a pack are needed, and which are not.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <map>
 

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "sidecar/base/process_identity.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <memory>
 #include <optional>

@@ -1,7 +1,7 @@
 // The names of a repository and of the files in it: docs/format.md.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <array>
 #include <string>

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "sidecar/repository/file_entry.hpp"
-#include "sidecar/repository/file_system.hpp"
 #include "sidecar/repository/pack_table.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <functional>
 

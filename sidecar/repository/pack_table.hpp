@@ -4,7 +4,7 @@
 // keeps its offset, so manifests stay as they are.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "sidecar/base/checksum.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 namespace hot_backup {
 

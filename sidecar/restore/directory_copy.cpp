@@ -3,7 +3,7 @@
 #include "sidecar/capture/file_rules.hpp"
 #include "sidecar/restore/node_repairs.hpp"
 #include "sidecar/restore/target.hpp"
-#include "sidecar/restore/untouched.hpp"
+#include "sidecar/storage/untouched.hpp"
 
 #include <fcntl.h>
 #include <linux/fs.h>

@@ -1,9 +1,9 @@
 #include "sidecar/restore/message_store_repair.hpp"
 
 #include "sidecar/base/rabbitmq_version.hpp"
-#include "sidecar/restore/mapped_file.hpp"
 #include "sidecar/restore/stored_messages.hpp"
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/mapped_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <fcntl.h>
 

@@ -22,7 +22,7 @@
 // do no harm: every recovery ends at them, or cuts them off.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
 #include <string_view>

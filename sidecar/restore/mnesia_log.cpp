@@ -2,8 +2,8 @@
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/error.hpp"
-#include "sidecar/restore/mapped_file.hpp"
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/mapped_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <endian.h>
 #include <fcntl.h>

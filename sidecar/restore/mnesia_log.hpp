@@ -8,7 +8,7 @@
 #pragma once
 
 #include "erlang_port/term.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -3,7 +3,7 @@
 #include "sidecar/restore/erlang_text.hpp"
 #include "sidecar/restore/running_node.hpp"
 #include "sidecar/restore/target.hpp"
-#include "sidecar/restore/untouched.hpp"
+#include "sidecar/storage/untouched.hpp"
 
 #include <algorithm>
 #include <array>

@@ -4,7 +4,7 @@
 
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
 #include <optional>

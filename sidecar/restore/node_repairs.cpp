@@ -8,7 +8,7 @@
 #include "sidecar/restore/queue_index_repair.hpp"
 #include "sidecar/restore/stray_binding_repair.hpp"
 #include "sidecar/restore/stream_repair.hpp"
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <fcntl.h>
 

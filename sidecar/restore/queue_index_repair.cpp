@@ -1,9 +1,9 @@
 #include "sidecar/restore/queue_index_repair.hpp"
 
 #include "erlang_port/external_bytes.hpp"
-#include "sidecar/restore/file_parts.hpp"
-#include "sidecar/restore/mapped_file.hpp"
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/file_parts.hpp"
+#include "sidecar/storage/mapped_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <endian.h>
 #include <fcntl.h>

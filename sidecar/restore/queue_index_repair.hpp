@@ -18,7 +18,7 @@
 // a length of 32 bits, and so many bytes.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 namespace hot_backup {
 

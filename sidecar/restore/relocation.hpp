@@ -6,7 +6,7 @@
 // directory it lies in itself. And Ra 3 makes symbolic links with absolute targets.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <optional>
 #include <string>

@@ -1,6 +1,6 @@
 #include "sidecar/restore/running_node.hpp"
 
-#include "sidecar/restore/untouched.hpp"
+#include "sidecar/storage/untouched.hpp"
 
 #include <sys/stat.h>
 

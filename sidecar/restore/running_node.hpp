@@ -1,7 +1,7 @@
 // Whether a node works in a directory.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <sys/types.h>
 

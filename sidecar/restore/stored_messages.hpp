@@ -5,7 +5,7 @@
 // compactions move them within the file and leave zeros, copies and rests of others.
 #pragma once
 
-#include "sidecar/restore/file_parts.hpp"
+#include "sidecar/storage/file_parts.hpp"
 
 #include <cstdint>
 #include <string_view>

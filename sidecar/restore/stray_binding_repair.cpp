@@ -2,7 +2,7 @@
 
 #include "sidecar/definitions/stray_bindings.hpp"
 #include "sidecar/restore/mnesia_log.hpp"
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <string_view>
 

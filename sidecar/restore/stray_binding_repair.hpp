@@ -8,7 +8,7 @@
 #pragma once
 
 #include "sidecar/definitions/stray_binding.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <string>
 #include <vector>

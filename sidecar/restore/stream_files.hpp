@@ -3,7 +3,7 @@
 // their first record, of twenty digits.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
 #include <string_view>

@@ -1,7 +1,7 @@
 #include "sidecar/restore/stream_repair.hpp"
 
 #include "sidecar/restore/stream_files.hpp"
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <fcntl.h>
 

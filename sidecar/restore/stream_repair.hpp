@@ -16,7 +16,7 @@
 // Without these files all of them go on with the segment before.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 namespace hot_backup {
 

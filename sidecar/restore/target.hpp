@@ -2,7 +2,7 @@
 // it.
 #pragma once
 
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <vector>
 

@@ -9,7 +9,7 @@
 // The one place that includes Boost.Process. One thread uses an object.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <sys/types.h>
 

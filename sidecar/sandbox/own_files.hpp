@@ -2,7 +2,7 @@
 // unpacked, as installed, or as built.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 namespace hot_backup {
 

@@ -1,7 +1,7 @@
 // The RabbitMQ server that is installed on this machine.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <optional>
 #include <string>

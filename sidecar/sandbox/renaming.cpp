@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/renaming.hpp"
 
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <thread>
 

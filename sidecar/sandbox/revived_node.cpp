@@ -2,8 +2,8 @@
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/restore/directory_copy.hpp"
-#include "sidecar/restore/target_file.hpp"
 #include "sidecar/sandbox/queue_startup.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <chrono>
 #include <map>

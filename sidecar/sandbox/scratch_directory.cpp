@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/scratch_directory.hpp"
 
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>

@@ -2,7 +2,7 @@
 // that is booted from them has to serve.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
 #include <map>

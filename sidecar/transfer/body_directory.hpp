@@ -2,7 +2,7 @@
 // `import --body-dir` reads.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <string>
 #include <string_view>

@@ -4,7 +4,7 @@
 // not compressed are given out message by message.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -3,7 +3,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/random_uuid.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "sidecar/base/json.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 #include "sidecar/transfer/message.hpp"
 
 #include <functional>

@@ -19,7 +19,7 @@
 #pragma once
 
 #include "sidecar/engine/broker.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 #include "sidecar/transfer/definition_difference.hpp"
 #include "sidecar/transfer/journal.hpp"
 #include "sidecar/transfer/live_definitions.hpp"

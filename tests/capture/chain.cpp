@@ -2,7 +2,7 @@
 
 #include "tests/harness/wait.hpp"
 
-#include "sidecar/capture/node_file.hpp"
+#include "sidecar/storage/node_file.hpp"
 
 #include <algorithm>
 #include <stdexcept>

@@ -2,7 +2,7 @@
 // the ones it is told to.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <functional>
 #include <set>

@@ -1,5 +1,5 @@
 // The real file system: permissions, errors and their hints, writes that come to an end half-way.
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/sample.hpp"

@@ -5,7 +5,7 @@
 // forgives nothing: a name is durable only after sync_directory(), content only after sync().
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <functional>
 #include <map>

@@ -1,5 +1,5 @@
 // What a restore relies on when it says that all is on stable storage.
-#include "sidecar/restore/target_file.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "tests/harness/temp_dir.hpp"

@@ -7,8 +7,8 @@
 // which takes a fifth of the time; a VM that does not come up is replaced.
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/restore/directory_copy.hpp"
-#include "sidecar/restore/target_file.hpp"
 #include "sidecar/sandbox/revived_node.hpp"
+#include "sidecar/storage/target_file.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
 

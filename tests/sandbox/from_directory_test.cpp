@@ -1,5 +1,5 @@
 // `create --from-directory`: a backup of a node that does not run any more, by its files.
-#include "sidecar/restore/untouched.hpp"
+#include "sidecar/storage/untouched.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/wait.hpp"

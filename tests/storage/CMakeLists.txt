@@ -1,6 +1,6 @@
 # Tests of sidecar/storage.
 add_library(storage_test_support STATIC memory_store.cpp)
-target_link_libraries(storage_test_support PUBLIC hot_backup_storage repository_test_support)
+target_link_libraries(storage_test_support PUBLIC repository_test_support)
 
 add_hot_backup_test(storage.objects
     LABEL unit

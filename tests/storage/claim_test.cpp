@@ -1,5 +1,5 @@
 // Locks in a store: never two have one, whatever comes in between.
-#include "sidecar/storage/claim.hpp"
+#include "sidecar/storage/object/claim.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "tests/harness/wait.hpp"

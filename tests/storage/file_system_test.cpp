@@ -1,5 +1,5 @@
 // What a store of objects makes of files.
-#include "sidecar/storage/object_file_system.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/storage/memory_store.hpp"
 

@@ -3,7 +3,7 @@
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/removal.hpp"
-#include "sidecar/storage/object_file_system.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"

@@ -2,7 +2,7 @@
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/copy.hpp"
 #include "sidecar/repository/removal.hpp"
-#include "sidecar/storage/object_file_system.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 #include "tests/repository/changing_node.hpp"
 #include "tests/repository/cluster_sample.hpp"
 #include "tests/repository/memory_file_system.hpp"

@@ -1,6 +1,6 @@
 // A repository on a real server that is full or slow, and from a machine whose clock is wrong.
-#include "sidecar/object_store/s3_store.hpp"
-#include "sidecar/storage/object_file_system.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
+#include "sidecar/storage/s3/s3_store.hpp"
 #include "tests/harness/s3_server.hpp"
 #include "tests/repository/sample.hpp"
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "sidecar/repository/encryption/sealed_block.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <memory>
 #include <optional>

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "sidecar/repository/encryption/master_keys.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <memory>
 

@@ -12,7 +12,7 @@
 
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/encryption/master_keys.hpp"
-#include "sidecar/repository/file_system.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <optional>
 #include <string>

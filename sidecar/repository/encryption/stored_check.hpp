@@ -2,8 +2,8 @@
 // written.
 #pragma once
 
-#include "sidecar/repository/file_system.hpp"
 #include "sidecar/repository/verify.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
 #include <string>

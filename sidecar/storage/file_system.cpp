@@ -1,0 +1,106 @@
+#include "sidecar/storage/file_system.hpp"
+
+#include <cerrno>
+#include <system_error>
+
+namespace hot_backup {
+namespace {
+
+std::string hint_for(int error_number, const Path& path) {
+    switch (error_number) {
+        case ENOSPC:
+            return "Free space on the file system of " + path.string() +
+                   " or delete old backups, then try again.";
+        case EDQUOT:
+            return "The disk quota on the file system of " + path.string() +
+                   " is used up: free space or raise the quota, then try again.";
+        case EACCES:
+        case EPERM:
+            return "Run as the user who owns the repository, or give this user access to " +
+                   path.string() + ".";
+        case EROFS:
+            return "The file system is mounted read-only: choose another repository, or look in "
+                   "the "
+                   "kernel log for the error that made it so.";
+        case EIO:
+            return "The storage failed: look in the kernel log, and do not trust this disk before "
+                   "it "
+                   "is checked.";
+        case EMFILE:
+        case ENFILE:
+            return "Raise the limit of open files.";
+        case ENOENT:
+        case ENOTDIR:
+            return "Check the path; if it is right, another process has removed or replaced a part "
+                   "of it.";
+        case EISDIR:
+        case EEXIST:
+            return "Something else has that name: move " + path.string() +
+                   " away, or choose another repository.";
+        case ELOOP:
+            return "Replace the symbolic link " + path.string() + " by what it should lead to.";
+        case ENAMETOOLONG:
+            return "Choose a repository with a shorter path.";
+        case EFBIG:
+            return "Raise the limit of the size of files (ulimit -f), or choose a file system that "
+                   "holds larger ones.";
+        default:
+            return "Check the file system that holds " + path.string() +
+                   ", and look in the kernel log.";
+    }
+}
+
+}  // namespace
+
+bool FileSystem::is_called(const Path& path, OpenFile& file) {
+    const auto found = status(path);
+    return found && found->identity == file.status().identity;
+}
+
+std::chrono::nanoseconds FileSystem::names_changed(const Path& directory) {
+    const auto found = status(directory);
+    return found ? found->changed : std::chrono::nanoseconds{0};
+}
+
+std::uint64_t FileSystem::used(const Path& directory) {
+    std::uint64_t bytes = 0;
+    for (const std::string& name : list(directory)) {
+        const auto found = status(directory / name);
+        bytes += found ? found->size : 0;
+    }
+    return bytes;
+}
+
+std::string read_whole(FileSystem& file_system, const Path& path) {
+    const auto file = file_system.open(path);
+    std::string text(file->status().size, '\0');
+    text.resize(file->read_at(0, text));
+    return text;
+}
+
+bool is_within(std::string_view path, std::string_view directory) {
+    return path.starts_with(directory) &&
+           (path.size() == directory.size() || path[directory.size()] == '/' || directory == "/");
+}
+
+std::string megabytes(std::uint64_t bytes) {
+    return std::to_string(bytes / 1'000'000) + " MB";
+}
+
+SystemError::SystemError(int number, std::string_view action, const Path& path)
+    : Error(number == ENOENT ? ErrorCode::not_found : ErrorCode::failed,
+            "cannot " + std::string(action) + ' ' + path.string() + ": " +
+                std::system_category().message(number),
+            hint_for(number, path)),
+      number_(number) {}
+
+bool is_damage(const Error& error) {
+    const auto* system = dynamic_cast<const SystemError*>(&error);
+    return error.code() == ErrorCode::damaged || (system != nullptr && system->number() == EIO);
+}
+
+bool SystemError::no_space() const noexcept {
+    return number_ == ENOSPC || number_ == EDQUOT;
+}
+
+}  // namespace hot_backup

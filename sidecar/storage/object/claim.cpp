@@ -1,0 +1,169 @@
+#include "sidecar/storage/object/claim.hpp"
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/json_fields.hpp"
+#include "sidecar/base/process_identity.hpp"
+#include "sidecar/base/random_uuid.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <random>
+#include <system_error>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::size_t longest_claim = 4096;
+
+std::string link_target(const char* path) {
+    std::error_code error;
+    return std::filesystem::read_symlink(path, error).string();
+}
+
+// What process numbers mean the same in: this machine since it booted, and its container. Empty
+// where /proc is that of another one, or does not say.
+std::string process_space(const ProcessIdentity& self) {
+    const auto space = link_target("/proc/self/ns/pid");
+    const bool own = link_target("/proc/self") == std::to_string(self.pid);
+    return own && !space.empty() && !self.boot_id.empty() ? self.boot_id + " " + space : "";
+}
+
+std::string describe_owner() {
+    const auto self = this_process();
+    return to_line(OrderedJson{{"host", self.host},
+                               {"pid", self.pid},
+                               {"process_start", self.process_start},
+                               {"process_space", process_space(self)}}) +
+           '\n';
+}
+
+// Whether a process of this machine made the claim, and has ended.
+bool has_owner_ended(const std::string& content) {
+    try {
+        const Fields fields = parse_object(content);
+        const auto space = fields.text("process_space");
+        return !space.empty() && space == process_space(this_process()) &&
+               process_start_of(static_cast<std::int64_t>(fields.number("pid"))) !=
+                   fields.number("process_start");
+    } catch (const BadField&) {
+        return false;
+    }
+}
+
+void pause_for_a_random_while() {
+    std::random_device random;
+    std::this_thread::sleep_for(
+        std::chrono::milliseconds(std::uniform_int_distribution<int>(10, 60)(random)));
+}
+
+}  // namespace
+
+std::unique_ptr<Claim> Claim::make(ObjectStore& store, const std::string& prefix,
+                                   const ClaimTimes& times) {
+    std::unique_ptr<Claim> claim(new Claim(store, prefix + random_uuid(), times));
+    claim->put();
+    const auto give_up = Clock::now() + 2 * times.undecided_for;
+    for (;;) {
+        const auto others = claim->look(prefix);
+        if (others.first.empty()) {
+            claim->renewal_ =
+                std::jthread([&own = *claim](const std::stop_token& stop) { own.renew(stop); });
+            return claim;
+        }
+        // The first one by name waits for the others to give up: else all might do so, again and
+        // again.
+        if (!others.undecided || others.first < claim->key_ || Clock::now() > give_up) {
+            return nullptr;
+        }
+        pause_for_a_random_while();
+    }
+}
+
+Claim::Claim(ObjectStore& store, std::string key, const ClaimTimes& times)
+    : store_(store), key_(std::move(key)), times_(times), owner_(describe_owner()) {
+    held_until_ = (Clock::now() + times_.held_for).time_since_epoch().count();
+}
+
+Claim::~Claim() {
+    if (renewal_.joinable()) {
+        renewal_.request_stop();
+        renewal_.join();
+    }
+    try {
+        store_.remove({key_});
+    } catch (const std::exception&) {
+        // It dies by itself.
+    }
+}
+
+bool Claim::is_held() const {
+    return Clock::now().time_since_epoch().count() < held_until_;
+}
+
+void Claim::put() {
+    const auto begun = Clock::now();
+    store_.put(key_, owner_);
+    // One that came too late is of no use: somebody may have taken the old one for dead.
+    if (is_held()) {
+        held_until_ = (begun + times_.held_for).time_since_epoch().count();
+    }
+}
+
+void Claim::renew(const std::stop_token& stop) {
+    std::unique_lock lock(mutex_);
+    while (is_held()) {
+        wakeup_.wait_for(lock, stop, times_.renewed_every, [] { return false; });
+        if (stop.stop_requested() || !is_held()) {
+            return;
+        }
+        try {
+            put();
+        } catch (const std::exception&) {
+            // There is time for another try.
+        }
+    }
+}
+
+Claim::Others Claim::look(const std::string& prefix) const {
+    auto claims = store_.list(prefix).objects;
+    std::erase_if(claims, [&](const StoredObject& claim) { return claim.key == key_; });
+    Others others;
+    if (claims.empty()) {
+        return others;
+    }
+    const auto now = store_.now();
+    std::vector<std::string> dead;
+    others.undecided = true;
+    for (const StoredObject& claim : claims) {
+        if (is_dead(claim, now)) {
+            dead.push_back(claim.key);
+            continue;
+        }
+        others.first = others.first.empty() ? claim.key : std::min(others.first, claim.key);
+        others.undecided = others.undecided && now - claim.written < times_.undecided_for;
+    }
+    if (!dead.empty()) {
+        store_.remove(dead);
+    }
+    return others;
+}
+
+bool Claim::is_dead(const StoredObject& claim, StoreTime now) const {
+    if (now - claim.written >= times_.dead_after) {
+        return true;
+    }
+    try {
+        std::string content(longest_claim, '\0');
+        content.resize(store_.read(claim.key, 0, content));
+        return has_owner_ended(content);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::not_found) {
+            throw;
+        }
+        return true;  // it was given back meanwhile
+    }
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,73 @@
+// A lock in a store of objects, which knows none: docs/format.md, "Locks in a store".
+//
+// Who wants it puts an object of its own beside those of all others who do, and then asks for the
+// list. A list has all that was written before. So of two who want it, the second one sees the
+// first: both may give up, and never have both of them got it.
+//
+// A claim is renewed by a thread. One that was not for long is dead, by the clock of the store; so
+// is one whose process was on this machine and is no more. Whoever holds a claim knows by a clock
+// of its own, long before it is dead, that it could not be renewed.
+#pragma once
+
+#include "sidecar/storage/s3/object_store.hpp"
+
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace hot_backup {
+
+struct ClaimTimes {
+    std::chrono::milliseconds renewed_every = std::chrono::minutes(1);
+    // After the last renewal. What was begun until then, a store tries for up to five minutes, and
+    // it must have ended before somebody else takes the lock.
+    std::chrono::milliseconds held_for = std::chrono::minutes(4);
+    std::chrono::milliseconds dead_after = std::chrono::minutes(10);
+    // How old a claim may be for its owner not to have decided yet.
+    std::chrono::milliseconds undecided_for = std::chrono::seconds(1);
+};
+
+class Claim {
+public:
+    // `prefix` is that of all claims to the same thing. Nothing when somebody else has it. Of some
+    // who come at once, one gets it.
+    static std::unique_ptr<Claim> make(ObjectStore& store, const std::string& prefix,
+                                       const ClaimTimes& times);
+    // Takes it away, as far as the store can be reached.
+    ~Claim();
+    Claim(const Claim&) = delete;
+    Claim& operator=(const Claim&) = delete;
+
+    // False when it could not be renewed in time: somebody else may have got it.
+    bool is_held() const;
+
+private:
+    using Clock = std::chrono::steady_clock;
+
+    Claim(ObjectStore& store, std::string key, const ClaimTimes& times);
+    void put();
+    void renew(const std::stop_token& stop);
+    struct Others {
+        std::string first;       // key; empty: there are none
+        bool undecided = false;  // all of them came just now
+    };
+    // Those that live. The dead ones are removed.
+    Others look(const std::string& prefix) const;
+    bool is_dead(const StoredObject& claim, StoreTime now) const;
+
+    ObjectStore& store_;
+    const std::string key_;
+    const ClaimTimes times_;
+    const std::string owner_;
+    std::atomic<Clock::rep> held_until_;
+    std::mutex mutex_;  // for the wakeup alone
+    std::condition_variable_any wakeup_;
+    std::jthread renewal_;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,52 @@
+// An object that is written from its beginning to its end. There is none before publish().
+//
+// A small one waits here and goes as a whole. Of a larger one some parts are on their way while the
+// next one is written, so it takes the memory of some parts, however long it is.
+#pragma once
+
+#include "sidecar/storage/s3/object_store.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <future>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace hot_backup {
+
+class NewObject {
+public:
+    NewObject(ObjectStore& store, std::string key) : store_(store), key_(std::move(key)) {}
+
+    void append(std::string_view bytes);
+    std::uint64_t size() const noexcept { return size_; }
+    // All of it; null when a part has left already.
+    const std::string* content() const noexcept { return upload_ ? nullptr : &rest_; }
+
+    // Object lock, from publish() on.
+    void retain(StoreTime until) {
+        retained_until_ = std::max(retained_until_.value_or(until), until);
+    }
+
+    // Under the key that was named at the beginning, or as long as all of it is here under another
+    // one. The store has all of it when this returns.
+    void publish(const std::string& key);
+    const std::string& key() const noexcept { return key_; }
+
+private:
+    void send(std::string part);
+    // Until no more than so many are on their way.
+    void wait_for_parts(std::size_t left);
+
+    ObjectStore& store_;
+    const std::string key_;
+    std::string rest_;  // that has not left
+    std::uint64_t size_ = 0;
+    std::optional<StoreTime> retained_until_;
+    std::unique_ptr<Upload> upload_;
+    std::size_t parts_ = 0;
+    std::deque<std::future<void>> sending_;  // goes before the upload does
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,105 @@
+// The files that an ObjectFileSystem opens: one that is read, and one that is locked.
+#pragma once
+
+#include "sidecar/storage/file_system.hpp"
+#include "sidecar/storage/object/block_cache.hpp"
+#include "sidecar/storage/object/claim.hpp"
+#include "sidecar/storage/object/object_index.hpp"
+
+#include <cerrno>
+#include <functional>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace hot_backup {
+
+// Runs what asks a store. Its errors become those of a file system.
+template <class Call>
+auto ask_store(const Path& path, std::string_view action, const Call& call) {
+    try {
+        return call();
+    } catch (const SystemError&) {
+        throw;
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::interrupted) {
+            throw;
+        }
+        if (error.code() == ErrorCode::not_found) {
+            throw SystemError(ENOENT, action, path);
+        }
+        throw SystemError(EREMOTEIO, error);
+    }
+}
+
+FileIdentity identity_of(const StoredObject& object);
+FileStatus status_of(const StoredObject& object);
+
+// What no file in a store can do, or none of the sort that it is.
+class UnchangingFile : public OpenFile {
+public:
+    explicit UnchangingFile(Path path) : path_(std::move(path)) {}
+
+    void append(std::string_view bytes) override;
+    void write_at(std::uint64_t offset, std::string_view bytes) override;
+    void clear() override;
+    void sync() override {}
+    void write_behind(std::uint64_t) override {}
+    void read_from_disk() noexcept override {}
+    bool try_lock() override;
+
+protected:
+    const Path& path() const noexcept { return path_; }
+
+private:
+    Path path_;
+};
+
+// An object that is read: in larger pieces, and ahead, while the reads follow each other.
+class ObjectReader final : public UnchangingFile {
+public:
+    // `on_missing` is called when there is no such object any more.
+    ObjectReader(Path path, StoredObject object, BlockCache& blocks,
+                 std::function<void()> on_missing);
+
+    std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
+    FileStatus status() override { return status_of(object_); }
+
+private:
+    BlockCache::Block block(std::uint64_t number, std::uint64_t needed);
+    void read_ahead(std::uint64_t number);
+
+    StoredObject object_;
+    BlockCache& blocks_;
+    std::function<void()> on_missing_;
+    std::uint64_t next_ = 0;       // the block after the one that was read last
+    std::uint64_t run_ = 0;        // how many are asked for at once
+    std::uint64_t asked_for_ = 0;  // up to this one
+    std::future<void> ahead_;
+};
+
+// A small file that says who has a lock. Nothing of it is remembered: others write it, too.
+class LockedObject final : public UnchangingFile {
+public:
+    LockedObject(Path path, std::string key, ObjectStore& store, ObjectIndex& index,
+                 const ClaimTimes& times);
+
+    void append(std::string_view bytes) override { content_ += bytes; }
+    void clear() override { content_.clear(); }
+    void sync() override;
+    std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
+    FileStatus status() override;
+    bool try_lock() override;
+    bool is_held() const { return claim_ && claim_->is_held(); }
+
+private:
+    std::string key_;
+    ObjectStore& store_;
+    ObjectIndex& index_;
+    const ClaimTimes& times_;
+    std::unique_ptr<Claim> claim_;
+    std::string content_;  // as we wrote it
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,34 @@
+// Services that hand out keys for some hours: to a pod with a web identity, to a container, to a
+// machine in the cloud.
+//
+// Each function gives nothing when the environment does not say that there is such a service. It
+// throws Error when there is one that gives no key; HttpFailure when it does not answer.
+#pragma once
+
+#include "sidecar/storage/s3/http_client.hpp"
+#include "sidecar/storage/s3/signature.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+namespace hot_backup {
+
+struct IssuedKey {
+    AccessKey key;
+    std::optional<std::chrono::sys_seconds> end;  // none: it does not end
+};
+
+// AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN: Kubernetes with roles for service accounts.
+std::optional<IssuedKey> key_of_web_identity(const HttpOptions& options, const std::string& region);
+
+// AWS_CONTAINER_CREDENTIALS_RELATIVE_URI or _FULL_URI: ECS, EKS.
+std::optional<IssuedKey> key_of_container(const HttpOptions& options);
+// Where that key is asked for. A token goes there, so it has to be https or a neighbour.
+std::optional<HttpUrl> container_service();
+
+// Unless AWS_EC2_METADATA_DISABLED is true. Nothing when nobody answers: most machines are not in
+// that cloud.
+std::optional<IssuedKey> key_of_instance(const HttpOptions& options);
+
+}  // namespace hot_backup

@@ -1,0 +1,90 @@
+// A client of HTTP/1.1 with and without TLS, for requests and answers that are short or go to and
+// from memory.
+//
+// It keeps connections open and uses them again. It tries nothing again and follows nothing: who
+// knows what a request means decides. Any thread may call exchange(); each call has a connection
+// for itself.
+#pragma once
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/storage/s3/http_url.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace hot_backup {
+
+struct HttpOptions {
+    std::string ca_file;  // empty: whom the system trusts
+    // How long the server, or the way to it, may keep silent.
+    std::chrono::milliseconds silence = std::chrono::seconds(30);
+    // Called several times a second while a call waits; it may throw to end the call.
+    std::function<void()> while_waiting;
+};
+
+struct HttpRequest {
+    std::string method = "GET";
+    HttpUrl url;
+    // Without Content-Length and Connection. Names in lower case.
+    std::map<std::string, std::string> headers;
+    std::string_view body;
+    // Where the body of an answer goes whose status is 2xx, if there is room for all of it.
+    std::span<char> into;
+    bool is_direct = false;  // never by a proxy
+};
+
+struct HttpAnswer {
+    unsigned status = 0;
+    std::map<std::string, std::string> headers;  // names in lower case
+    std::string body;                            // unless it went where the request said
+    std::size_t received = 0;                    // bytes of the body, wherever they are
+
+    // Empty when there is none.
+    std::string header(const std::string& name) const;
+};
+
+// No answer came, or only a part of one.
+class HttpFailure : public Error {
+public:
+    HttpFailure(const std::string& message, bool may_pass, std::string hint = {})
+        : Error(ErrorCode::failed, message, std::move(hint)), may_pass_(may_pass) {}
+
+    // Whether it makes sense to ask again. Not so for a certificate by a stranger.
+    bool may_pass() const noexcept { return may_pass_; }
+
+private:
+    bool may_pass_;
+};
+
+class HttpConnection;
+struct TlsContext;
+
+class HttpClient {
+public:
+    explicit HttpClient(HttpOptions options);
+    HttpClient(const HttpClient&) = delete;
+    HttpClient& operator=(const HttpClient&) = delete;
+    ~HttpClient();
+
+    // Throws HttpFailure, and what while_waiting throws.
+    HttpAnswer exchange(const HttpRequest& request);
+
+private:
+    std::unique_ptr<HttpConnection> connection_to(const HttpRequest& request);
+    TlsContext& tls();
+
+    const HttpOptions options_;
+    std::mutex mutex_;  // of what follows
+    std::unique_ptr<TlsContext> tls_;
+    std::vector<std::unique_ptr<HttpConnection>> idle_;
+};
+
+}  // namespace hot_backup

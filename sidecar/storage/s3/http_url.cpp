@@ -1,0 +1,191 @@
+#include "sidecar/storage/s3/http_url.hpp"
+
+#include "sidecar/base/error.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <charconv>
+#include <cstdlib>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::uint16_t port_of_scheme(bool tls) {
+    return tls ? 443 : 80;
+}
+
+std::string lower_case(std::string_view text) {
+    std::string lower(text);
+    std::transform(lower.begin(), lower.end(), lower.begin(), [](char letter) {
+        return static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+    });
+    return lower;
+}
+
+bool is_visible(char letter) {
+    return letter > ' ' && letter < '\x7f';
+}
+
+bool read_port(std::string_view text, std::uint16_t& port) {
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
+    return error == std::errc() && end == text.data() + text.size() && port != 0;
+}
+
+// HOST, HOST:PORT or [IPV6]:PORT.
+bool read_authority(std::string_view text, HttpUrl& url) {
+    std::string_view port;
+    if (text.starts_with('[')) {
+        const auto end = text.find(']');
+        if (end == text.npos) {
+            return false;
+        }
+        url.host = text.substr(1, end - 1);
+        port = text.substr(end + 1);
+    } else {
+        const auto colon = std::min(text.find(':'), text.size());
+        url.host = text.substr(0, colon);
+        port = text.substr(colon);
+    }
+    if (url.host.empty()) {
+        return false;
+    }
+    url.port = port_of_scheme(url.tls);
+    return port.empty() || (port.starts_with(':') && read_port(port.substr(1), url.port));
+}
+
+// Whether an entry of NO_PROXY is about a host: its name, a domain above it, or all.
+bool covers(std::string_view entry, const std::string& host) {
+    if (entry == "*") {
+        return true;
+    }
+    if (entry.starts_with("*.")) {
+        entry.remove_prefix(1);
+    }
+    const std::string name = lower_case(entry);
+    if (name.empty()) {
+        return false;
+    }
+    const std::string domain = name.front() == '.' ? name : '.' + name;
+    return host == name || host.ends_with(domain);
+}
+
+bool goes_without_proxy(const HttpUrl& server) {
+    const std::string host = lower_case(server.host);
+    if (host == "localhost" || host.starts_with("127.") || host == "::1") {
+        return true;
+    }
+    auto list = environment_value("NO_PROXY");
+    if (!list) {
+        list = environment_value("no_proxy");
+    }
+    std::string_view rest = list ? std::string_view(*list) : std::string_view();
+    while (!rest.empty()) {
+        const auto end = std::min(rest.find_first_of(", "), rest.size());
+        if (covers(rest.substr(0, end), host)) {
+            return true;
+        }
+        rest.remove_prefix(std::min(end + 1, rest.size()));
+    }
+    return false;
+}
+
+}  // namespace
+
+std::string HttpUrl::authority() const {
+    std::string text = host.find(':') == host.npos ? host : '[' + host + ']';
+    if (port != port_of_scheme(tls)) {
+        text += ':' + std::to_string(port);
+    }
+    return text;
+}
+
+std::string HttpUrl::origin() const {
+    return (tls ? "https://" : "http://") + authority();
+}
+
+std::optional<HttpUrl> parse_http_url(std::string_view text) {
+    HttpUrl url;
+    const std::string scheme = lower_case(text.substr(0, text.find("://")));
+    if ((scheme != "http" && scheme != "https") || text.size() < scheme.size() + 3 ||
+        !std::all_of(text.begin(), text.end(), is_visible)) {
+        return std::nullopt;
+    }
+    url.tls = scheme == "https";
+    text.remove_prefix(scheme.size() + 3);
+    const auto path = std::min(text.find_first_of("/?#"), text.size());
+    std::string_view authority = text.substr(0, path);
+    const std::string_view target = text.substr(path, text.find('#') - path);
+    url.target = target.starts_with('/') ? std::string(target) : '/' + std::string(target);
+    if (const auto at = authority.rfind('@'); at != authority.npos) {
+        url.user_info = percent_decode(authority.substr(0, at));
+        authority.remove_prefix(at + 1);
+    }
+    return read_authority(authority, url) ? std::optional(url) : std::nullopt;
+}
+
+std::optional<std::string> environment_value(const char* name) {
+    const char* value = std::getenv(name);
+    return value == nullptr || *value == '\0' ? std::nullopt : std::optional<std::string>(value);
+}
+
+std::optional<HttpUrl> proxy_for(const HttpUrl& server) {
+    static constexpr std::array secure{"HTTPS_PROXY", "https_proxy"};
+    static constexpr std::array plain{"HTTP_PROXY", "http_proxy"};
+    for (const char* name : server.tls ? secure : plain) {
+        const auto value = environment_value(name);
+        if (!value) {
+            continue;
+        }
+        if (goes_without_proxy(server)) {
+            return std::nullopt;
+        }
+        // Many write the proxy without a scheme.
+        auto proxy =
+            parse_http_url(value->find("://") == value->npos ? "http://" + *value : *value);
+        if (!proxy || proxy->tls) {
+            // Its value may have a password in it.
+            throw Error(ErrorCode::usage, std::string(name) + " is no address of an HTTP proxy",
+                        "It looks like http://proxy.example.com:3128.");
+        }
+        return proxy;
+    }
+    return std::nullopt;
+}
+
+std::string percent_encode(std::string_view text, bool keep_slashes) {
+    static constexpr std::string_view kept = "-_.~";
+    static constexpr std::string_view digits = "0123456789ABCDEF";
+    std::string encoded;
+    for (const char letter : text) {
+        const auto byte = static_cast<unsigned char>(letter);
+        if ((byte < 0x80 && std::isalnum(byte) != 0) || kept.find(letter) != kept.npos ||
+            (keep_slashes && letter == '/')) {
+            encoded += letter;
+        } else {
+            encoded += '%';
+            encoded += digits[byte >> 4];
+            encoded += digits[byte & 15];
+        }
+    }
+    return encoded;
+}
+
+std::string percent_decode(std::string_view text) {
+    std::string decoded;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        unsigned char byte = 0;
+        if (text[at] == '%' && text.size() - at > 2) {
+            const char* digits = text.data() + at + 1;
+            if (std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2) {
+                decoded += static_cast<char>(byte);
+                at += 2;
+                continue;
+            }
+        }
+        decoded += text[at];
+    }
+    return decoded;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,17 @@
+// Reads objects and their lists, of a bucket as it is and as it was.
+#pragma once
+
+#include "sidecar/storage/s3/s3_client.hpp"
+#include "sidecar/storage/s3/xml.hpp"
+
+namespace hot_backup {
+
+// As ObjectStore::read(). Without a version: the newest.
+std::size_t read_object(S3Client& client, const std::string& key, std::uint64_t offset,
+                        std::span<char> buffer, const std::string& version = {});
+
+// A key that is written so on this page of a list.
+std::string listed_key(const XmlElement& page, std::string text);
+StoredObject listed_object(std::string key, const XmlElement& entry);
+
+}  // namespace hot_backup

@@ -1,0 +1,50 @@
+// A store that speaks the language of S3: AWS, Ceph, MinIO, SeaweedFS and many others.
+//
+// The credentials are found where other tools find them, in this order: AWS_ACCESS_KEY_ID and
+// AWS_SECRET_ACCESS_KEY, the profile in ~/.aws, a web identity, the container, the instance.
+// Those that end are renewed in time. No message has a secret in it.
+#pragma once
+
+#include "sidecar/storage/s3/object_store.hpp"
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace hot_backup {
+
+struct S3Place {
+    std::string bucket;
+    std::string prefix;    // before all keys: empty, or with a slash at its end
+    std::string endpoint;  // such as https://s3.example.com:9000; empty: AWS's own for the region
+    std::string region = "us-east-1";
+    bool path_style = false;  // the bucket is in the path, not in the name of the host
+    std::string ca_file;      // empty: whom the system trusts
+
+    // For how long backups are to be kept by object lock; 0: they are not.
+    std::chrono::days lock{0};
+    // The bucket, which keeps versions, is seen as it was then. Nothing can be written.
+    std::optional<StoreTime> as_of;
+
+    // How long a request is tried again. A store that has never answered gets half a minute at
+    // most: then the address is more likely to be wrong.
+    std::chrono::milliseconds patience = std::chrono::minutes(5);
+    // How long the store may keep silent before a try is given up.
+    std::chrono::milliseconds silence = std::chrono::seconds(30);
+    // Called several times a second while a call waits, by its thread; it may throw to end the
+    // call.
+    std::function<void()> while_waiting;
+};
+
+// Of an address such as s3://BUCKET/PREFIX, and of the environment: AWS_ENDPOINT_URL_S3,
+// AWS_ENDPOINT_URL, AWS_REGION, AWS_DEFAULT_REGION, AWS_CA_BUNDLE, HOT_BACKUP_S3_PATH_STYLE,
+// HOT_BACKUP_S3_LOCK and HOT_BACKUP_S3_AS_OF.
+// Throws Error (usage) for what is wrong in them, or in the settings of a proxy.
+S3Place s3_place_from_environment(std::string_view url);
+
+// Does not speak to the store yet.
+std::unique_ptr<ObjectStore> open_s3_store(const S3Place& place);
+
+}  // namespace hot_backup

@@ -1,0 +1,230 @@
+#include "sidecar/storage/s3/xml.hpp"
+
+#include "sidecar/base/error.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdint>
+#include <utility>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::string_view blanks = " \t\r\n";
+
+[[noreturn]] void refuse_xml(const char* what) {
+    throw Error(ErrorCode::damaged, std::string("the answer is no XML: ") + what);
+}
+
+void append_utf8(std::string& text, std::uint32_t code) {
+    const auto byte = [&text](std::uint32_t value) { text += static_cast<char>(value); };
+    const auto rest = [&byte, code](unsigned shift) { byte(0x80 | ((code >> shift) & 0x3f)); };
+    if (code < 0x80) {
+        byte(code);
+    } else if (code < 0x800) {
+        byte(0xc0 | (code >> 6));
+        rest(0);
+    } else if (code < 0x10000) {
+        byte(0xe0 | (code >> 12));
+        rest(6);
+        rest(0);
+    } else {
+        byte(0xf0 | (code >> 18));
+        rest(12);
+        rest(6);
+        rest(0);
+    }
+}
+
+// Between & and ;.
+void append_reference(std::string& text, std::string_view name) {
+    static constexpr std::array<std::pair<std::string_view, char>, 5> entities{
+        {{"amp", '&'}, {"lt", '<'}, {"gt", '>'}, {"quot", '"'}, {"apos", '\''}}};
+    for (const auto& [entity, letter] : entities) {
+        if (name == entity) {
+            text += letter;
+            return;
+        }
+    }
+    if (!name.starts_with('#')) {
+        refuse_xml("it has an unknown entity");
+    }
+    name.remove_prefix(1);
+    const bool is_hexadecimal = name.starts_with('x');
+    name.remove_prefix(is_hexadecimal ? 1 : 0);
+    std::uint32_t code = 0;
+    const char* end = name.data() + name.size();
+    const auto read = std::from_chars(name.data(), end, code, is_hexadecimal ? 16 : 10);
+    if (read.ec != std::errc() || read.ptr != end || code > 0x10ffff) {
+        refuse_xml("it has a character that there is not");
+    }
+    append_utf8(text, code);
+}
+
+class XmlParser {
+public:
+    explicit XmlParser(std::string_view document) : rest_(document) {}
+
+    XmlElement document() {
+        skip_markup();
+        if (!take("<")) {
+            refuse_xml("it does not begin with an element");
+        }
+        XmlElement root = element(0);
+        skip_markup();
+        if (!rest_.empty()) {
+            refuse_xml("something follows its end");
+        }
+        return root;
+    }
+
+private:
+    bool take(std::string_view expected) {
+        if (!rest_.starts_with(expected)) {
+            return false;
+        }
+        rest_.remove_prefix(expected.size());
+        return true;
+    }
+
+    // What comes before `end`, which is taken, too.
+    std::string_view take_until(std::string_view end) {
+        const auto at = rest_.find(end);
+        if (at == rest_.npos) {
+            refuse_xml("it ends too early");
+        }
+        const auto before = rest_.substr(0, at);
+        rest_.remove_prefix(at + end.size());
+        return before;
+    }
+
+    // Instructions, comments and the document type. Whether there was one.
+    bool skip_instruction() {
+        if (take("<?")) {
+            take_until("?>");
+        } else if (take("<!--")) {
+            take_until("-->");
+        } else if (take("<!DOCTYPE")) {
+            take_until(">");
+        } else {
+            return false;
+        }
+        return true;
+    }
+
+    // All that may stand outside of the root.
+    void skip_markup() {
+        do {
+            rest_.remove_prefix(std::min(rest_.find_first_not_of(blanks), rest_.size()));
+        } while (skip_instruction());
+    }
+
+    // Behind its <.
+    XmlElement element(unsigned depth) {
+        static constexpr unsigned most_depth = 32;
+        if (depth == most_depth) {
+            refuse_xml("it is nested too deeply");
+        }
+        std::string_view tag = start_tag();
+        const bool is_empty = tag.ends_with('/');
+        tag.remove_suffix(is_empty ? 1 : 0);
+        const std::string_view full_name = tag.substr(0, tag.find_first_of(blanks));
+        if (full_name.empty()) {
+            refuse_xml("an element has no name");
+        }
+        XmlElement found;
+        found.name = full_name.substr(full_name.find(':') + 1);
+        if (!is_empty) {
+            content(found, full_name, depth);
+        }
+        return found;
+    }
+
+    // Up to its >, which may also stand in the value of an attribute.
+    std::string_view start_tag() {
+        char quote = '\0';
+        for (std::size_t at = 0; at < rest_.size(); ++at) {
+            const char letter = rest_[at];
+            if (quote != '\0') {
+                quote = letter == quote ? '\0' : quote;
+            } else if (letter == '"' || letter == '\'') {
+                quote = letter;
+            } else if (letter == '>') {
+                const auto tag = rest_.substr(0, at);
+                rest_.remove_prefix(at + 1);
+                return tag;
+            }
+        }
+        refuse_xml("it ends within an element");
+    }
+
+    void content(XmlElement& parent, std::string_view full_name, unsigned depth) {
+        for (;;) {
+            parent.text += rest_.substr(0, rest_.find_first_of("<&"));
+            rest_.remove_prefix(std::min(rest_.find_first_of("<&"), rest_.size()));
+            if (take("&")) {
+                append_reference(parent.text, take_until(";"));
+            } else if (take("<![CDATA[")) {
+                parent.text += take_until("]]>");
+            } else if (take("</")) {
+                std::string_view name = take_until(">");
+                name = name.substr(0, name.find_first_of(blanks));
+                if (name != full_name) {
+                    refuse_xml("an element ends that did not begin");
+                }
+                return;
+            } else if (!skip_instruction()) {
+                if (!take("<")) {
+                    refuse_xml("it ends within an element");
+                }
+                parent.children.push_back(element(depth + 1));
+            }
+        }
+    }
+
+    std::string_view rest_;
+};
+
+}  // namespace
+
+const XmlElement* XmlElement::find(std::string_view child) const {
+    const auto found = std::find_if(children.begin(), children.end(),
+                                    [child](const auto& one) { return one.name == child; });
+    return found == children.end() ? nullptr : &*found;
+}
+
+const std::string& XmlElement::operator[](std::string_view child) const {
+    static const std::string nothing;
+    const XmlElement* found = find(child);
+    return found == nullptr ? nothing : found->text;
+}
+
+XmlElement parse_xml(std::string_view document) {
+    return XmlParser(document).document();
+}
+
+std::string xml_escape(std::string_view text) {
+    std::string escaped;
+    for (const char letter : text) {
+        switch (letter) {
+            case '&':
+                escaped += "&amp;";
+                break;
+            case '<':
+                escaped += "&lt;";
+                break;
+            case '>':
+                escaped += "&gt;";
+                break;
+            case '\r':  // which a reader of XML would take for the end of a line
+                escaped += "&#13;";
+                break;
+            default:
+                escaped += letter;
+        }
+    }
+    return escaped;
+}
+
+}  // namespace hot_backup

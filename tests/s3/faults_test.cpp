@@ -1,0 +1,328 @@
+// A store that fails in ways that a real one seldom does: what is tried again, what is not, and
+// what is said then.
+#include "sidecar/storage/s3/s3_store.hpp"
+
+#include "sidecar/base/error.hpp"
+#include "tests/s3/stand_in.hpp"
+#include "tests/s3/variables.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <algorithm>
+#include <ctime>
+
+namespace faults_cases {
+
+using namespace hot_backup;
+using Catch::Matchers::Contains;
+
+namespace {
+
+constexpr std::chrono::milliseconds silence{300};
+
+// The store for which a stand-in stands in.
+S3Place place_of(const StandIn& server) {
+    const Variables set{{"AWS_ENDPOINT_URL_S3", server.url()},
+                        {"AWS_ACCESS_KEY_ID", "id"},
+                        {"AWS_SECRET_ACCESS_KEY", "hidden"}};
+    S3Place place = s3_place_from_environment("s3://backups/p");
+    place.silence = silence;
+    return place;
+}
+
+StandInAnswer refusal(int status, const std::string& code, const std::string& more = {}) {
+    return {
+        .status = status,
+        .body = "<?xml version=\"1.0\"?>\n<Error><Code>" + code + "</Code>" + more + "</Error>"};
+}
+
+// Gives each answer once, then the last one again and again.
+StandIn::Handler in_turn(std::vector<StandInAnswer> answers) {
+    return [answers = std::move(answers), next = std::size_t{0}](const StandInRequest&) mutable {
+        return answers[std::min(next++, answers.size() - 1)];
+    };
+}
+
+std::string http_date(std::time_t time) {
+    char text[64];
+    std::strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", std::gmtime(&time));
+    return text;
+}
+
+std::string error_of(const std::function<void()>& action) {
+    try {
+        action();
+    } catch (const Error& error) {
+        return std::string(error.what()) + " | " + error.hint();
+    }
+    return "none";
+}
+
+}  // namespace
+
+TEST_CASE("what may pass is tried again") {
+    const StandIn server(in_turn({refusal(503, "SlowDown"),
+                                  refusal(500, "InternalError"),
+                                  {.status = 502, .body = "<html>"},
+                                  refusal(400, "RequestTimeout"),
+                                  {.is_silent = true},
+                                  {.cut_after = 0},
+                                  {}}));
+    open_s3_store(place_of(server))->put("a b", "content");
+    const auto requests = server.requests();
+    REQUIRE(requests.size() == 7);
+    for (const auto& request : requests) {
+        CHECK(request.method == "PUT");
+        CHECK(request.target == "/backups/p/a%20b");
+        CHECK(request.body == "content");
+    }
+}
+
+TEST_CASE("a connection is used again, and a new one made when it was closed") {
+    bool close_it = false;
+    const StandIn server([&](const StandInRequest&) {
+        return close_it ? StandInAnswer{.headers = {{"Content-Length", "0"}}, .cut_after = 1000}
+                        : StandInAnswer{};
+    });
+    const auto store = open_s3_store(place_of(server));
+    for (int n = 0; n < 5; ++n) {
+        store->put("a", "b");
+    }
+    CHECK(server.connections() == 1);
+    close_it = true;
+    for (int n = 0; n < 3; ++n) {
+        store->put("a", "b");
+    }
+    CHECK(server.connections() == 3);
+}
+
+TEST_CASE("an answer that was cut is asked for again, and comes whole") {
+    const std::string content(300'000, 'x');
+    const StandInAnswer whole{.status = 206, .body = content};
+    StandInAnswer cut = whole;
+    cut.cut_after = 200'000;
+    const StandIn server(in_turn({cut, whole}));
+    std::string buffer(content.size() + 10, '-');
+    CHECK(open_s3_store(place_of(server))->read("a", 5, buffer) == content.size());
+    CHECK(buffer == content + "----------");
+    CHECK(server.requests().at(0).headers.at("range") == "bytes=5-300014");
+}
+
+TEST_CASE("what will not get better is not tried again, and is said plainly") {
+    const auto error_with = [](const StandInAnswer& answer) {
+        const StandIn server([&](const StandInRequest&) { return answer; });
+        const auto store = open_s3_store(place_of(server));
+        const std::string error = error_of([&] { store->put("a", "b"); });
+        CHECK(server.requests().size() == 1);
+        CHECK_THAT(error, Contains("cannot write s3://backups/p/a") && !Contains("hidden"));
+        return error;
+    };
+    CHECK_THAT(error_with(refusal(403, "AccessDenied", "<Message>Access Denied.</Message>")),
+               Contains("(403 AccessDenied, Access Denied)") && Contains("may do with the bucket"));
+    CHECK_THAT(error_with(refusal(403, "SignatureDoesNotMatch")),
+               Contains("Check AWS_SECRET_ACCESS_KEY"));
+    CHECK_THAT(error_with(refusal(404, "NoSuchBucket")), Contains("Create the bucket"));
+    CHECK_THAT(error_with({.status = 403, .body = "<html>no"}), Contains("(403)"));
+
+    StandInAnswer late = refusal(403, "RequestTimeTooSkewed");
+    late.headers["Date"] = http_date(std::time(nullptr) + 20 * 60);
+    CHECK_THAT(error_with(late), Contains("is 20 minutes behind that of the store"));
+}
+
+TEST_CASE("the time for tries is limited, and they can be interrupted") {
+    const StandIn server([](const StandInRequest&) { return StandInAnswer{.is_silent = true}; });
+    S3Place place = place_of(server);
+    place.patience = std::chrono::milliseconds(700);
+    CHECK_THAT(error_of([&] { open_s3_store(place)->put("a", "b"); }),
+               Contains("it does not answer"));
+    CHECK(server.requests().size() >= 2);
+
+    place.patience = place.silence = std::chrono::hours(1);
+    place.while_waiting = [&server, before = server.requests().size()] {
+        if (server.requests().size() > before) {
+            throw Error(ErrorCode::interrupted, "interrupted");
+        }
+    };
+    CHECK_THAT(error_of([&] { open_s3_store(place)->put("a", "b"); }), Contains("interrupted"));
+}
+
+TEST_CASE("a bucket in another region is found there") {
+    StandInAnswer elsewhere = refusal(301, "PermanentRedirect");
+    elsewhere.headers["x-amz-bucket-region"] = "eu-west-3";
+    const StandIn server(
+        in_turn({refusal(400, "AuthorizationHeaderMalformed", "<Region>eu-west-1</Region>"),
+                 elsewhere,
+                 {}}));
+    const auto store = open_s3_store(place_of(server));
+    store->put("a", "b");
+    store->put("a", "b");
+    const auto requests = server.requests();
+    REQUIRE(requests.size() == 4);
+    CHECK_THAT(requests[0].headers.at("authorization"), Contains("/us-east-1/s3/"));
+    CHECK_THAT(requests[1].headers.at("authorization"), Contains("/eu-west-1/s3/"));
+    CHECK_THAT(requests[3].headers.at("authorization"), Contains("/eu-west-3/s3/"));
+}
+
+namespace {
+
+// A store that takes one upload, and loses the answer to its last request.
+class LossyStore {
+public:
+    StandInAnswer operator()(const StandInRequest& request) {
+        const auto now = http_date(std::time(nullptr));
+        if (request.method == "POST" && request.target.ends_with("?uploads=")) {
+            return {.body = "<R><UploadId>one</UploadId></R>", .headers = {{"Date", now}}};
+        }
+        if (request.method == "PUT") {
+            return {.headers = {{"ETag", "\"tag\""}}};
+        }
+        if (request.method == "HEAD") {
+            return {.headers = {{"Content-Length", size_}, {"Last-Modified", now}}};
+        }
+        if (request.method == "POST" && !is_complete_) {
+            is_complete_ = true;
+            return {.cut_after = 0};
+        }
+        return refusal(404, "NoSuchUpload");
+    }
+
+    explicit LossyStore(std::string size) : size_(std::move(size)) {}
+
+private:
+    std::string size_;
+    bool is_complete_ = false;
+};
+
+}  // namespace
+
+TEST_CASE("the lost answer to the end of an upload is settled by a look at the object") {
+    const StandIn good(LossyStore("5"));
+    const auto store = open_s3_store(place_of(good));
+    auto upload = store->begin_upload("a");
+    upload->put_part(0, "hel");
+    upload->put_part(1, "lo");
+    upload->complete();
+    upload.reset();
+    CHECK(good.requests().back().method == "HEAD");
+    CHECK_THAT(good.requests().at(3).body,
+               Contains("<PartNumber>2</PartNumber><ETag>\"tag\"</ETag>"));
+
+    const StandIn bad(LossyStore("4"));
+    const auto other_store = open_s3_store(place_of(bad));
+    auto lost = other_store->begin_upload("a");
+    lost->put_part(0, "hello");
+    CHECK_THAT(error_of([&] { lost->complete(); }), Contains("NoSuchUpload"));
+}
+
+TEST_CASE("an upload that fails behind the status 200 is completed again") {
+    const StandIn server(in_turn({{.body = "<R><UploadId>one</UploadId></R>"},
+                                  {.headers = {{"ETag", "1"}}},
+                                  refusal(200, "InternalError"),
+                                  {.body = "<CompleteMultipartUploadResult/>"}}));
+    const auto store = open_s3_store(place_of(server));
+    const auto upload = store->begin_upload("a");
+    upload->put_part(0, "hello");
+    upload->complete();
+    CHECK(server.requests().size() == 4);
+}
+
+TEST_CASE("an upload that nobody completes is forgotten by the store") {
+    const StandIn server([](const StandInRequest&) {
+        return StandInAnswer{.body = "<R><UploadId>one</UploadId></R>"};
+    });
+    const auto store = open_s3_store(place_of(server));
+    store->begin_upload("a").reset();
+    CHECK(server.requests().back().method == "DELETE");
+    CHECK(server.requests().back().target == "/backups/p/a?uploadId=one");
+}
+
+TEST_CASE("objects are deleted one by one where a store has no other way") {
+    const StandIn server([](const StandInRequest& request) {
+        return request.method == "POST" ? refusal(501, "NotImplemented")
+                                        : StandInAnswer{.status = 204};
+    });
+    const auto store = open_s3_store(place_of(server));
+    store->remove({"a", "b", "c"});
+    store->remove({"d", "e"});
+    CHECK(server.requests().size() == 6);
+    CHECK(server.requests().back().target == "/backups/p/e");
+}
+
+TEST_CASE("what is left of several objects is deleted singly, and says why not") {
+    const StandIn server([](const StandInRequest& request) {
+        return request.method == "POST"
+                   ? StandInAnswer{.body =
+                                       "<DeleteResult><Error><Key>p/b</Key><Code>AccessDenied"
+                                       "</Code></Error><Error><Key>p/c</Key><Code>NoSuchKey"
+                                       "</Code></Error></DeleteResult>"}
+                   : refusal(403, "AccessDenied");
+    });
+    const auto store = open_s3_store(place_of(server));
+    CHECK_THAT(error_of([&] {
+                   store->remove({"a", "b", "c"});
+               }),
+               Contains("cannot delete s3://backups/p/b"));
+    CHECK(server.requests().at(0).headers.contains("content-md5"));
+}
+
+TEST_CASE("a long list comes in pages, and has an end") {
+    const auto page = [](const std::string& key, const std::string& next) {
+        return StandInAnswer{.body = "<R><EncodingType>url</EncodingType><Contents><Key>p/" + key +
+                                     "</Key><Size>1</Size></Contents><IsTruncated>" +
+                                     (next.empty() ? "false" : "true") +
+                                     "</IsTruncated><NextContinuationToken>" + next +
+                                     "</NextContinuationToken></R>"};
+    };
+    const StandIn server(in_turn({page("b+%2B", "2/x"), page("a", "")}));
+    const auto listing = open_s3_store(place_of(server))->list("");
+    REQUIRE(listing.objects.size() == 2);
+    CHECK(listing.objects[0].key == "a");
+    CHECK(listing.objects[1].key == "b +");
+    CHECK_THAT(server.requests().at(1).target, Contains("continuation-token=2%2Fx"));
+
+    const StandIn endless([&](const StandInRequest&) { return page("a", "same"); });
+    CHECK_THAT(error_of([&] { open_s3_store(place_of(endless))->list(""); }),
+               Contains("the rest of a long list"));
+}
+
+TEST_CASE("only uploads below the prefix are aborted") {
+    const StandIn server([](const StandInRequest& request) {
+        return request.method == "DELETE"
+                   ? StandInAnswer{.status = 204}
+                   : StandInAnswer{.body =
+                                       "<R><Upload><Key>p/x/1</Key><UploadId>1</UploadId>"
+                                       "</Upload><Upload><Key>other</Key><UploadId>2</UploadId>"
+                                       "</Upload></R>"};
+    });
+    open_s3_store(place_of(server))->abort_uploads("x/");
+    CHECK(server.requests().size() == 2);
+    CHECK(server.requests().back().target == "/backups/p/x/1?uploadId=1");
+}
+
+TEST_CASE("a lock is asked for by itself, and what is written has its digest") {
+    const StandIn server([](const StandInRequest&) { return StandInAnswer{}; });
+    S3Place place = place_of(server);
+    place.lock = std::chrono::days(30);
+    const auto store = open_s3_store(place);
+    store->put("a", "b");
+    store->retain("a", StoreTime(std::chrono::days(1)));
+    const auto requests = server.requests();
+    CHECK_FALSE(requests.at(0).headers.contains("x-amz-object-lock-mode"));
+    CHECK(requests.at(0).headers.at("content-md5") == "kutf/uauL+w61xx3dTFXjw==");
+    CHECK_THAT(requests.at(1).body, Contains("COMPLIANCE") && Contains("1970-01-02T00:00:00Z"));
+}
+
+TEST_CASE("a proxy is told the whole address") {
+    const StandIn proxy([](const StandInRequest&) { return StandInAnswer{}; });
+    // Also an address of this machine, but not one that needs no proxy.
+    const Variables set{{"AWS_ENDPOINT_URL_S3", "http://[::ffff:127.0.0.1]:9"},
+                        {"HTTP_PROXY", "http://me:pass@127.0.0.1:" + std::to_string(proxy.port())},
+                        {"AWS_ACCESS_KEY_ID", "id"},
+                        {"AWS_SECRET_ACCESS_KEY", "hidden"}};
+    open_s3_store(s3_place_from_environment("s3://backups"))->put("a", "b");
+    const StandInRequest request = proxy.requests().at(0);
+    CHECK(request.target == "http://[::ffff:127.0.0.1]:9/backups/a");
+    CHECK(request.headers.at("proxy-authorization") == "Basic bWU6cGFzcw==");
+}
+
+}  // namespace faults_cases

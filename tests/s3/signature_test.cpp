@@ -1,0 +1,69 @@
+// The examples of AWS:
+// https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
+#include "sidecar/storage/s3/signature.hpp"
+#include "sidecar/storage/s3/digest.hpp"
+#include "sidecar/storage/s3/http_url.hpp"
+#include "sidecar/storage/s3/times.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace signature_cases {
+
+using namespace hot_backup;
+
+namespace {
+
+std::string signature_of(SignedRequest request, std::string_view payload = {}) {
+    const AccessKey key{"AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", ""};
+    const auto time =
+        std::chrono::floor<std::chrono::seconds>(*parse_iso_time("2013-05-24T00:00:00Z"));
+    request.headers["host"] = "examplebucket.s3.amazonaws.com";
+    sign(request, key, "us-east-1", hexadecimal(sha256(payload)), time);
+    const std::string& header = request.headers.at("authorization");
+    return header.substr(header.rfind('=') + 1);
+}
+
+}  // namespace
+
+TEST_CASE("requests are signed as AWS does it") {
+    CHECK(signature_of({.method = "GET",
+                        .path = "/test.txt",
+                        .query = {},
+                        .headers = {{"range", "bytes=0-9"}}}) ==
+          "f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41");
+    CHECK(signature_of({.method = "PUT",
+                        .path = '/' + percent_encode("test$file.text", true),
+                        .query = {},
+                        .headers = {{"date", "Fri, 24 May 2013 00:00:00 GMT"},
+                                    {"x-amz-storage-class", "REDUCED_REDUNDANCY"}}},
+                       "Welcome to Amazon S3.") ==
+          "98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd");
+    CHECK(
+        signature_of({.method = "GET", .path = "/", .query = {{"lifecycle", ""}}, .headers = {}}) ==
+        "fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543");
+    CHECK(signature_of({.method = "GET",
+                        .path = "/",
+                        .query = {{"max-keys", "2"}, {"prefix", "J"}},
+                        .headers = {}}) ==
+          "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
+}
+
+TEST_CASE("digests are written as the headers want them") {
+    CHECK(md5_base64("") == "1B2M2Y8AsgTpgAmY7PhCfg==");
+    CHECK(base64("ab") == "YWI=");
+    CHECK(hexadecimal(sha256("")) ==
+          "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
+}
+
+TEST_CASE("times of stores are read") {
+    const auto time = parse_http_date("Thu, 24 Dec 2026 18:00:01 GMT");
+    REQUIRE(time);
+    CHECK(parse_iso_time("2026-12-24T18:00:01Z") == time);
+    CHECK(parse_iso_time("2026-12-24T18:00:01.25Z") == *time + std::chrono::milliseconds(250));
+    CHECK(iso_time(std::chrono::floor<std::chrono::seconds>(*time)) == "2026-12-24T18:00:01Z");
+    CHECK(!parse_http_date(""));
+    CHECK(!parse_iso_time("2026-12-24"));
+    CHECK(!parse_iso_time("2026-12-24T18:00:01.5"));
+}
+
+}  // namespace signature_cases
