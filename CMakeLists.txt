@@ -111,7 +111,7 @@ set(CMAKE_UNITY_BUILD OFF)
 
 # Unoptimized, Clang compiles with sanitizers in less than half the time of GCC. These are optimized: the unit tests spend their time there.
 if(HOT_BACKUP_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Debug")
-    foreach(target hot_backup_base erlang_port hot_backup_repository hot_backup_capture)
+    foreach(target hot_backup_base erlang_port hot_backup_storage hot_backup_rabbitmq hot_backup_repository hot_backup_capture)
         target_compile_options(${target} PRIVATE -O1)
     endforeach()
 endif()

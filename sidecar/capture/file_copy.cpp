@@ -1,7 +1,7 @@
 #include "sidecar/capture/file_copy.hpp"
 
 #include "sidecar/capture/earlier_copy.hpp"
-#include "sidecar/capture/raft_log.hpp"
+#include "sidecar/rabbitmq/raft_log.hpp"
 
 #include <algorithm>
 #include <array>

@@ -6,8 +6,8 @@
 #pragma once
 
 #include "sidecar/base/rate_limiter.hpp"
-#include "sidecar/capture/file_rules.hpp"
 #include "sidecar/capture/live_copy.hpp"
+#include "sidecar/rabbitmq/file_rules.hpp"
 #include "sidecar/storage/node_file.hpp"
 
 #include <atomic>

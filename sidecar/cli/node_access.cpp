@@ -4,7 +4,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/configured_repository.hpp"
-#include "sidecar/restore/erlang_text.hpp"
+#include "sidecar/rabbitmq/erlang_text.hpp"
 
 #include <cstdlib>
 #include <fstream>

@@ -1,6 +1,6 @@
 #include "sidecar/restore/directory_copy.hpp"
 
-#include "sidecar/capture/file_rules.hpp"
+#include "sidecar/rabbitmq/file_rules.hpp"
 #include "sidecar/restore/node_repairs.hpp"
 #include "sidecar/restore/target.hpp"
 #include "sidecar/storage/untouched.hpp"

@@ -1,7 +1,7 @@
 #include "sidecar/restore/message_store_repair.hpp"
 
 #include "sidecar/base/rabbitmq_version.hpp"
-#include "sidecar/restore/stored_messages.hpp"
+#include "sidecar/rabbitmq/stored_messages.hpp"
 #include "sidecar/storage/mapped_file.hpp"
 #include "sidecar/storage/target_file.hpp"
 

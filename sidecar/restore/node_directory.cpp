@@ -1,6 +1,6 @@
 #include "sidecar/restore/node_directory.hpp"
 
-#include "sidecar/restore/erlang_text.hpp"
+#include "sidecar/rabbitmq/erlang_text.hpp"
 #include "sidecar/restore/running_node.hpp"
 #include "sidecar/restore/target.hpp"
 #include "sidecar/storage/untouched.hpp"

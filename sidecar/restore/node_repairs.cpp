@@ -1,9 +1,9 @@
 #include "sidecar/restore/node_repairs.hpp"
 
 #include "sidecar/base/rabbitmq_version.hpp"
-#include "sidecar/capture/file_rules.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
-#include "sidecar/restore/erlang_text.hpp"
+#include "sidecar/rabbitmq/erlang_text.hpp"
+#include "sidecar/rabbitmq/file_rules.hpp"
 #include "sidecar/restore/message_store_repair.hpp"
 #include "sidecar/restore/queue_index_repair.hpp"
 #include "sidecar/restore/stray_binding_repair.hpp"

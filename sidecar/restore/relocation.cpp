@@ -1,6 +1,6 @@
 #include "sidecar/restore/relocation.hpp"
 
-#include "sidecar/restore/erlang_text.hpp"
+#include "sidecar/rabbitmq/erlang_text.hpp"
 
 #include <algorithm>
 

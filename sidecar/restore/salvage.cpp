@@ -1,6 +1,6 @@
 #include "sidecar/restore/salvage.hpp"
 
-#include "sidecar/capture/file_rules.hpp"
+#include "sidecar/rabbitmq/file_rules.hpp"
 
 #include <algorithm>
 #include <array>

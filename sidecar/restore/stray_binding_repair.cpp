@@ -1,7 +1,7 @@
 #include "sidecar/restore/stray_binding_repair.hpp"
 
 #include "sidecar/definitions/stray_bindings.hpp"
-#include "sidecar/restore/mnesia_log.hpp"
+#include "sidecar/rabbitmq/mnesia_log.hpp"
 #include "sidecar/storage/target_file.hpp"
 
 #include <string_view>

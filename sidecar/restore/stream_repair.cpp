@@ -1,6 +1,6 @@
 #include "sidecar/restore/stream_repair.hpp"
 
-#include "sidecar/restore/stream_files.hpp"
+#include "sidecar/rabbitmq/stream_files.hpp"
 #include "sidecar/storage/target_file.hpp"
 
 #include <fcntl.h>

@@ -16,9 +16,9 @@
 
 #include "sidecar/definitions/queue_inventory.hpp"
 #include "sidecar/engine/broker.hpp"
+#include "sidecar/rabbitmq/stream_offsets.hpp"
 #include "sidecar/sandbox/difference.hpp"
 #include "sidecar/sandbox/last_writes.hpp"
-#include "sidecar/sandbox/stream_offsets.hpp"
 
 #include <chrono>
 #include <map>

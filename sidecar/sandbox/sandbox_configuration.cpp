@@ -2,7 +2,7 @@
 
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/engine/self_check.hpp"
-#include "sidecar/restore/erlang_text.hpp"
+#include "sidecar/rabbitmq/erlang_text.hpp"
 
 #include <algorithm>
 #include <array>

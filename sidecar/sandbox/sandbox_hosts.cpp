@@ -1,7 +1,7 @@
 #include "sidecar/sandbox/sandbox_hosts.hpp"
 
 #include "sidecar/base/process_identity.hpp"
-#include "sidecar/restore/erlang_text.hpp"
+#include "sidecar/rabbitmq/erlang_text.hpp"
 
 #include <algorithm>
 #include <map>

@@ -2,7 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/random_uuid.hpp"
-#include "sidecar/transfer/compressed_batches.hpp"
+#include "sidecar/rabbitmq/compressed_batches.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -25,7 +25,7 @@ target_link_libraries(capture_test_support
 optimize(capture_test_support)
 add_dependencies(capture_test_support capture_mutator)
 
-foreach(name IN ITEMS earlier_files file_rules live_copy live_copy_errors live_copy_events raft_log)
+foreach(name IN ITEMS earlier_files live_copy live_copy_errors live_copy_events raft_log)
     add_hot_backup_test(capture.${name}
         LABEL unit
         SOURCES ${name}_test.cpp

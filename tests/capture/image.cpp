@@ -1,7 +1,7 @@
 #include "tests/capture/image.hpp"
 
 #include "sidecar/base/checksum.hpp"
-#include "sidecar/capture/file_rules.hpp"
+#include "sidecar/rabbitmq/file_rules.hpp"
 
 #include <sys/stat.h>
 

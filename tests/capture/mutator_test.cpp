@@ -6,7 +6,7 @@
 #include "tests/capture/user_namespace.hpp"
 #include "tests/repository/sample.hpp"
 
-#include "sidecar/capture/file_rules.hpp"
+#include "sidecar/rabbitmq/file_rules.hpp"
 #include "sidecar/repository/backup_writer.hpp"
 #include "sidecar/repository/file_reader.hpp"
 

@@ -1,5 +1,5 @@
-// Where the entries of a Raft write-ahead log end: sidecar/capture/raft_log.hpp.
-#include "sidecar/capture/raft_log.hpp"
+// Where the entries of a Raft write-ahead log end: sidecar/rabbitmq/raft_log.hpp.
+#include "sidecar/rabbitmq/raft_log.hpp"
 
 #include "tests/capture/live_copy_fixture.hpp"
 #include "tests/capture/raft_entries.hpp"

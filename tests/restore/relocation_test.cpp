@@ -2,7 +2,7 @@
 #include "sidecar/restore/relocation.hpp"
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/restore/erlang_text.hpp"
+#include "sidecar/rabbitmq/erlang_text.hpp"
 
 #include <catch2/catch.hpp>
 

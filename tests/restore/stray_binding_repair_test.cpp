@@ -1,7 +1,7 @@
 // Bindings whose exchange is gone are found in whatever file Mnesia has what happened to them, and
 // deleted at the end of its log.
 #include "sidecar/restore/stray_binding_repair.hpp"
-#include "sidecar/restore/mnesia_log.hpp"
+#include "sidecar/rabbitmq/mnesia_log.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>

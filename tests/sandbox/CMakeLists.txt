@@ -10,7 +10,6 @@ add_hot_backup_test(sandbox.parts
         queue_differences_test.cpp
         sandbox_configuration_test.cpp
         scratch_directory_test.cpp
-        stream_offsets_test.cpp
     LIBRARIES hot_backup_sandbox restore_test_support snapshot_builder)
 add_hot_backup_test(sandbox.drill
     LABEL integration

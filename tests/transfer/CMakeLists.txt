@@ -7,7 +7,6 @@ set_target_properties(transfer_support PROPERTIES UNITY_BUILD OFF)
 add_hot_backup_test(transfer.parts
     LABEL unit
     SOURCES
-        compressed_batches_test.cpp
         definition_difference_test.cpp
         journal_test.cpp
         message_choice_test.cpp

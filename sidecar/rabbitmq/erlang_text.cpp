@@ -1,4 +1,4 @@
-#include "sidecar/restore/erlang_text.hpp"
+#include "sidecar/rabbitmq/erlang_text.hpp"
 
 #include "sidecar/base/error.hpp"
 

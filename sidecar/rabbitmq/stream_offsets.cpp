@@ -1,6 +1,6 @@
-#include "sidecar/sandbox/stream_offsets.hpp"
+#include "sidecar/rabbitmq/stream_offsets.hpp"
 
-#include "sidecar/restore/stream_files.hpp"
+#include "sidecar/rabbitmq/stream_files.hpp"
 
 #include <array>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "sidecar/transfer/compressed_batches.hpp"
+#include "sidecar/rabbitmq/compressed_batches.hpp"
 
 #include <algorithm>
 #include <filesystem>

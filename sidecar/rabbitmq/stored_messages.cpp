@@ -1,4 +1,4 @@
-#include "sidecar/restore/stored_messages.hpp"
+#include "sidecar/rabbitmq/stored_messages.hpp"
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/error.hpp"

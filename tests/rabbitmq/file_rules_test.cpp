@@ -1,5 +1,5 @@
-// The table of sidecar/capture/file_rules.cpp.
-#include "sidecar/capture/file_rules.hpp"
+// The table of sidecar/rabbitmq/file_rules.cpp.
+#include "sidecar/rabbitmq/file_rules.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "sidecar/capture/raft_log.hpp"
+#include "sidecar/rabbitmq/raft_log.hpp"
 
 #include <algorithm>
 

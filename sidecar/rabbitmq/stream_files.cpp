@@ -1,4 +1,4 @@
-#include "sidecar/restore/stream_files.hpp"
+#include "sidecar/rabbitmq/stream_files.hpp"
 
 #include <algorithm>
 

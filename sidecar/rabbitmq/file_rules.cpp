@@ -1,4 +1,4 @@
-#include "sidecar/capture/file_rules.hpp"
+#include "sidecar/rabbitmq/file_rules.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "sidecar/sandbox/stream_offsets.hpp"
+#include "sidecar/rabbitmq/stream_offsets.hpp"
 
 #include "tests/harness/big_endian.hpp"
 #include "tests/harness/temp_dir.hpp"

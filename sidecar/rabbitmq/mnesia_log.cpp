@@ -1,4 +1,4 @@
-#include "sidecar/restore/mnesia_log.hpp"
+#include "sidecar/rabbitmq/mnesia_log.hpp"
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/error.hpp"
