@@ -24,7 +24,7 @@
 // cut keeps (at most `memory_budget`), and some 900 bytes for each file.
 #pragma once
 
-#include "sidecar/repository/manifest.hpp"
+#include "sidecar/repository/format/manifest.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -3,7 +3,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/framed_output.hpp"
 #include "sidecar/cli/output_file.hpp"
-#include "sidecar/repository/archive.hpp"
+#include "sidecar/repository/copy/archive.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <unistd.h>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "sidecar/cli/node_access.hpp"
-#include "sidecar/repository/codec.hpp"
-#include "sidecar/repository/retention.hpp"
+#include "sidecar/repository/format/codec.hpp"
+#include "sidecar/repository/maintenance/retention.hpp"
 #include "sidecar/transfer/message_choice.hpp"
 
 #include <chrono>

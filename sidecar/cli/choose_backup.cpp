@@ -1,8 +1,8 @@
 #include "sidecar/cli/choose_backup.hpp"
 
 #include "sidecar/cli/moment.hpp"
-#include "sidecar/repository/cluster_parts.hpp"
-#include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/cluster_parts.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>

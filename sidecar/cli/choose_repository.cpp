@@ -7,7 +7,7 @@
 #include "sidecar/cli/node_access.hpp"
 #include "sidecar/cli/store_environment.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <arpa/inet.h>
 #include <unistd.h>

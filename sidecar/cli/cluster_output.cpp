@@ -1,7 +1,7 @@
 #include "sidecar/cli/cluster_output.hpp"
 
 #include "sidecar/cli/output.hpp"
-#include "sidecar/repository/summary_fields.hpp"
+#include "sidecar/repository/format/summary_fields.hpp"
 
 namespace hot_backup {
 namespace {

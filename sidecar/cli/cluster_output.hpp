@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/base/json.hpp"
-#include "sidecar/repository/cluster_manifest.hpp"
+#include "sidecar/repository/format/cluster_manifest.hpp"
 
 #include <string>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/cli/output.hpp"
-#include "sidecar/repository/cluster_parts.hpp"
+#include "sidecar/repository/maintenance/cluster_parts.hpp"
 
 #include <vector>
 

@@ -1,6 +1,6 @@
 #include "sidecar/cli/configured_repository.hpp"
 
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <fcntl.h>
 #include <glob.h>

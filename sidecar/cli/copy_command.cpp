@@ -1,4 +1,4 @@
-#include "sidecar/repository/copy.hpp"
+#include "sidecar/repository/copy/copy.hpp"
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"

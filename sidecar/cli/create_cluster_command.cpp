@@ -6,7 +6,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/summary_output.hpp"
 #include "sidecar/engine/fields.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>

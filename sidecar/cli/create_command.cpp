@@ -8,7 +8,7 @@
 #include "sidecar/cli/node_access.hpp"
 #include "sidecar/cli/ordered_backup.hpp"
 #include "sidecar/engine/backup.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <memory>

@@ -4,7 +4,7 @@
 #include "sidecar/cli/choose_repository.hpp"
 #include "sidecar/cli/created_backup.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/sandbox/revived_node.hpp"
 #include "sidecar/storage/untouched.hpp"
 

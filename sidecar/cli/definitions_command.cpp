@@ -2,8 +2,8 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output_file.hpp"
 #include "sidecar/definitions/definitions.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
 
 #include <iostream>
 

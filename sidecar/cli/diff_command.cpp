@@ -3,8 +3,8 @@
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/show_list.hpp"
 #include "sidecar/cli/show_queues.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/sandbox/definition_differences.hpp"
 
 #include <algorithm>

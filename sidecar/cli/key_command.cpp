@@ -3,7 +3,7 @@
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/encryption/key_text.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <sys/stat.h>

@@ -5,7 +5,7 @@
 #include "sidecar/cli/list_stamp.hpp"
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/summary_output.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/parallel.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -7,7 +7,7 @@
 #include "sidecar/cli/configured_repository.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/engine/port_program.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>

@@ -3,11 +3,11 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/writer_lock.hpp"
-#include "sidecar/repository/cluster_parts.hpp"
+#include "sidecar/repository/maintenance/cluster_parts.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
+#include "sidecar/repository/maintenance/retention.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/open.hpp"
-#include "sidecar/repository/removal.hpp"
-#include "sidecar/repository/retention.hpp"
 
 #include <array>
 #include <cstdlib>

@@ -4,11 +4,11 @@
 #include "sidecar/cli/list_part.hpp"
 #include "sidecar/cli/show_queues.hpp"
 #include "sidecar/engine/named_files.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/engine/stored_statistics.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
 #include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
 
 #include <array>
 #include <functional>

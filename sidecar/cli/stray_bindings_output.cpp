@@ -1,7 +1,7 @@
 #include "sidecar/cli/stray_bindings_output.hpp"
 
 #include "sidecar/definitions/stray_bindings.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
 
 namespace hot_backup {
 

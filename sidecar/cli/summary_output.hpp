@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/base/json.hpp"
-#include "sidecar/repository/manifest.hpp"
+#include "sidecar/repository/format/manifest.hpp"
 
 #include <string>
 

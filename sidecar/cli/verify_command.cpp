@@ -4,9 +4,9 @@
 #include "sidecar/cli/marks_output.hpp"
 #include "sidecar/cli/verify_stored.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/engine/stored_statistics.hpp"
-#include "sidecar/repository/cluster_parts.hpp"
+#include "sidecar/repository/maintenance/cluster_parts.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
 
 #include <functional>
 #include <optional>

@@ -1,7 +1,7 @@
 #include "sidecar/cli/verify_stored.hpp"
 
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/repository/encryption/stored_check.hpp"
+#include "sidecar/repository/maintenance/stored_check.hpp"
 #include "sidecar/repository/open.hpp"
 
 namespace hot_backup {

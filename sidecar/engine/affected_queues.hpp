@@ -3,7 +3,7 @@
 
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/engine/fields.hpp"
-#include "sidecar/repository/cluster_manifest.hpp"
+#include "sidecar/repository/format/cluster_manifest.hpp"
 
 #include <string>
 #include <vector>

@@ -11,9 +11,9 @@
 #include "sidecar/engine/own_repository.hpp"
 #include "sidecar/engine/part.hpp"
 #include "sidecar/engine/self_check.hpp"
-#include "sidecar/repository/backup_writer.hpp"
-#include "sidecar/repository/healing.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/healing.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 
 #include <chrono>
 #include <future>

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "sidecar/engine/broker.hpp"
-#include "sidecar/repository/manifest.hpp"
+#include "sidecar/repository/format/manifest.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <chrono>

@@ -7,8 +7,8 @@
 
 #include "erlang_port/connection.hpp"
 #include "sidecar/definitions/queue_statistics.hpp"
-#include "sidecar/repository/codec.hpp"
-#include "sidecar/repository/manifest.hpp"
+#include "sidecar/repository/format/codec.hpp"
+#include "sidecar/repository/format/manifest.hpp"
 
 #include <chrono>
 #include <cstdint>

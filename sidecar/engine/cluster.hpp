@@ -4,7 +4,7 @@
 
 #include "sidecar/engine/broker.hpp"
 #include "sidecar/engine/fields.hpp"
-#include "sidecar/repository/cluster_manifest.hpp"
+#include "sidecar/repository/format/cluster_manifest.hpp"
 
 namespace hot_backup {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/engine/broker.hpp"
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 
 #include <string>
 #include <vector>

@@ -1,7 +1,7 @@
 #include "sidecar/engine/foundation.hpp"
 
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/repository_sweep.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/repository_sweep.hpp"
 
 #include <algorithm>
 #include <unordered_map>

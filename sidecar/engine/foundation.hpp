@@ -4,9 +4,9 @@
 
 #include "sidecar/capture/live_copy.hpp"
 #include "sidecar/engine/broker.hpp"
-#include "sidecar/repository/earlier_backup.hpp"
-#include "sidecar/repository/healing.hpp"
-#include "sidecar/repository/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/healing.hpp"
+#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/write/earlier_backup.hpp"
 
 #include <future>
 #include <memory>

@@ -1,7 +1,7 @@
 #include "sidecar/engine/node_files.hpp"
 
 #include "sidecar/base/process_identity.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <sys/stat.h>
 

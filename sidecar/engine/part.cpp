@@ -2,7 +2,7 @@
 
 #include "sidecar/engine/affected_queues.hpp"
 #include "sidecar/engine/cluster.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
 
 #include <unistd.h>
 

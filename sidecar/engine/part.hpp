@@ -9,8 +9,8 @@
 #include "sidecar/engine/broker.hpp"
 #include "sidecar/engine/fields.hpp"
 #include "sidecar/engine/image.hpp"
-#include "sidecar/repository/backup_writer.hpp"
-#include "sidecar/repository/cluster_manifest.hpp"
+#include "sidecar/repository/format/cluster_manifest.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 
 #include <string>
 

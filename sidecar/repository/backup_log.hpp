@@ -5,7 +5,7 @@
 // the repository wherever it is taken.
 #pragma once
 
-#include "sidecar/repository/log_event.hpp"
+#include "sidecar/repository/format/log_event.hpp"
 
 #include <string>
 #include <string_view>

@@ -1,6 +1,6 @@
 #include "sidecar/repository/file_reader.hpp"
 
-#include "sidecar/repository/codec.hpp"
+#include "sidecar/repository/format/codec.hpp"
 
 namespace hot_backup {
 

@@ -2,7 +2,7 @@
 
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <algorithm>
 #include <thread>

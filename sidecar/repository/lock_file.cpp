@@ -1,7 +1,7 @@
 #include "sidecar/repository/lock_file.hpp"
 
 #include "sidecar/base/json_fields.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 namespace hot_backup {
 namespace {

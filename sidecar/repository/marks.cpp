@@ -2,7 +2,7 @@
 
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/backup_log.hpp"
-#include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/format/identifier.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -1,7 +1,7 @@
 #include "sidecar/repository/object_lock.hpp"
 
 #include "sidecar/base/parallel.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <set>
 

@@ -1,6 +1,6 @@
 #include "sidecar/repository/open.hpp"
 
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
 

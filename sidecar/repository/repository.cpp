@@ -4,8 +4,8 @@
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/encryption/encrypted_file_system.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <algorithm>
 #include <thread>

@@ -23,11 +23,11 @@
 #pragma once
 
 #include "sidecar/base/random_uuid.hpp"
-#include "sidecar/repository/cluster_manifest.hpp"
 #include "sidecar/repository/encryption/master_keys.hpp"
+#include "sidecar/repository/format/cluster_manifest.hpp"
+#include "sidecar/repository/format/manifest.hpp"
+#include "sidecar/repository/format/pack.hpp"
 #include "sidecar/repository/lock.hpp"
-#include "sidecar/repository/manifest.hpp"
-#include "sidecar/repository/pack.hpp"
 
 namespace hot_backup {
 

@@ -1,7 +1,7 @@
 // Cluster backups in a repository: their manifests, their parts, and parts in doubt.
 #include "sidecar/base/parallel.hpp"
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/repository.hpp"
 

@@ -1,6 +1,6 @@
 #include "sidecar/restore/target.hpp"
 
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/restore/running_node.hpp"
 
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 #include "sidecar/sandbox/restore_drill.hpp"
 
 #include "sidecar/engine/broker_snapshot.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/engine/stored_statistics.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/sandbox/queue_startup.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
 

@@ -11,7 +11,7 @@
 
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/base/claimed_port.hpp"
-#include "sidecar/repository/whole_backup.hpp"
+#include "sidecar/repository/maintenance/whole_backup.hpp"
 #include "sidecar/restore/restore.hpp"
 #include "sidecar/sandbox/sandbox_configuration.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"

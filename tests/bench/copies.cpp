@@ -1,6 +1,6 @@
 // Measures `copy` into another repository beside `cp -a` of the same repository and a sync, in
 // turns, on one disk; and the copy of the next backup, of which one file in a hundred has changed.
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
 #include "tests/harness/cli.hpp"

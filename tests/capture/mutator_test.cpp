@@ -7,8 +7,8 @@
 #include "tests/repository/sample.hpp"
 
 #include "sidecar/rabbitmq/file_rules.hpp"
-#include "sidecar/repository/backup_writer.hpp"
 #include "sidecar/repository/file_reader.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 
 #include <catch2/catch.hpp>
 

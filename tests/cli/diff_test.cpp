@@ -1,7 +1,7 @@
 // What came and went between two backups. They are made by hand.
-#include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/engine/stored_statistics.hpp"
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 #include "tests/harness/cli.hpp"

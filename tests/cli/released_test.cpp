@@ -6,8 +6,8 @@
 // deleted, and, in `archived`, the last one as an archive was unpacked.
 // format-3: copies of them with more than one history. format-4: copies of those, encrypted; the
 // first one with another master key than the others.
-#include "sidecar/repository/backup_writer.hpp"
-#include "sidecar/repository/verify.hpp"
+#include "sidecar/repository/maintenance/verify.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"

@@ -1,7 +1,7 @@
 #include "tests/cli/samples.hpp"
 
-#include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/engine/stored_statistics.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 #include "tests/repository/cluster_sample.hpp"
 

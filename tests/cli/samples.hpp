@@ -1,7 +1,7 @@
 // Backups for the tests of the commands: small, of any node and time, that verify.
 #pragma once
 
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 
 #include <filesystem>
 #include <string>

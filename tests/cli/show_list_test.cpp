@@ -1,8 +1,8 @@
 // `show --list`: which part of a long list is printed, in which order, and what the lists hold.
 #include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/engine/stored_statistics.hpp"
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"

@@ -1,9 +1,9 @@
 // What `show` and `list` say of a backup with messages. The backups are made by hand: what a real
 // node says of its queues is tested in tests/integration.
 #include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/engine/stored_statistics.hpp"
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"

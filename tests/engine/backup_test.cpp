@@ -1,14 +1,14 @@
 // The story of a backup with a fault at every place where one can strike: of the file system, of
 // the plugin, of the operator.
 #include "sidecar/engine/backup.hpp"
-#include "sidecar/repository/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/repository_sweep.hpp"
 
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/engine/foundation.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/maintenance/verify.hpp"
 #include "sidecar/repository/marks.hpp"
-#include "sidecar/repository/verify.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "sidecar/storage/node_file.hpp"
 #include "tests/engine/plugin_double.hpp"
 #include "tests/harness/wait.hpp"

@@ -1,6 +1,6 @@
 // The proof: backups of one broker under load, each built upon the one before, booted and compared
 // with what the clients know.
-#include "sidecar/repository/needed_extents.hpp"
+#include "sidecar/repository/format/needed_extents.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "tests/exactness/examination.hpp"
 #include "tests/harness/cli.hpp"

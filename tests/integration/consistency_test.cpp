@@ -2,7 +2,7 @@
 // taken. Where the metadata is in Khepri, integration.metadata_store tests it.
 #include "erlang_port/external_term.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/integration/service_watch.hpp"
 #include "tests/integration/support.hpp"

@@ -1,8 +1,8 @@
 // A backup with very many queues costs the broker no more than the page that is looked at.
 #include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/engine/stored_snapshot.hpp"
-#include "sidecar/engine/stored_statistics.hpp"
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 #include "tests/management/support.hpp"
 

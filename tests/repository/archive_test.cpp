@@ -1,9 +1,9 @@
 // An archive: exact, whole or not at all, and a repository once it is unpacked.
-#include "sidecar/repository/archive.hpp"
-#include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/copy/archive.hpp"
+#include "sidecar/repository/copy/tar.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/marks.hpp"
-#include "sidecar/repository/removal.hpp"
-#include "sidecar/repository/tar.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"

@@ -1,7 +1,7 @@
 // Digests, times, IDs and sealed text.
 #include "sidecar/base/checksum.hpp"
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/sealed_text.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/sealed_text.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
 

@@ -1,5 +1,5 @@
 // The strict reader of cluster manifests, and the manifests of parts.
-#include "sidecar/repository/cluster_manifest.hpp"
+#include "sidecar/repository/format/cluster_manifest.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/json_fields.hpp"
 #include "tests/repository/cluster_sample.hpp"

@@ -1,7 +1,7 @@
 // Cluster backups for tests: the sample backup as the part of each of a few nodes.
 #pragma once
 
-#include "sidecar/repository/cluster_manifest.hpp"
+#include "sidecar/repository/format/cluster_manifest.hpp"
 #include "tests/repository/sample.hpp"
 
 #include <optional>

@@ -1,7 +1,7 @@
 // Cluster backups in a repository: published, listed, in doubt, deleted.
-#include "sidecar/repository/archive.hpp"
+#include "sidecar/repository/copy/archive.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/marks.hpp"
-#include "sidecar/repository/removal.hpp"
 #include "tests/repository/cluster_sample.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"

@@ -1,5 +1,5 @@
 // Compressed extents: what comes back is what was stored, or it is called damaged.
-#include "sidecar/repository/codec.hpp"
+#include "sidecar/repository/format/codec.hpp"
 
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/old_manifest.hpp"

@@ -1,11 +1,11 @@
 // Copies of backups in another repository: whole or not there, and as good as what they come from,
 // whatever is deleted on either side.
-#include "sidecar/repository/copy.hpp"
-#include "sidecar/repository/archive.hpp"
+#include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/backup_log.hpp"
-#include "sidecar/repository/identifier.hpp"
+#include "sidecar/repository/copy/archive.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/marks.hpp"
-#include "sidecar/repository/removal.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/changing_node.hpp"

@@ -1,7 +1,7 @@
 // Corrupt on purpose: whatever byte of a repository changes, verify names the file that it belongs
 // to, and nothing else.
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/removal.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
 

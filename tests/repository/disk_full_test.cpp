@@ -1,8 +1,8 @@
 // A disk that is really full: a small tmpfs in a mount namespace of its own, at every size from too
 // small for anything to large enough.
-#include "sidecar/repository/copy.hpp"
+#include "sidecar/repository/copy/copy.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/marks.hpp"
-#include "sidecar/repository/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/sample.hpp"

@@ -1,5 +1,5 @@
 // What an earlier backup of the node has of a streamed file is not stored again.
-#include "sidecar/repository/removal.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/repository/upon_newest.hpp"

@@ -1,10 +1,10 @@
 // Encrypted repositories: who gets in and who does not, what can be read of them without a key, and
 // that no accident locks everybody out.
-#include "sidecar/repository/archive.hpp"
-#include "sidecar/repository/copy.hpp"
+#include "sidecar/repository/copy/archive.hpp"
+#include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/encryption/sealed_block.hpp"
-#include "sidecar/repository/encryption/stored_check.hpp"
+#include "sidecar/repository/maintenance/stored_check.hpp"
 #include "sidecar/repository/marks.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"

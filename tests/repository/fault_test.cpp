@@ -1,7 +1,7 @@
 // Fails every call to the file system, one after the other: each ends in one clear Error, no backup
 // is listed that does not verify, the others stay whole, and the next run works and clears up.
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/removal.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"

@@ -1,7 +1,7 @@
 // Parts of one cluster backup that are written into one repository at once.
 #include "sidecar/base/json.hpp"
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/repository_sweep.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/repository_sweep.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/cluster_sample.hpp"

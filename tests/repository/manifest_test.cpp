@@ -1,5 +1,5 @@
 // The strict reader of manifests: what the format allows, and nothing else.
-#include "sidecar/repository/manifest.hpp"
+#include "sidecar/repository/format/manifest.hpp"
 #include "sidecar/base/json.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/old_manifest.hpp"

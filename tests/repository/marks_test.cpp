@@ -1,7 +1,7 @@
 // Marks: to the byte, damaged, and beside a deletion.
 #include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/backup_log.hpp"
-#include "sidecar/repository/removal.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"

@@ -1,6 +1,6 @@
 // Memory does not grow with what is stored. Resident memory is measured, so this is a test of its
 // own, and says nothing under AddressSanitizer, which keeps freed memory.
-#include "sidecar/repository/archive.hpp"
+#include "sidecar/repository/copy/archive.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/old_manifest.hpp"
 #include "tests/repository/sample.hpp"

@@ -1,7 +1,7 @@
 // Writes manifests as the first releases did: version 1, of a part 2, with a line for each file.
 #pragma once
 
-#include "sidecar/repository/manifest.hpp"
+#include "sidecar/repository/format/manifest.hpp"
 
 namespace repository_test {
 

@@ -1,7 +1,7 @@
 // Cuts the power before every call to the file system: a backup that was published is still there
 // and whole, one that was not is not listed or is whole, and the next run works.
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/marks.hpp"
-#include "sidecar/repository/removal.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"

@@ -1,6 +1,6 @@
 // Opening, creating, listing, naming, sweeping and deleting.
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/removal.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/memory_file_system.hpp"

@@ -1,5 +1,5 @@
 // What `prune` keeps, as tables: when the backups were made, the rules, and what is left.
-#include "sidecar/repository/retention.hpp"
+#include "sidecar/repository/maintenance/retention.hpp"
 #include "tests/harness/time_zone.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,9 +1,9 @@
 // What the tests of the repository store: the same small backup again and again.
 #pragma once
 
-#include "sidecar/repository/backup_writer.hpp"
 #include "sidecar/repository/file_reader.hpp"
-#include "sidecar/repository/verify.hpp"
+#include "sidecar/repository/maintenance/verify.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 
 #include <map>
 #include <string>

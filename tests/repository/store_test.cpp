@@ -1,7 +1,7 @@
 // store() and add_entry(): a file's parts are stored in any order, by several threads, and some of
 // them in vain.
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/removal.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"

@@ -1,7 +1,7 @@
 // Builds a backup upon the one before it, without the engine's reasons not to.
 #pragma once
 
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 
 namespace repository_test {
 

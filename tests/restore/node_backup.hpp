@@ -1,7 +1,7 @@
 // A backup of a node that never was: files as a test wants them, in a repository of the test's own.
 #pragma once
 
-#include "sidecar/repository/backup_writer.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "sidecar/restore/restore.hpp"
 #include "tests/harness/temp_dir.hpp"
 

@@ -1,8 +1,8 @@
 #include "tests/sandbox/named_cluster.hpp"
 
-#include "sidecar/repository/cluster_manifest.hpp"
-#include "sidecar/repository/identifier.hpp"
-#include "sidecar/repository/repository_sweep.hpp"
+#include "sidecar/repository/format/cluster_manifest.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/repository_sweep.hpp"
 #include "sidecar/sandbox/sandbox_hosts.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/wait.hpp"

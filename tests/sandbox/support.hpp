@@ -2,8 +2,8 @@
 // backups that were tampered with.
 #pragma once
 
-#include "sidecar/repository/backup_writer.hpp"
 #include "sidecar/repository/repository.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/broker.hpp"
 #include "tests/harness/cli.hpp"

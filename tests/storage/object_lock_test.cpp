@@ -1,7 +1,7 @@
 // Object lock: whatever a locked backup needs is locked at least as long.
 #include "sidecar/repository/object_lock.hpp"
-#include "sidecar/repository/copy.hpp"
-#include "sidecar/repository/removal.hpp"
+#include "sidecar/repository/copy/copy.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "tests/repository/changing_node.hpp"
 #include "tests/repository/cluster_sample.hpp"

@@ -2,7 +2,7 @@
 
 #include "sidecar/repository/encryption/encrypted_file.hpp"
 #include "sidecar/repository/encryption/rewritten_file.hpp"
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <algorithm>
 

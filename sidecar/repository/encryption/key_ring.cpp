@@ -2,8 +2,8 @@
 
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/encryption/key_wrapping.hpp"
-#include "sidecar/repository/names.hpp"
-#include "sidecar/repository/sealed_text.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/format/sealed_text.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #include "sidecar/repository/encryption/rewritten_file.hpp"
 
-#include "sidecar/repository/names.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <algorithm>
 

@@ -1,0 +1,417 @@
+#include "sidecar/repository/copy/copy.hpp"
+
+#include "sidecar/repository/copy/copy_packs.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/object_lock.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::uint64_t sealed_buffer_size = std::uint64_t{1} << 20;
+constexpr std::string_view copied_marks[] = {".protected", ".log"};
+
+struct Sealed {
+    std::uint64_t size = 0;
+    std::string seal;
+    bool operator==(const Sealed&) const = default;
+};
+
+// By which two sealed texts are known to be the same. Nothing where there is none.
+std::optional<Sealed> sealed_at(const Repository& repository, const Path& path) {
+    const auto status = repository.file_system().status(path);
+    if (!status) {
+        return std::nullopt;
+    }
+    Sealed sealed{status->size, std::string(seal_size, '\0')};
+    const auto file = repository.file_system().open(path);
+    sealed.seal.resize(file->read_at(
+        status->size - std::min(status->size, std::uint64_t{seal_size}), sealed.seal));
+    return sealed;
+}
+
+// What fails here is the source's: it is read, and nothing else is done.
+template <class Read>
+auto from_source(Read&& read) {
+    try {
+        return read();
+    } catch (const Error& error) {
+        const bool gone = error.code() == ErrorCode::not_found;
+        throw NotCopied(gone || is_damage(error) ? ErrorCode::damaged : ErrorCode::failed,
+                        error.what(), error.hint());
+    }
+}
+
+NotCopied taken(const std::string& id, const Repository& target) {
+    return {ErrorCode::failed, "another backup " + id + " is in " + target.directory().string(),
+            "Copy each repository to a directory of its own."};
+}
+
+void forget(std::vector<Piece>& pieces) {
+    for (Piece& piece : pieces) {
+        piece.done = false;
+    }
+}
+
+// Marks the pieces that another backup names, too. Returns whether that one names more of what is
+// not younger than the manifest with this ID.
+bool mark_named(ManifestReader& other, std::string_view id, PiecesByPack& packs) {
+    bool names_more = false;
+    PackName name;
+    std::vector<Piece>* pieces = nullptr;
+    read_extents(other, [&](const Extent& extent) {
+        if (!(extent.pack == name)) {
+            name = extent.pack;
+            const auto pack = packs.find(name);
+            pieces = pack == packs.end() ? nullptr : &pack->second;
+        }
+        if (pieces != nullptr) {
+            const auto piece = std::ranges::lower_bound(*pieces, extent.offset, {}, &Piece::offset);
+            if (piece != pieces->end() && piece->offset == extent.offset &&
+                piece->digest == extent.stored_digest()) {
+                piece->done = true;
+                return;
+            }
+        }
+        names_more = names_more || backup_of_pack(name.text()) <= id;
+    });
+    return names_more;
+}
+
+}  // namespace
+
+bool has_copy(const Repository& source, const Repository& target,
+              const std::string& backup_id) try {
+    if (!source.has_cluster(backup_id)) {
+        const auto there = sealed_at(target, target.manifest_path(backup_id));
+        return there && there == sealed_at(source, source.manifest_path(backup_id));
+    }
+    const auto there = sealed_at(target, target.cluster_path(backup_id));
+    if (!there || there != sealed_at(source, source.cluster_path(backup_id))) {
+        return false;
+    }
+    const auto parts = source.read_cluster(backup_id).parts;
+    return std::ranges::all_of(parts, [&](const ClusterPart& part) {
+        return target.has_part(part) || !source.has_part(part);
+    });
+} catch (const Error& error) {
+    if (!is_damage(error) && error.code() != ErrorCode::not_found) {
+        throw;
+    }
+    return false;  // whoever copies it is told why
+}
+
+BackupCopy::BackupCopy(const Repository& source, const Repository& target, const Lock& lock,
+                       CopyCallbacks callbacks)
+    : source_(source), target_(target), lock_(lock), callbacks_(std::move(callbacks)) {
+    for (const std::string& id : target_.list_manifests()) {
+        known_[target_.node_of(id)].insert(id);
+    }
+    for (const std::string& pack :
+         list_by_suffix(target_.file_system(), target_.packs(), temporary_suffix)) {
+        lock_.throw_unless_held();
+        target_.file_system().remove(target_.packs() / (pack + std::string(temporary_suffix)));
+    }
+}
+
+std::uint64_t BackupCopy::add(const std::string& backup_id) {
+    try {
+        std::optional<std::string> cluster;
+        if (source_.has_cluster(backup_id)) {
+            cluster = from_source(
+                [&] { return read_whole(source_.file_system(), source_.cluster_path(backup_id)); });
+        }
+        const auto manifests =
+            cluster ? choose_parts(backup_id, *cluster) : choose_manifest(backup_id);
+        std::uint64_t bytes = 0;
+        std::map<std::string, std::string> nodes;
+        for (const std::string& id : manifests) {
+            auto manifest = from_source([&] { return source_.read_manifest(id); });
+            nodes[id] = manifest.summary().node;
+            bytes += copy_manifest(id, manifest);
+        }
+        publish(backup_id, nodes, cluster);
+        return bytes;
+    } catch (const NotCopied& error) {
+        // A deletion removes the manifest before it gives back what the backup needed.
+        if (error.code() == ErrorCode::damaged && !source_.has_backup(backup_id)) {
+            throw NotCopied(ErrorCode::not_found,
+                            "backup " + backup_id + " was deleted while it was copied");
+        }
+        throw;
+    } catch (const SystemError& error) {
+        if (error.no_space()) {
+            give_up();
+        }
+        throw;
+    }
+}
+
+// A disk that is full is of no use to anybody: what is half there goes, as far as it can.
+void BackupCopy::give_up() const noexcept {
+    try {
+        sweep(target_, lock_);
+    } catch (const std::exception&) {
+        // The next writer does it.
+    }
+}
+
+std::vector<std::string> BackupCopy::choose_manifest(const std::string& manifest_id) const {
+    if (target_.has_backup(manifest_id)) {
+        from_source([&] { return source_.read_manifest(manifest_id); });
+        throw taken(manifest_id, target_);
+    }
+    return {manifest_id};
+}
+
+// Those that the source has and the target lacks.
+std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
+                                                  const std::string& text) const {
+    const auto cluster = from_source(
+        [&] { return parse_cluster_manifest(text, cluster_id, source_.cluster_path(cluster_id)); });
+    if (target_.has_backup(cluster_id) &&
+        sealed_at(target_, target_.cluster_path(cluster_id)) !=
+            sealed_at(source_, source_.cluster_path(cluster_id))) {
+        throw taken(cluster_id, target_);
+    }
+    std::vector<std::string> manifests;
+    for (const ClusterPart& part : cluster.parts) {
+        if (!source_.has_part(part)) {
+            if (part.repository == source_.id()) {
+                throw NotCopied(ErrorCode::damaged,
+                                "the part of " + part.node + " in cluster backup " + cluster_id +
+                                    " is missing, or not the one that was made");
+            }
+        } else if (!target_.has_part(part)) {
+            manifests.push_back(choose_manifest(part.backup).front());
+        }
+    }
+    std::ranges::sort(manifests);
+    return manifests;
+}
+
+std::uint64_t BackupCopy::copy_manifest(const std::string& manifest_id, ManifestReader& manifest) {
+    const auto bytes = copy_packs(manifest_id, manifest);
+    if (!manifest.lists().empty()) {
+        target_.raise_version(lock_);
+    }
+    stage(manifest_id, manifest);
+    return bytes;
+}
+
+std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestReader& manifest) {
+    PiecesByPack packs;
+    // Those that it made are in its summary, and are there even where it needs nothing of them.
+    for (const PackSize& pack : manifest.summary().packs) {
+        if (from_source([&] { return source_.open_pack(pack.name).size(); }) != pack.bytes) {
+            throw NotCopied(ErrorCode::damaged, source_.pack_path(pack.name).string() +
+                                                    " is damaged: it has another length");
+        }
+        packs.try_emplace(pack.name);
+    }
+    from_source([&] { add_pieces(manifest, packs); });
+    if (!mark_what_is_there(manifest_id, manifest.summary().node, packs)) {
+        target_.raise_version(lock_, newest_repository_version);
+    }
+
+    std::uint64_t total = 0;
+    for (const auto& [name, pieces] : packs) {
+        for (const Piece& piece : pieces) {
+            total += piece.done ? 0 : piece.size;
+        }
+    }
+    require_room(total);
+    std::uint64_t done = 0;
+    const auto advance = [&](std::uint64_t bytes) {
+        done += bytes;
+        if (callbacks_.interrupt) {
+            callbacks_.interrupt();
+        }
+        if (callbacks_.progress) {
+            callbacks_.progress(done, total);
+        }
+    };
+    for (const auto& [name, pieces] : packs) {
+        const bool is_there = target_.file_system().status(target_.pack_path(name)).has_value();
+        if (is_there && !pieces.empty() && std::ranges::all_of(pieces, &Piece::done)) {
+            continue;
+        }
+        lock_.throw_unless_held();
+        try {
+            copy_pack(source_, target_, name, pieces, advance);
+        } catch (const DamagedPack& error) {
+            const auto file = file_at(manifest_id, name, error.offset());
+            throw NotCopied(ErrorCode::damaged,
+                            error.what() + (file.empty() ? "" : "; " + file + " needs it"));
+        }
+    }
+    target_.file_system().sync_directory(target_.packs());
+    return total;
+}
+
+// Returns whether the backups of the node still have one history: all of them between the one that
+// made an extent and one that names it name it, too. Backups that were built upon each other are
+// like that, whichever of them are copied. It is another history when the node has made backups in
+// both repositories, or after one was deleted here that had been copied.
+bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::string& node,
+                                    PiecesByPack& packs) const {
+    const auto known = known_.find(node);
+    if (known == known_.end()) {
+        return true;
+    }
+    bool one_history = true;
+    const auto& ids = known->second;
+    const auto after = ids.upper_bound(manifest_id);
+    // One that cannot be read is of no use, and in nobody's way: nothing is removed beside it.
+    const auto mark = [&](const std::string& id) -> std::optional<bool> {
+        try {
+            auto manifest = target_.read_manifest(id);
+            return mark_named(manifest, manifest_id, packs);
+        } catch (const Error& error) {
+            if (!is_damage(error)) {
+                throw;
+            }
+            for (auto& [name, pieces] : packs) {
+                forget(pieces);
+            }
+            return std::nullopt;
+        }
+    };
+    for (auto before = after; before != ids.begin();) {
+        --before;
+        if (!mark(*before)) {
+            continue;
+        }
+        for (const auto& [name, pieces] : packs) {
+            if (backup_of_pack(name) <= *before && !std::ranges::all_of(pieces, &Piece::done)) {
+                one_history = false;
+            }
+        }
+        break;
+    }
+    for (auto next = after; next != ids.end(); ++next) {
+        if (const auto names_more = mark(*next)) {
+            one_history = one_history && !*names_more;
+            break;
+        }
+    }
+    for (auto& [name, pieces] : packs) {
+        if (!target_.file_system().status(target_.pack_path(name))) {
+            forget(pieces);  // somebody has removed it
+        }
+    }
+    return one_history;
+}
+
+void BackupCopy::require_room(std::uint64_t bytes) const {
+    const auto space = target_.file_system().space(target_.directory());
+    if (bytes > space.available) {
+        throw Error(ErrorCode::failed,
+                    "the copy needs " + megabytes(bytes) + " more in " +
+                        target_.directory().string() + ", and " + megabytes(space.available) +
+                        " are free there",
+                    "Free some space, such as with `prune` there.");
+    }
+}
+
+void BackupCopy::stage(const std::string& manifest_id, const ManifestReader& manifest) const {
+    auto& file_system = target_.file_system();
+    const Path path = target_.manifest_path(manifest_id) += temporary_suffix;
+    file_system.remove(path);
+    const auto file = file_system.create(path);
+    file_system.inherit_owner(path);
+    const auto from = from_source([&] { return source_.file_system().open(manifest.path()); });
+    const auto size = from->status().size;
+    Checksum checksum;
+    std::string buffer;
+    for (std::uint64_t done = 0; done < size; done += buffer.size()) {
+        buffer.resize(std::min(size - done, sealed_buffer_size));
+        if (from_source([&] { return from->read_at(done, buffer); }) != buffer.size()) {
+            break;
+        }
+        const auto sealed = size - std::min(size, std::uint64_t{seal_size});
+        checksum.update(std::string_view(buffer).substr(
+            0, std::min<std::uint64_t>(buffer.size(), sealed - std::min(sealed, done))));
+        file->append(buffer);
+    }
+    if (file->status().size != size || checksum.digest() != manifest.digest()) {
+        throw NotCopied(ErrorCode::damaged,
+                        manifest.path().string() + " is damaged: it changed while it was read");
+    }
+    file->sync();
+}
+
+// Before the backup is published: nobody may find it there without its protection.
+void BackupCopy::copy_marks(const std::string& backup_id) const {
+    auto& file_system = target_.file_system();
+    for (const std::string& name : list_marks(source_, backup_id)) {
+        const bool goes_along = std::ranges::any_of(
+            copied_marks, [&](std::string_view mark) { return name.ends_with(mark); });
+        const Path path = target_.marks() / name;
+        if (!goes_along || file_system.status(path)) {
+            continue;
+        }
+        std::string text;
+        try {
+            text = read_whole(source_.file_system(), source_.marks() / name);
+        } catch (const Error&) {
+            continue;  // removed meanwhile, or unreadable: the backup is worth having without it
+        }
+        file_system.make_directory(target_.marks());
+        file_system.inherit_owner(target_.marks());
+        file_system.sync_directory(target_.directory());
+        const MarksLock marks_lock(target_);
+        const Path temporary = Path(path) += temporary_suffix;
+        file_system.remove(temporary);
+        const auto file = file_system.create(temporary);
+        file_system.inherit_owner(temporary);
+        file->append(text);
+        file->sync();
+        file_system.rename(temporary, path);
+        file_system.sync_directory(target_.marks());
+    }
+}
+
+void BackupCopy::publish(const std::string& backup_id,
+                         const std::map<std::string, std::string>& nodes,
+                         const std::optional<std::string>& cluster) {
+    copy_marks(backup_id);
+    lock_.throw_unless_held();
+    for (const auto& [id, node] : nodes) {
+        auto& of_node = known_[node];
+        publish_manifest(target_, id, of_node.empty() ? "" : *of_node.rbegin(),
+                         [&] { lock_.throw_unless_held(); });
+        of_node.insert(id);
+    }
+    target_.file_system().sync_directory(target_.manifests());
+    if (cluster) {
+        target_.publish_cluster(lock_, backup_id, *cluster);
+    }
+}
+
+std::string BackupCopy::file_at(const std::string& manifest_id, const std::string& pack,
+                                std::uint64_t offset) const {
+    try {
+        auto manifest = source_.read_manifest(manifest_id);
+        while (const auto file = manifest.next_file()) {
+            for (const Extent& extent : file->extents) {
+                if (extent.pack == pack && (offset == 0 || extent.offset == offset)) {
+                    return file->path;
+                }
+            }
+        }
+    } catch (const Error&) {
+        // Then it is damaged in more than one place.
+    }
+    return {};
+}
+
+void BackupCopy::finish() {
+    sweep(target_, lock_);
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,84 @@
+// Copies backups from one repository into another: docs/format.md, "Copies".
+//
+//     BackupCopy copy(source, target, lock);
+//     for (id : ids) copy.add(id);   // the oldest first: then a pack is written once
+//     copy.finish();
+//
+// A manifest is the same there, byte by byte. So packs keep their names and extents their places;
+// what of a pack no backup of the target needs is a hole, which a later copy may fill. What was
+// copied of a backup before it was cut off is found again, until another writer of the target
+// sweeps it away.
+//
+// The source is only read, and may change meanwhile.
+#pragma once
+
+#include "sidecar/repository/format/needed_extents.hpp"
+#include "sidecar/repository/repository.hpp"
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+struct CopyCallbacks {
+    // Of the backup that is copied, in stored bytes that the target lacks.
+    std::function<void(std::uint64_t done, std::uint64_t total)> progress;
+    // Called as often; throws to end the copy.
+    std::function<void()> interrupt;
+};
+
+// One backup cannot be copied, for a reason of its own; others can. Code damaged: it is not what
+// was written; not_found: it was deleted meanwhile; failed: another one with its ID is there.
+class NotCopied : public Error {
+public:
+    using Error::Error;
+};
+
+// Whether the target has all of a backup that the source has of it. Of a cluster backup the target
+// may have more.
+bool has_copy(const Repository& source, const Repository& target, const std::string& backup_id);
+
+class BackupCopy {
+public:
+    // All outlive it. The lock is that of the target.
+    BackupCopy(const Repository& source, const Repository& target, const Lock& lock,
+               CopyCallbacks callbacks = {});
+
+    // Copies a backup of a node or of a cluster, with what protects it and its log. Returns the
+    // bytes that the target lacked. It is published there when this returns, and nothing of it
+    // before. Error NotCopied, see there; any other one concerns the target or the way to it.
+    std::uint64_t add(const std::string& backup_id);
+
+    // Removes what nobody needs, such as the packs of a backup that turned out to be damaged.
+    void finish();
+
+private:
+    std::vector<std::string> choose_manifest(const std::string& manifest_id) const;
+    std::vector<std::string> choose_parts(const std::string& cluster_id,
+                                          const std::string& text) const;
+    std::uint64_t copy_manifest(const std::string& manifest_id, ManifestReader& manifest);
+    std::uint64_t copy_packs(const std::string& manifest_id, ManifestReader& manifest);
+    bool mark_what_is_there(const std::string& manifest_id, const std::string& node,
+                            PiecesByPack& packs) const;
+    void require_room(std::uint64_t bytes) const;
+    void give_up() const noexcept;
+    void stage(const std::string& manifest_id, const ManifestReader& manifest) const;
+    void copy_marks(const std::string& backup_id) const;
+    // `nodes`: of its manifests, by ID. `cluster`: the text of its manifest, of a cluster backup.
+    void publish(const std::string& backup_id, const std::map<std::string, std::string>& nodes,
+                 const std::optional<std::string>& cluster);
+    // The name of a file of the backup that needs the bytes there; empty: none.
+    std::string file_at(const std::string& manifest_id, const std::string& pack,
+                        std::uint64_t offset) const;
+
+    const Repository& source_;
+    const Repository& target_;
+    const Lock& lock_;
+    CopyCallbacks callbacks_;
+    std::map<std::string, std::set<std::string>> known_;  // manifests in the target, by node
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,31 @@
+// One file of a backup as a line of JSON: docs/format.md, "Lines of files".
+#pragma once
+
+#include "sidecar/base/json_fields.hpp"
+#include "sidecar/repository/format/file_entry.hpp"
+
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+namespace hot_backup {
+
+// Lets all extents that are read share the names of their packs.
+class PackNames {
+public:
+    const PackName& share(const std::string& text);
+
+private:
+    std::unordered_map<std::string, PackName> names_;
+    const PackName* last_ = nullptr;
+};
+
+OrderedJson to_json(const Extent& extent);
+// Throws BadField, and so does the next.
+Extent parse_extent(const Fields& fields, PackNames& names);
+
+// Without a line feed.
+std::string file_line(const FileEntry& entry);
+FileEntry parse_file_line(const Fields& fields, std::string_view backup_id, PackNames& names);
+
+}  // namespace hot_backup

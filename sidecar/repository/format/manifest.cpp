@@ -1,0 +1,397 @@
+#include "sidecar/repository/format/manifest.hpp"
+
+#include "sidecar/base/json_fields.hpp"
+#include "sidecar/repository/format/file_lists.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/summary_fields.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::string_view format = "rabbitmq-hot-backup manifest";
+// Of a backup of its own version 1, of a part of a cluster backup version 2: both have a line for
+// each file. Version 3, of both, has lists.
+constexpr unsigned version_of_part = 2;
+constexpr unsigned version_with_lists = 3;
+
+// Writing. Keys appear in the order of docs/format.md.
+
+OrderedJson to_json(const std::vector<Extent>& extents) {
+    OrderedJson json = OrderedJson::array();
+    for (const Extent& extent : extents) {
+        json.push_back(to_json(extent));
+    }
+    return json;
+}
+
+OrderedJson to_json(const Summary& summary) {
+    OrderedJson plugins = OrderedJson::array();
+    for (const PluginVersion& plugin : summary.plugins) {
+        plugins.push_back({{"name", plugin.name}, {"version", plugin.version}});
+    }
+    OrderedJson packs = OrderedJson::array();
+    for (const PackSize& pack : summary.packs) {
+        packs.push_back({{"name", pack.name}, {"bytes", pack.bytes}});
+    }
+    OrderedJson json{{"program", summary.program},
+                     {"kind", summary.kind},
+                     {"started", to_text(summary.started)},
+                     {"finished", to_text(summary.finished)},
+                     {"instant", to_text(summary.instant)},
+                     {"node", summary.node},
+                     {"cluster", summary.cluster},
+                     {"rabbitmq_version", summary.rabbitmq_version},
+                     {"erlang_version", summary.erlang_version},
+                     {"plugin_version", summary.plugin_version},
+                     {"plugins", plugins},
+                     {"data_dir", summary.data_dir}};
+    if (const auto& part = summary.part) {
+        json["part"] = {{"cluster_backup", part->cluster_backup},
+                        {"node", part->node},
+                        {"metadata", part->metadata}};
+    }
+    if (has_metadata(summary)) {
+        json["metadata"] = to_json(summary.metadata);
+        json["counts"] = to_json(summary.counts);
+    }
+    if (summary.messages) {
+        json["messages"] = to_json(*summary.messages);
+    }
+    if (summary.cut) {
+        json["cut"] = to_json(*summary.cut);
+    }
+    json["files"] = summary.files;
+    json["bytes"] = summary.bytes;
+    json["stored_bytes"] = summary.stored_bytes;
+    json["packs"] = std::move(packs);
+    for (const LogEvent& event : summary.log) {
+        json["log"].push_back(to_json(event));
+    }
+    return json;
+}
+
+// Reading. Everything throws BadField.
+
+std::vector<Extent> parse_extents(const std::vector<JsonValue>& json, PackNames& names) {
+    std::vector<Extent> extents;
+    for (const JsonValue& extent : json) {
+        extents.push_back(parse_extent(Fields(extent), names));
+        if (const auto problem = problem_of(extents.back()); !problem.empty()) {
+            throw BadField(problem);
+        }
+    }
+    return extents;
+}
+
+std::vector<FileList> parse_lists(const Fields& fields) {
+    std::vector<FileList> lists;
+    PackNames names;
+    for (const JsonValue& json : fields.array("lists")) {
+        const Fields list(json);
+        lists.push_back({list.number("lines"), parse_extents(list.array("extents"), names),
+                         parse_extents(list.array("copy"), names)});
+        if (lists.back().extents.empty() ||
+            lists.back().extents.size() != lists.back().copy.size()) {
+            throw BadField("a list of files has no copy as long as it is");
+        }
+    }
+    return lists;
+}
+
+std::vector<PackUse> parse_uses(const Fields& fields) {
+    std::vector<PackUse> uses;
+    for (const JsonValue& use : fields.array("uses")) {
+        const auto pair = use.items();
+        if (pair.size() != 2 || !is_pack_name(pair[0].text().value_or("")) || !pair[1].number()) {
+            throw BadField("\"uses\" names something else than packs and bytes");
+        }
+        uses.push_back({std::string(*pair[0].text()), *pair[1].number()});
+    }
+    return uses;
+}
+
+std::vector<PackSize> read_packs(const Fields& fields, std::string_view backup_id) {
+    std::vector<PackSize> packs;
+    for (const JsonValue& json : fields.array("packs")) {
+        const Fields pack(json);
+        packs.push_back({pack.text("name"), pack.number("bytes")});
+        if (!is_pack_name(packs.back().name)) {
+            throw BadField("\"" + packs.back().name + "\" is not the name of a pack");
+        }
+        if (backup_of_pack(packs.back().name) != backup_id) {
+            throw BadField("another backup made pack \"" + packs.back().name + "\"");
+        }
+    }
+    return packs;
+}
+
+PartSummary read_part(const Fields& fields, std::string_view backup_id) {
+    PartSummary part{fields.text("cluster_backup"), fields.text("node"),
+                     fields.boolean("metadata")};
+    if (!is_backup_id(part.cluster_backup) || part.cluster_backup >= backup_id) {
+        throw BadField("\"" + part.cluster_backup +
+                       "\" is not the ID of a cluster backup that it can be a part of");
+    }
+    return part;
+}
+
+Summary read_summary(const Fields& fields, std::string_view backup_id) {
+    Summary summary;
+    summary.program = fields.text("program");
+    summary.kind = fields.text("kind");
+    summary.started = fields.time("started");
+    summary.finished = fields.time("finished");
+    summary.instant = fields.time("instant");
+    summary.node = fields.text("node");
+    summary.cluster = fields.text("cluster");
+    summary.rabbitmq_version = fields.text("rabbitmq_version");
+    summary.erlang_version = fields.text("erlang_version");
+    summary.plugin_version = fields.text("plugin_version");
+    for (const JsonValue& json : fields.array("plugins")) {
+        const Fields plugin(json);
+        summary.plugins.push_back({plugin.text("name"), plugin.text("version")});
+    }
+    summary.data_dir = fields.text("data_dir");
+    if (summary.kind == part_kind) {
+        summary.part = read_part(fields.object("part"), backup_id);
+    }
+    if (has_metadata(summary)) {
+        summary.metadata = read_metadata(fields.object("metadata"));
+        summary.counts = read_counts(fields.object("counts"));
+    }
+    if (fields.has("messages")) {
+        summary.messages = read_messages(fields.object("messages"));
+    }
+    if (fields.has("cut")) {
+        summary.cut = read_cut(fields.object("cut"));
+    }
+    summary.files = fields.number("files");
+    summary.bytes = fields.number("bytes");
+    summary.stored_bytes = fields.number("stored_bytes");
+    summary.packs = read_packs(fields, backup_id);
+    if (fields.has("log")) {
+        for (const JsonValue& event : fields.array("log")) {
+            summary.log.push_back(read_log_event(Fields(event)));
+        }
+    }
+    return summary;
+}
+
+}  // namespace
+
+bool has_metadata(const Summary& summary) {
+    return !summary.part || summary.part->metadata;
+}
+
+std::uint64_t new_bytes(const Summary& summary) {
+    std::uint64_t bytes = 0;
+    for (const PackSize& pack : summary.packs) {
+        bytes += pack.bytes - std::min(pack.bytes, pack_header_size);
+    }
+    return bytes;
+}
+
+std::string summary_text(const Summary& summary) {
+    return to_line(to_json(summary));
+}
+
+Summary parse_summary(std::string_view text, std::string_view backup_id) {
+    const Fields json = parse_object(text);
+    return read_summary(json, backup_id);
+}
+
+std::optional<ManifestHead> parse_manifest_head(std::string_view line) {
+    try {
+        const Fields fields = parse_object(line);
+        if (fields.text("format") != format) {
+            return std::nullopt;
+        }
+        ManifestHead head;
+        if (fields.has("node")) {
+            head.node = fields.text("node");
+        }
+        if (fields.has("cluster_backup") || fields.number("version") == version_of_part) {
+            // It becomes a name of files.
+            head.cluster_backup = fields.text("cluster_backup");
+            if (!is_backup_id(head.cluster_backup)) {
+                return std::nullopt;
+            }
+        }
+        return head;
+    } catch (const BadField&) {
+        return std::nullopt;
+    }
+}
+
+std::vector<PackUse> uses_of(const std::map<std::string, std::uint64_t>& bytes) {
+    std::vector<PackUse> uses;
+    for (const auto& [pack, size] : bytes) {
+        uses.push_back({pack, size});
+    }
+    return uses;
+}
+
+Digest write_manifest(OpenFile& file, std::string_view backup_id, const Summary& summary,
+                      const std::vector<FileList>& lists, const std::vector<PackUse>& uses) {
+    SealedTextWriter text(file);
+    OrderedJson first{{"format", format},
+                      {"version", version_with_lists},
+                      {"backup", backup_id},
+                      {"node", summary.node}};
+    if (summary.part) {
+        first["cluster_backup"] = summary.part->cluster_backup;
+    }
+    text.write_line(to_line(first));
+    text.write_line(to_line(OrderedJson{{"summary", to_json(summary)}}));
+    OrderedJson third{{"lists", OrderedJson::array()}};
+    for (const FileList& list : lists) {
+        third["lists"].push_back({{"lines", list.lines},
+                                  {"extents", to_json(list.extents)},
+                                  {"copy", to_json(list.copy)}});
+    }
+    text.write_line(to_line(third));
+    OrderedJson fourth{{"uses", OrderedJson::array()}};
+    for (const PackUse& use : uses) {
+        fourth["uses"].push_back(OrderedJson::array({use.pack, use.bytes}));
+    }
+    text.write_line(to_line(fourth));
+    return text.seal();
+}
+
+ManifestReader::ManifestReader(FileSystem& file_system, const Path& path, std::string backup_id)
+    : file_system_(&file_system), text_(file_system, path), backup_id_(std::move(backup_id)) {
+    try {
+        const Fields head = parse_object(read_format_line(text_, format, version_with_lists));
+        if (head.text("backup") != backup_id_) {
+            throw BadField("it is the manifest of another backup");
+        }
+        const Fields second = parse_object(next_line("summary"));
+        summary_ = read_summary(second.object("summary"), backup_id_);
+        const auto version = head.number("version");
+        has_lists_ = version == version_with_lists;
+        if (!has_lists_ && summary_.part.has_value() != (version == version_of_part)) {
+            throw BadField("its version is not that of its kind");
+        }
+        if (summary_.part.has_value() != head.has("cluster_backup") ||
+            (summary_.part && summary_.part->cluster_backup != head.text("cluster_backup"))) {
+            throw BadField("its lines name two cluster backups");
+        }
+        if (has_lists_ && head.text("node") != summary_.node) {
+            throw BadField("its lines name two nodes");
+        }
+    } catch (const BadField& bad) {
+        throw text_.damaged(bad.what());
+    }
+}
+
+std::string ManifestReader::next_line(const char* what) {
+    const auto line = text_.next_line();
+    if (!line) {
+        throw BadField(std::string("it has no ") + what);
+    }
+    return std::string(*line);
+}
+
+void ManifestReader::read_lists() {
+    if (uses_ || !has_lists_) {
+        return;
+    }
+    try {
+        const Fields third = parse_object(next_line("lists of files"));
+        lists_ = parse_lists(third);
+        const Fields fourth = parse_object(next_line("list of the packs that it needs"));
+        uses_ = parse_uses(fourth);
+    } catch (const BadField& bad) {
+        throw text_.damaged(bad.what());
+    }
+}
+
+const std::vector<FileList>& ManifestReader::lists() {
+    read_lists();
+    return lists_;
+}
+
+std::vector<PackUse> ManifestReader::uses() {
+    read_lists();
+    if (has_lists_) {
+        return *uses_;
+    }
+    std::map<std::string, std::uint64_t> bytes;
+    while (const auto entry = next_file()) {
+        for (const Extent& extent : entry->extents) {
+            bytes[extent.pack] += extent.stored_size();
+        }
+    }
+    return uses_of(bytes);
+}
+
+std::optional<ListedFile> ManifestReader::read_file() {
+    if (has_lists_ && !reader_) {
+        const Path packs = path().parent_path().parent_path() / "packs";
+        reader_.emplace(
+            [file_system = file_system_, packs](const std::string& name) {
+                return PackReader(*file_system, packs / (name + ".pack"), name);
+            },
+            lists_, backup_id_);
+    }
+    if (has_lists_) {
+        return reader_->next();
+    }
+    const auto line = text_.next_line();
+    return line ? std::optional(ListedFile{parse_file_line(parse_object(*line), backup_id_, names_),
+                                           false, 0})
+                : std::nullopt;
+}
+
+std::optional<ListedFile> ManifestReader::next_listed() {
+    read_lists();
+    try {
+        auto file = read_file();
+        if (!file) {
+            if (files_ != summary_.files || bytes_ != summary_.bytes ||
+                stored_bytes_ != summary_.stored_bytes) {
+                throw BadField("its files do not add up to its summary");
+            }
+            return std::nullopt;
+        }
+        const FileEntry& entry = file->entry;
+        if (!last_path_.empty() && entry.path <= last_path_) {
+            throw BadField("\"" + entry.path + "\" is out of order");
+        }
+        last_path_ = entry.path;
+        files_ += file->gone ? 0U : 1U;
+        bytes_ += entry.size;
+        for (const Extent& extent : entry.extents) {
+            stored_bytes_ += extent.stored_size();
+        }
+        return file;
+    } catch (const BadField& bad) {
+        throw text_.damaged(bad.what());
+    } catch (const Error& error) {
+        // A deletion removes the manifest before the lists.
+        if ((is_damage(error) || error.code() == ErrorCode::not_found) &&
+            !file_system_->status(path())) {
+            throw Error(ErrorCode::not_found,
+                        "backup " + backup_id_ + " was deleted while it was read",
+                        "See `list` for the backups that are left, or use `latest`.");
+        }
+        if (error.code() == ErrorCode::not_found) {
+            throw text_.damaged(std::string("a list of its files is missing: ") + error.what());
+        }
+        throw;
+    }
+}
+
+std::optional<FileEntry> ManifestReader::next_file() {
+    while (auto file = next_listed()) {
+        if (!file->gone) {
+            return std::move(file->entry);
+        }
+    }
+    return std::nullopt;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,61 @@
+#include "sidecar/repository/maintenance/mended_pack.hpp"
+
+#include "sidecar/repository/encryption/sealed_block.hpp"
+#include "sidecar/repository/format/names.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+
+MendedPack::MendedPack(const Repository& repository, const std::string& name,
+                       std::function<void()> look_up)
+    : file_system_(repository.file_system()),
+      path_(repository.pack_path(name)),
+      look_up_(std::move(look_up)) {
+    if (file_system_.has_holes()) {
+        file_ = file_system_.open_or_create(path_);
+        return;
+    }
+    original_ = file_system_.open(path_);
+    file_ = file_system_.create(Path(path_) += temporary_suffix);
+}
+
+void MendedPack::write(std::uint64_t place, std::string_view bytes) {
+    if (!original_) {
+        file_->write_at(place, bytes);
+        return;
+    }
+    copy_up_to(place);
+    file_->append(bytes);
+    copied_ += bytes.size();
+}
+
+// By the blocks of encryption: one that is damaged becomes zeros, and takes no other one along.
+void MendedPack::copy_up_to(std::uint64_t end) {
+    std::string block;
+    for (; copied_ < end; copied_ += block.size()) {
+        block.assign(std::min(end - copied_, block_content - copied_ % block_content), '\0');
+        try {
+            original_->read_at(copied_, block);
+        } catch (const Error& error) {
+            if (error.code() != ErrorCode::damaged) {
+                throw;
+            }
+            std::ranges::fill(block, '\0');
+        }
+        file_->append(block);
+        look_up_();
+    }
+}
+
+void MendedPack::finish() {
+    if (!original_) {
+        file_->sync();
+        return;
+    }
+    copy_up_to(original_->status().size);
+    file_->sync();
+    file_system_.rename(Path(path_) += temporary_suffix, path_);
+}
+
+}  // namespace hot_backup

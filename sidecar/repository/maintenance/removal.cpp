@@ -1,0 +1,199 @@
+#include "sidecar/repository/maintenance/removal.hpp"
+
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/needed_packs.hpp"
+#include "sidecar/repository/maintenance/thin_out.hpp"
+#include "sidecar/repository/marks.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// Of a pack whose extents are at their offsets: not of one that was cut down, or may have been.
+std::optional<std::uint64_t> whole_pack_size(const Repository& repository,
+                                             const std::string& name) {
+    try {
+        const PackReader pack = repository.open_pack(name);
+        if (!pack.is_cut_down() && pack.header_problem().empty()) {
+            return pack.size();
+        }
+    } catch (const Error&) {
+        // `verify` says what is wrong with it.
+    }
+    return std::nullopt;
+}
+
+void note_uses(const Repository& repository, const std::string& manifest_id,
+               std::map<std::string, std::uint64_t>& most) {
+    try {
+        auto manifest = repository.read_manifest(manifest_id);
+        for (const PackSize& made : manifest.summary().packs) {
+            most.try_emplace(made.name);  // it may need nothing of it
+        }
+        for (const PackUse& use : manifest.uses()) {
+            most[use.pack] = std::max(most[use.pack], use.bytes);
+        }
+    } catch (const Error&) {
+        // What it had to itself goes with its packs.
+    }
+}
+
+}  // namespace
+
+Removal::Removal(const Repository& repository, const Lock& lock)
+    : repository_(repository), lock_(lock) {}
+
+std::vector<std::string> Removal::manifests_of(const std::string& backup_id) {
+    if (repository_.has_manifest(backup_id)) {
+        if (const auto whole = repository_.cluster_of(backup_id);
+            whole && repository_.has_cluster(*whole)) {
+            throw Error(
+                ErrorCode::failed,
+                backup_id + " is a part of cluster backup " + *whole + ", and goes only with it",
+                "Delete the whole: `rabbitmq-hot-backup delete " + *whole + "`.");
+        }
+        return {backup_id};
+    }
+    if (!parts_) {
+        parts_ = repository_.parts_by_cluster();
+    }
+    const auto& parts = (*parts_)[backup_id];
+    if (parts.empty() && !repository_.has_cluster(backup_id)) {
+        throw repository_.no_such_backup(backup_id);
+    }
+    return parts;
+}
+
+std::vector<std::string> Removal::withdraw(const std::vector<std::string>& backup_ids,
+                                           const std::function<void()>& before_each) {
+    // In a store the lock of the marks costs more than a deletion; but others wait for it.
+    constexpr std::size_t under_one_lock = 20;
+    std::vector<std::string> withdrawn;
+    for (auto next = backup_ids.begin(); next != backup_ids.end();) {
+        std::vector<std::pair<std::string, std::vector<std::string>>> batch;
+        for (; next != backup_ids.end() && batch.size() < under_one_lock; ++next) {
+            for (const std::string& id : batch.emplace_back(*next, manifests_of(*next)).second) {
+                note_uses(repository_, id, used_);
+            }
+        }
+        // From the look at the mark until the manifest is gone, nobody protects the backup.
+        const MarksLock marks_lock(repository_);
+        for (const auto& [id, manifests] : batch) {
+            before_each();
+            if (!is_protected(repository_, id)) {
+                remove_manifests(id, manifests);
+                withdrawn.push_back(id);
+            }
+        }
+    }
+    return withdrawn;
+}
+
+void Removal::remove_manifests(const std::string& backup_id,
+                               const std::vector<std::string>& manifests) {
+    auto& file_system = repository_.file_system();
+    lock_.throw_unless_held();
+    if (repository_.has_cluster(backup_id)) {
+        // First, and for good: what is left without its parts must not look like a backup.
+        file_system.remove(repository_.cluster_path(backup_id));
+        file_system.sync_directory(repository_.cluster_manifests());
+    }
+    for (const std::string& id : manifests) {
+        file_system.remove(repository_.manifest_path(id));
+    }
+}
+
+std::optional<std::uint64_t> Removal::punch_holes(const std::vector<std::string>& manifests) const {
+    auto& file_system = repository_.file_system();
+    NeededPacks needed(repository_, manifests);
+    // With several histories, as many bytes may be other ones.
+    const bool one_history = repository_.version() <= usual_repository_version;
+    std::vector<std::string> packs;
+    for (const auto& [pack, used] : used_) {
+        if (!repository_.has_manifest(backup_of_pack(pack)) &&
+            file_system.status(repository_.pack_path(pack)) &&
+            (!one_history || needed.bytes_of(pack) < used)) {
+            packs.push_back(pack);
+        }
+    }
+    std::uint64_t bytes = 0;
+    for (const auto& [pack, ranges] : needed.ranges_of(packs)) {
+        const auto size = whole_pack_size(repository_, pack);
+        if (!size) {
+            continue;
+        }
+        lock_.throw_unless_held();
+        if (!file_system.give_back(repository_.pack_path(pack),
+                                   gaps_between(ranges, pack_header_size, *size))) {
+            return std::nullopt;
+        }
+        bytes += used_.at(pack) - std::min(used_.at(pack), total_size(ranges));
+    }
+    return bytes;
+}
+
+Swept Removal::finish() {
+    auto swept = sweep(repository_, lock_);
+    const auto punched =
+        repository_.file_system().has_holes() ? punch_holes(swept.manifests) : std::nullopt;
+    swept.bytes += punched ? *punched : thin_out(repository_, lock_);
+    return swept;
+}
+
+Swept delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id) {
+    Removal removal(repository, lock);
+    if (removal.withdraw({std::string(backup_id)}).empty()) {
+        throw protected_error(repository, backup_id);
+    }
+    return removal.finish();
+}
+
+Swept discard_doubtful(const Repository& repository, const Lock& lock,
+                       std::string_view cluster_id) {
+    if (repository.has_cluster(cluster_id)) {
+        throw Error(ErrorCode::failed,
+                    "cluster backup " + std::string(cluster_id) +
+                        " is not discarded: its manifest is in repository " +
+                        repository.directory().string(),
+                    "If it is to go, delete it.");
+    }
+    Swept swept;
+    lock.exclusively([&] {
+        lock.throw_unless_held();
+        for (const std::string& part : repository.parts_here(cluster_id)) {
+            repository.file_system().remove(repository.manifest_path(part));
+        }
+        swept = sweep(repository, lock);
+    });
+    return swept;
+}
+
+std::uint64_t bytes_freed_without(const Repository& repository,
+                                  const std::set<std::string>& manifests) {
+    std::map<std::string, std::uint64_t> used;
+    for (const std::string& id : manifests) {
+        note_uses(repository, id, used);
+    }
+    auto left = repository.list_manifests();
+    std::erase_if(left, [&](const std::string& id) { return manifests.contains(id); });
+    NeededPacks needed(repository, left);
+    std::uint64_t bytes = 0;
+    for (const auto& [pack, most] : used) {
+        if (std::binary_search(left.begin(), left.end(), backup_of_pack(pack))) {
+            continue;
+        }
+        const auto answer = needed.ask(pack);
+        if (answer == NeededPacks::Answer::no) {
+            bytes += repository.file_system()
+                         .status(repository.pack_path(pack))
+                         .value_or(FileStatus())
+                         .taken();
+        } else if (answer == NeededPacks::Answer::yes) {
+            bytes += most - std::min(most, needed.bytes_of(pack));
+        }
+    }
+    return bytes;
+}
+
+}  // namespace hot_backup

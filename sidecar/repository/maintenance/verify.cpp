@@ -1,0 +1,262 @@
+#include "sidecar/repository/maintenance/verify.hpp"
+
+#include "sidecar/repository/format/codec.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/marks.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <map>
+#include <ranges>
+#include <set>
+
+namespace hot_backup {
+namespace {
+
+// The node's backup before this one, if it was found intact since then; else empty. It names all
+// that this one has of its packs and earlier ones (docs/format.md, invariant 4).
+std::string intact_before(const Repository& repository, const std::string& backup_id,
+                          Timestamp since) {
+    if (repository.version() > usual_repository_version) {
+        return {};
+    }
+    const auto node = repository.node_of(backup_id);
+    const auto ids = repository.list_manifests();
+    for (const auto& id : std::views::reverse(ids)) {
+        if (id < backup_id && repository.node_of(id) == node) {
+            const auto check =
+                read_marks(repository, repository.cluster_of(id).value_or(id)).verified;
+            if (!check || check->findings > 0 || check->when > now()) {
+                return {};
+            }
+            // One that began earlier may have believed what is too old by now.
+            const auto begun = check->when - std::chrono::milliseconds(check->duration_us / 1000);
+            return begun >= since ? id : "";
+        }
+    }
+    return {};
+}
+
+// Two extents with the same one are checked by the same reads and comparisons.
+Digest fingerprint_of(const Extent& extent) {
+    return checksum(extent.pack.text() + ' ' + std::to_string(extent.offset) + ' ' +
+                    std::to_string(extent.size) + ' ' + std::to_string(extent.stored_size()) + ' ' +
+                    extent.digest.hex() + extent.stored_digest().hex() +
+                    (extent.encoding ? extent.encoding->codec : ""));
+}
+
+class Verification {
+public:
+    Verification(const Repository& repository, const std::string& backup_id,
+                 const VerifyCallbacks& callbacks, std::string believed, WholeExtents* just_read)
+        : repository_(repository),
+          callbacks_(callbacks),
+          believed_(std::move(believed)),
+          just_read_(just_read) {
+        report_.backup_id = backup_id;
+    }
+
+    VerifyReport run() {
+        try {
+            ManifestReader manifest = repository_.read_manifest(report_.backup_id);
+            total_ = manifest.summary().stored_bytes;
+            if (just_read_ != nullptr) {
+                whole_now_ = &(*just_read_)[repository_.directory() / manifest.summary().node];
+                whole_before_.swap(*whole_now_);
+                std::ranges::sort(whole_before_, {}, &Digest::bytes);
+            }
+            check_made_packs(manifest.summary().packs);
+            check_copies(manifest.lists());
+            while (const auto entry = manifest.next_file()) {
+                check_file(*entry);
+            }
+            if (const auto damage = manifest.damaged_list(); !damage.empty()) {
+                add_manifest("a list of its files is damaged, and was read from its copy: " +
+                             damage);
+            }
+        } catch (const Error& error) {
+            if (!is_damage(error)) {
+                throw;
+            }
+            add_manifest(error.what());
+        }
+        if (!report_.whole()) {
+            refuse_if_deleted();
+        }
+        return std::move(report_);
+    }
+
+private:
+    void add(Finding finding) { report_.findings.push_back(std::move(finding)); }
+
+    void add_manifest(const std::string& reason) {
+        add({Finding::What::manifest,
+             "manifests/" + report_.backup_id + ".manifest",
+             {},
+             0,
+             0,
+             reason});
+    }
+
+    void add_pack(const std::string& name, const std::string& reason) {
+        add({Finding::What::pack, "packs/" + name + ".pack", {}, 0, 0, reason});
+    }
+
+    // Opens the pack, unless it is open, and checks its header the first time. Null when it cannot
+    // be opened: then `broken_` has the reason, and the finding is made.
+    PackReader* open_pack(const std::string& name) {
+        if (pack_ && pack_->name() == name) {
+            return &*pack_;
+        }
+        if (broken_.contains(name)) {
+            return nullptr;
+        }
+        pack_.reset();
+        try {
+            pack_.emplace(repository_.open_pack(name, PackReader::From::disk));
+        } catch (const Error& error) {
+            if (!is_damage(error) && error.code() != ErrorCode::not_found) {
+                throw;
+            }
+            broken_[name] = error.code() == ErrorCode::not_found ? "pack is missing" : error.what();
+            add_pack(name, broken_[name]);
+            return nullptr;
+        }
+        if (checked_.insert(name).second && !pack_->header_problem().empty()) {
+            add_pack(name, pack_->header_problem());
+        }
+        return &*pack_;
+    }
+
+    void check_made_packs(const std::vector<PackSize>& packs) {
+        for (const PackSize& pack : packs) {
+            const PackReader* reader = open_pack(pack.name);
+            if (reader != nullptr && reader->size() != pack.bytes) {
+                add_pack(pack.name, "it has " + std::to_string(reader->size()) +
+                                        " bytes instead of " + std::to_string(pack.bytes));
+            }
+        }
+    }
+
+    // The lists themselves are read for the files.
+    void check_copies(const std::vector<FileList>& lists) {
+        for (const FileList& list : lists) {
+            for (const Extent& extent : list.copy) {
+                if (const auto problem = check_extent(extent); !problem.empty()) {
+                    add_manifest("the copy of a list of its files is damaged: " + problem);
+                }
+            }
+        }
+    }
+
+    void check_file(const FileEntry& entry) {
+        Finding finding{Finding::What::file, entry.path, {}, 0, 0, {}};
+        for (const Extent& extent : entry.extents) {
+            if (callbacks_.interrupt) {
+                callbacks_.interrupt();
+            }
+            if (is_believed(extent.pack)) {
+                done_ += extent.stored_size();
+                continue;
+            }
+            const std::string problem = check_once(extent);
+            report_.bytes += problem.empty() ? extent.stored_size() : 0;
+            if (!problem.empty() && ++finding.extents == 1) {
+                finding.pack = extent.pack;
+                finding.offset = extent.offset;
+                finding.reason = problem;
+            }
+            done_ += extent.stored_size();
+            if (callbacks_.progress) {
+                callbacks_.progress(done_, total_);
+            }
+        }
+        ++report_.files;
+        if (finding.extents > 0) {
+            add(std::move(finding));
+        }
+    }
+
+    // A pack that is gone is noticed all the same.
+    bool is_believed(const std::string& pack) {
+        if (backup_of_pack(pack) > believed_) {
+            return false;
+        }
+        const auto [known, is_new] = is_there_.try_emplace(pack);
+        if (is_new) {
+            known->second =
+                repository_.file_system().status(repository_.pack_path(pack)).has_value();
+        }
+        return known->second;
+    }
+
+    std::string check_once(const Extent& extent) {
+        if (whole_now_ == nullptr) {
+            return check_extent(extent);
+        }
+        const Digest fingerprint = fingerprint_of(extent);
+        // The header of each pack is looked at all the same.
+        const bool known =
+            (checked_.contains(extent.pack) || open_pack(extent.pack) != nullptr) &&
+            std::ranges::binary_search(whole_before_, fingerprint.bytes, {}, &Digest::bytes);
+        std::string problem = known ? "" : check_extent(extent);
+        if (problem.empty()) {
+            whole_now_->push_back(fingerprint);
+        }
+        return problem;
+    }
+
+    // What is wrong with it; empty when nothing is.
+    std::string check_extent(const Extent& extent) {
+        PackReader* pack = open_pack(extent.pack);
+        if (pack == nullptr) {
+            return broken_[extent.pack];
+        }
+        try {
+            // What was compressed by faulty memory has the right digest, and no content.
+            if (extent.encoding && extent.encoding->codec == zstd_codec) {
+                pack->read_content(extent);
+            } else {
+                pack->read(extent);
+            }
+            return {};
+        } catch (const Error& error) {
+            if (!is_damage(error)) {
+                throw;
+            }
+            return error.what();
+        }
+    }
+
+    void refuse_if_deleted() const {
+        if (!repository_.has_backup(report_.backup_id)) {
+            throw repository_.deleted_error(report_.backup_id, "verified");
+        }
+    }
+
+    const Repository& repository_;
+    const VerifyCallbacks& callbacks_;
+    const std::string believed_;  // packs up to this ID are not read
+    WholeExtents* just_read_;
+    std::vector<Digest> whole_before_;
+    std::vector<Digest>* whole_now_ = nullptr;
+    std::map<std::string, bool> is_there_;
+    VerifyReport report_;
+    std::uint64_t done_ = 0;
+    std::uint64_t total_ = 0;
+    std::optional<PackReader> pack_;
+    std::set<std::string> checked_;
+    std::map<std::string, std::string> broken_;  // packs that cannot be opened, and why
+};
+
+}  // namespace
+
+VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
+                           const VerifyCallbacks& callbacks, Believed believed) {
+    return Verification(repository, backup_id, callbacks,
+                        believed.since ? intact_before(repository, backup_id, *believed.since) : "",
+                        believed.just_read)
+        .run();
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,457 @@
+#include "sidecar/repository/write/backup_writer.hpp"
+
+#include "sidecar/base/json_fields.hpp"
+#include "sidecar/repository/format/byte_ranges.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/object_lock.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+constexpr auto mistake_hint = "Report this: it is a mistake in rabbitmq-hot-backup.";
+
+// Of a new backup, after what earlier ones left is gone.
+std::string choose_id(const Repository& repository, const Lock& lock, Timestamp started,
+                      const std::string& cluster_backup, Swept& swept) {
+    if (!lock.group().empty() && lock.group() != cluster_backup) {
+        throw Error(ErrorCode::failed,
+                    "the repository is locked for parts of cluster backup " + lock.group(),
+                    mistake_hint);
+    }
+    std::string id;
+    lock.exclusively([&] {
+        // Leases first: who gives one up meanwhile has published its manifest by then.
+        const std::string chosen = lock.last_chosen_by_others();
+        swept = sweep(repository, lock);
+        if (!cluster_backup.empty() && repository.has_backup(cluster_backup)) {
+            throw Error(ErrorCode::failed,
+                        "repository " + repository.directory().string() +
+                            " has a backup with the ID of the cluster backup, " + cluster_backup,
+                        "Make the backup again: it gets another ID.");
+        }
+        id = next_backup_id(started, std::max({swept.last_id, cluster_backup, chosen}));
+        lock.choose(id);
+    });
+    return id;
+}
+
+Error unusable_path(const std::string& path) {
+    return {ErrorCode::failed,
+            "cannot store \"" + path + "\": it is not a name for a file of a backup, or is taken",
+            "A file of the node needs a name in UTF-8 that no other one has: rename it, "
+            "then make the backup again."};
+}
+
+constexpr std::uint64_t longest_streamed_extent = std::uint64_t{4} << 20;
+
+// Of the extent that begins at this offset of a streamed file: by the offset alone, so that a later
+// backup has the same ones. They grow with the file, or the list of them would.
+std::uint64_t extent_size_at(std::uint64_t offset, std::uint64_t size) {
+    while (size < longest_streamed_extent && offset >= 256 * size) {
+        size *= 2;
+    }
+    return size;
+}
+
+// An extent that has no place yet, and the bytes that are to be stored for it.
+struct Packed {
+    Extent extent;
+    std::string_view bytes;  // valid until this thread compresses again
+
+    Packed(std::string_view content, Compression compression) : bytes(content) {
+        extent.size = content.size();
+        extent.digest = checksum(content);
+        const auto compressed =
+            compression == Compression::zstd ? compress(content) : std::string_view();
+        if (!compressed.empty()) {
+            bytes = compressed;
+            extent.encoding = std::make_shared<const Extent::Encoding>(
+                Extent::Encoding{std::string(zstd_codec), compressed.size(), checksum(compressed)});
+        }
+    }
+    Extent store(PackWriter& packs) && {
+        auto place = packs.store(bytes);
+        extent.pack = std::move(place.pack);
+        extent.offset = place.offset;
+        return std::move(extent);
+    }
+};
+
+}  // namespace
+
+FileWriter::FileWriter(FileWriter&& other) noexcept
+    : backup_(std::exchange(other.backup_, nullptr)),
+      entry_(std::move(other.entry_)),
+      gathered_(std::move(other.gathered_)),
+      earlier_(other.earlier_),
+      next_extent_(other.next_extent_),
+      next_offset_(other.next_offset_) {}
+
+FileWriter::~FileWriter() {
+    if (backup_ != nullptr) {
+        backup_->state_ = BackupWriter::State::failed;
+    }
+}
+
+void FileWriter::append(std::string_view bytes) {
+    backup_->append(*this, bytes);
+}
+
+void FileWriter::close() {
+    backup_->close(*this);
+    backup_ = nullptr;
+}
+
+const Extent* FileWriter::earlier_extent(std::uint64_t offset, std::string_view bytes) {
+    if (earlier_ == nullptr) {
+        return nullptr;
+    }
+    const auto& extents = earlier_->extents;
+    while (next_extent_ < extents.size() && next_offset_ < offset) {
+        next_offset_ += extents[next_extent_].size;
+        ++next_extent_;
+    }
+    if (next_extent_ == extents.size() || next_offset_ != offset) {
+        return nullptr;
+    }
+    const Extent& extent = extents[next_extent_];
+    return extent.size == bytes.size() && extent.digest == checksum(bytes) ? &extent : nullptr;
+}
+
+// One step of writing a backup: unless it is seen to its end, the backup has failed.
+class BackupWriter::Step {
+public:
+    Step(BackupWriter& writer, State expected) : writer_(writer) {
+        const State found = writer.state_;
+        if (found == State::published || found == State::withdrawn) {
+            throw Error(ErrorCode::failed, "backup " + writer.id_ + " is published already",
+                        mistake_hint);
+        }
+        writer.state_ = State::failed;
+        if (writer.store_error_) {
+            throw Error(*writer.store_error_);
+        }
+        if (found != expected) {
+            throw Error(ErrorCode::failed,
+                        "backup " + writer.id_ + " was given up before it was complete",
+                        "Look for the error that came first, then make the backup again.");
+        }
+    }
+    void done(State next) { writer_.state_ = next; }
+
+private:
+    BackupWriter& writer_;
+};
+
+BackupWriter::BackupWriter(const Repository& repository, const Lock& lock, Timestamp started)
+    : BackupWriter(repository, lock, started, Options{}) {}
+
+BackupWriter::BackupWriter(const Repository& repository, const Lock& lock, Timestamp started,
+                           Options options)
+    : repository_(repository),
+      file_system_(repository.file_system()),
+      lock_(lock),
+      started_(started),
+      options_(std::move(options)),
+      id_(choose_id(repository, lock, started, options_.cluster_backup, swept_)),
+      packs_(file_system_, repository.packs(), id_, options_.pack_size) {}
+
+BackupWriter::~BackupWriter() {
+    if (state_ != State::published && state_ != State::withdrawn) {
+        try {
+            discard();
+        } catch (const Error&) {
+            // The next writer sweeps what is left.
+        }
+    }
+}
+
+FileWriter BackupWriter::add_file(std::string path, std::string kind,
+                                  std::optional<Origin> origin) {
+    Step step(*this, State::idle);
+    if (!is_path_in_backup(path) || files_.contains(path)) {
+        throw unusable_path(path);
+    }
+    FileEntry entry;
+    entry.path = std::move(path);
+    entry.kind = std::move(kind);
+    entry.origin = std::move(origin);
+    const FileEntry* earlier = earlier_ ? earlier_->find(entry.path) : nullptr;
+    step.done(State::writing_file);
+    return {*this, std::move(entry), earlier};
+}
+
+Extent BackupWriter::store(std::string_view bytes) {
+    Packed packed(bytes, options_.compression);
+    const std::lock_guard lock(store_mutex_);
+    Step step(*this, State::idle);
+    try {
+        if (bytes.empty() || bytes.size() > max_extent_size) {
+            throw Error(ErrorCode::failed,
+                        "an extent cannot have " + std::to_string(bytes.size()) + " bytes",
+                        mistake_hint);
+        }
+        Extent extent = std::move(packed).store(packs_);
+        step.done(State::idle);
+        return extent;
+    } catch (const Error& error) {
+        store_error_ = error;
+        throw;
+    }
+}
+
+void BackupWriter::add_entry(FileEntry entry) {
+    Step step(*this, State::idle);
+    if (const std::string problem = problem_of(entry, id_); !problem.empty()) {
+        if (!is_path_in_backup(entry.path)) {
+            throw unusable_path(entry.path);
+        }
+        throw Error(ErrorCode::failed, "cannot store \"" + entry.path + "\": " + problem,
+                    mistake_hint);
+    }
+    const std::size_t before = files_.size();
+    const auto added = files_.insert(after_last_entry_, std::move(entry));
+    if (files_.size() == before) {
+        throw unusable_path(added->path);
+    }
+    after_last_entry_ = std::next(added);
+    step.done(State::idle);
+}
+
+void BackupWriter::append(FileWriter& file, std::string_view bytes) {
+    Step step(*this, State::writing_file);
+    std::uint64_t extent_size = extent_size_at(file.entry_.size, options_.extent_size);
+    while (file.gathered_.size() + bytes.size() >= extent_size) {
+        const std::size_t part = extent_size - file.gathered_.size();
+        if (file.gathered_.empty()) {
+            append_extent(file, bytes.substr(0, part));
+        } else {
+            file.gathered_ += bytes.substr(0, part);
+            append_extent(file, file.gathered_);
+            file.gathered_.clear();
+        }
+        bytes.remove_prefix(part);
+        extent_size = extent_size_at(file.entry_.size, options_.extent_size);
+    }
+    file.gathered_ += bytes;
+    step.done(State::writing_file);
+}
+
+void BackupWriter::append_extent(FileWriter& file, std::string_view bytes) {
+    FileEntry& entry = file.entry_;
+    const Extent* earlier = file.earlier_extent(entry.size, bytes);
+    entry.extents.push_back(earlier != nullptr ? *earlier
+                                               : Packed(bytes, options_.compression).store(packs_));
+    entry.size += bytes.size();
+}
+
+void BackupWriter::close(FileWriter& file) {
+    Step step(*this, State::writing_file);
+    if (!file.gathered_.empty()) {
+        append_extent(file, file.gathered_);
+    }
+    files_.insert(std::move(file.entry_));
+    step.done(State::idle);
+}
+
+Summary BackupWriter::publish(Summary summary, Timestamp finished,
+                              const std::function<void()>& after_sync) {
+    Step step(*this, State::idle);
+    check_kind(summary);
+    // Who removed the lock may have let in a writer that took our packs for left over ones.
+    lock_.throw_unless_held();
+    write_lists(after_sync);
+    packs_.finish(after_sync);
+    give_back_unnamed(after_sync);
+    summary.finished = finished;
+    fill_in(summary);
+    write_manifest(summary);
+    after_sync();
+    read_back();
+    repository_.raise_version(lock_);
+    lock_.throw_unless_held();
+    manifest_may_be_visible_ = true;
+    publish_manifest(repository_, id_, earlier_ ? earlier_->id() : "", [&] {
+        after_sync();
+        lock_.throw_unless_held();
+    });
+    file_system_.sync_directory(repository_.manifests());
+    step.done(State::published);
+    return summary;
+}
+
+void BackupWriter::withdraw() {
+    if (state_ != State::published || options_.cluster_backup.empty()) {
+        throw Error(ErrorCode::failed, "backup " + id_ + " is no part that is in doubt",
+                    mistake_hint);
+    }
+    if (repository_.has_cluster(options_.cluster_backup)) {
+        throw Error(ErrorCode::failed,
+                    "part " + id_ + " belongs to cluster backup " + options_.cluster_backup +
+                        ", which is published",
+                    "If it is to go, delete the cluster backup.");
+    }
+    discard();
+    state_ = State::withdrawn;
+}
+
+void BackupWriter::check_kind(const Summary& summary) const {
+    const auto named = summary.part ? summary.part->cluster_backup : std::string();
+    if (named != options_.cluster_backup || summary.part.has_value() == named.empty()) {
+        throw Error(ErrorCode::failed,
+                    "backup " + id_ + " is not of the cluster backup that its summary names",
+                    mistake_hint);
+    }
+}
+
+void BackupWriter::fill_in(Summary& summary) const {
+    if (summary.part) {
+        summary.kind = part_kind;
+    }
+    summary.started = started_;
+    summary.files = files_.size();
+    summary.bytes = 0;
+    summary.stored_bytes = 0;
+    for (const FileEntry& entry : files_) {
+        summary.bytes += entry.size;
+        for (const Extent& extent : entry.extents) {
+            summary.stored_bytes += extent.stored_size();
+        }
+    }
+    summary.packs = packs_.packs();
+}
+
+void BackupWriter::write_lists(const std::function<void()>& after_sync) {
+    FileList list;
+    const auto next = write_next_list(files_, earlier_.get(), id_, [&](std::string_view lines) {
+        list.extents.push_back(Packed(lines, Compression::zstd).store(packs_));
+    });
+    if (earlier_) {
+        const auto& earlier = earlier_->lists();
+        lists_.assign(earlier.begin(), earlier.begin() + static_cast<std::ptrdiff_t>(next.kept));
+    }
+    list.lines = next.lines;
+    if (list.lines == 0) {
+        return;
+    }
+    packs_.end_pack();
+    after_sync();
+    for (const Extent& extent : list.extents) {
+        PackReader pack = repository_.open_pack(extent.pack.text());
+        auto place = packs_.store(pack.read(extent));
+        list.copy.push_back(extent);
+        list.copy.back().pack = std::move(place.pack);
+        list.copy.back().offset = place.offset;
+    }
+    lists_.push_back(std::move(list));
+}
+
+void BackupWriter::for_each_extent(const std::function<void(const Extent&)>& take) const {
+    for (const FileEntry& entry : files_) {
+        std::ranges::for_each(entry.extents, std::cref(take));
+    }
+    for (const FileList& list : lists_) {
+        std::ranges::for_each(list.extents, std::cref(take));
+        std::ranges::for_each(list.copy, std::cref(take));
+    }
+}
+
+// What a later pass has copied again, or the node has deleted meanwhile.
+void BackupWriter::give_back_unnamed(const std::function<void()>& after_each) const {
+    constexpr std::uint64_t disk_block = 4096;
+    RangesByPack named;
+    for_each_extent([&](const Extent& extent) {
+        if (backup_of_pack(extent.pack.text()) != id_) {
+            return;
+        }
+        auto& ranges = named[extent.pack];
+        // Most of them touch, so joining keeps them few.
+        if (ranges.size() == ranges.capacity()) {
+            ranges = joined(std::move(ranges));
+            ranges.reserve(2 * ranges.size() + 100);
+        }
+        ranges.push_back({extent.offset, extent.stored_size()});
+    });
+    for (const PackSize& pack : packs_.packs()) {
+        auto gaps = gaps_between(joined(std::move(named[pack.name])), pack_header_size, pack.bytes);
+        std::erase_if(gaps, [](const ByteRange& gap) { return gap.size < disk_block; });
+        if (!gaps.empty()) {
+            lock_.throw_unless_held();
+            file_system_.give_back(repository_.pack_path(pack.name), gaps);
+            after_each();
+        }
+    }
+}
+
+std::vector<PackUse> BackupWriter::uses() const {
+    std::map<std::string, std::uint64_t> bytes;
+    std::uint64_t* of_pack = nullptr;
+    PackName pack;
+    for_each_extent([&](const Extent& extent) {
+        if (of_pack == nullptr || extent.pack != pack) {
+            pack = extent.pack;
+            of_pack = &bytes[pack];
+        }
+        *of_pack += extent.stored_size();
+    });
+    return uses_of(bytes);
+}
+
+void BackupWriter::write_manifest(const Summary& summary) {
+    const auto file = file_system_.create(temporary_manifest());
+    file_system_.inherit_owner(temporary_manifest());
+    const Digest digest = hot_backup::write_manifest(*file, id_, summary, lists_, uses());
+    published_ = {digest, file->status().size};
+}
+
+// What was taken over from the earlier backup was read when that was.
+void BackupWriter::read_back() const {
+    const auto open_pack = [this](const std::string& name) { return repository_.open_pack(name); };
+    try {
+        ManifestReader manifest(file_system_, temporary_manifest(), id_);
+        auto lists = manifest.lists();
+        if (!lists.empty() && backup_of_pack(lists.back().extents.front().pack.text()) == id_) {
+            lists.erase(lists.begin(), lists.end() - 1);
+            FileListsReader files(open_pack, std::move(lists), id_);
+            while (files.next()) {
+            }
+        }
+    } catch (const BadField& bad) {
+        throw not_readable(bad.what());
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::damaged) {
+            throw;
+        }
+        throw not_readable(error.what());
+    }
+}
+
+Error BackupWriter::not_readable(const char* reason) const {
+    return {ErrorCode::failed,
+            "backup " + id_ + " is not published, because it could not be read: " + reason,
+            "Check the clocks of this host and the node, then make the backup again. "
+            "Report this if that ends in the same way."};
+}
+
+void BackupWriter::discard() {
+    // Without the lock, another writer is at work here.
+    lock_.throw_unless_held();
+    file_system_.remove(temporary_manifest());
+    if (manifest_may_be_visible_) {
+        // While a manifest may still name them, also after a power cut, the packs stay.
+        file_system_.remove(repository_.manifest_path(id_));
+        file_system_.sync_directory(repository_.manifests());
+    }
+    for (const PackSize& pack : packs_.packs()) {
+        file_system_.remove(repository_.pack_path(pack.name));
+    }
+}
+
+Path BackupWriter::temporary_manifest() const {
+    return repository_.manifest_path(id_) += ".tmp";
+}
+
+}  // namespace hot_backup

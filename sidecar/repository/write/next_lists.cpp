@@ -1,0 +1,94 @@
+#include "sidecar/repository/write/next_lists.hpp"
+
+#include "sidecar/base/json_fields.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::size_t piece_size = std::size_t{1} << 20;
+// A list is at least so many times as long as the next.
+constexpr std::uint64_t factor = 4;
+constexpr std::size_t day_size = 8;  // of an ID: YYYYMMDD
+
+std::string_view day_of(const FileList& list) {
+    return backup_of_pack(list.extents.front().pack.text()).substr(0, day_size);
+}
+
+// Calls `take(now, before)` for each file that is in one of the two; null where it is not.
+template <class Take>
+void compare(const FileSet& files, const std::vector<ListedFile>& earlier, Take take) {
+    auto now = files.begin();
+    auto before = earlier.begin();
+    while (now != files.end() || before != earlier.end()) {
+        const int order = before == earlier.end() ? -1
+                          : now == files.end()    ? 1
+                                                  : now->path.compare(before->entry.path);
+        const FileEntry* file = order > 0 ? nullptr : &*now;
+        const ListedFile* listed = order < 0 ? nullptr : &*before;
+        take(file, listed);
+        now = file == nullptr ? now : std::next(now);
+        before = listed == nullptr ? before : std::next(before);
+    }
+}
+
+bool is_changed(const FileEntry* now, const ListedFile* before) {
+    if (before == nullptr || before->gone) {
+        return now != nullptr;
+    }
+    return now == nullptr || *now != before->entry;
+}
+
+std::size_t lists_to_keep(const std::vector<FileList>& lists, std::uint64_t changed,
+                          std::string_view backup_id) {
+    if (lists.empty() || day_of(lists.front()) != backup_id.substr(0, day_size)) {
+        return 0;
+    }
+    std::size_t kept = lists.size();
+    while (kept > 0 && changed > 0 && lists[kept - 1].lines < factor * changed) {
+        --kept;
+        changed += lists[kept].lines;
+    }
+    return kept;
+}
+
+}  // namespace
+
+NextList write_next_list(const FileSet& files, const EarlierBackup* earlier,
+                         std::string_view backup_id,
+                         const std::function<void(std::string_view lines)>& write) {
+    static const std::vector<ListedFile> none;
+    static const std::vector<FileList> no_lists;
+    const auto& before = earlier == nullptr ? none : earlier->listed();
+    const auto& lists = earlier == nullptr ? no_lists : earlier->lists();
+    std::uint64_t changed = 0;
+    compare(files, before, [&](const FileEntry* now, const ListedFile* listed) {
+        changed += is_changed(now, listed) ? 1U : 0U;
+    });
+    NextList next{lists_to_keep(lists, changed, backup_id), 0};
+    std::string piece;
+    compare(files, before, [&](const FileEntry* now, const ListedFile* listed) {
+        const bool stays =
+            listed != nullptr && listed->list < next.kept && !is_changed(now, listed);
+        // What no list before says is there need not be said to be gone.
+        if (stays || (now == nullptr && next.kept == 0)) {
+            return;
+        }
+        piece +=
+            now == nullptr ? to_line(OrderedJson{{"gone", listed->entry.path}}) : file_line(*now);
+        piece += '\n';
+        ++next.lines;
+        if (piece.size() >= piece_size) {
+            write(piece);
+            piece.clear();
+        }
+    });
+    if (!piece.empty()) {
+        write(piece);
+    }
+    return next;
+}
+
+}  // namespace hot_backup
