@@ -40,8 +40,9 @@ add_layer(definitions definitions)
 add_layer(repository repository/format repository/encryption repository
     repository/maintenance repository/write repository/copy)
 add_layer(capture capture)
+add_layer(broker broker)
 add_layer(restore restore)
-add_layer(engine engine)
+add_layer(backup backup)
 add_layer(sandbox sandbox)
 add_layer(transfer transfer)
 
@@ -97,7 +98,7 @@ add_dependencies(rabbitmq-hot-backup rabbitmq_hot_backup_sandbox)
 # unused code is dropped.
 if(HOT_BACKUP_STATIC)
     foreach(target rabbitmq-hot-backup
-            hot_backup_object_storage hot_backup_restore hot_backup_engine hot_backup_sandbox hot_backup_transfer)
+            hot_backup_object_storage hot_backup_broker hot_backup_restore hot_backup_backup hot_backup_sandbox hot_backup_transfer)
         target_compile_options(${target} PRIVATE -Os)
     endforeach()
     target_link_options(rabbitmq-hot-backup PRIVATE LINKER:--gc-sections)

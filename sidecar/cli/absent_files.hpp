@@ -2,8 +2,8 @@
 // has to bring them, or it does not start.
 #pragma once
 
+#include "sidecar/backup/named_files.hpp"
 #include "sidecar/cli/output.hpp"
-#include "sidecar/engine/named_files.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <string>

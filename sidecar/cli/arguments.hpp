@@ -1,7 +1,7 @@
 // The command line: what can be asked, and its defaults.
 #pragma once
 
-#include "sidecar/cli/node_access.hpp"
+#include "sidecar/broker/node_access.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/maintenance/retention.hpp"
 #include "sidecar/transfer/message_choice.hpp"

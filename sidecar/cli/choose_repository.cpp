@@ -3,9 +3,9 @@
 #include "erlang_port/epmd.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/cli/configured_repository.hpp"
-#include "sidecar/cli/node_access.hpp"
-#include "sidecar/cli/store_environment.hpp"
+#include "sidecar/broker/configured_repository.hpp"
+#include "sidecar/broker/node_access.hpp"
+#include "sidecar/broker/store_environment.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
 

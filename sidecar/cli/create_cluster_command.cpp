@@ -1,11 +1,11 @@
 #include "sidecar/cli/create_cluster_command.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/fields.hpp"
 #include "sidecar/cli/absent_files.hpp"
 #include "sidecar/cli/cluster_output.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/summary_output.hpp"
-#include "sidecar/engine/fields.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 

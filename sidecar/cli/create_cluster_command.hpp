@@ -4,10 +4,10 @@
 // only orders it, shows how far it is, and cancels it when it is interrupted.
 #pragma once
 
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/exit_code.hpp"
 #include "sidecar/cli/output.hpp"
-#include "sidecar/engine/broker.hpp"
 
 namespace hot_backup {
 

@@ -1,8 +1,8 @@
 // What `create` says of the backup of a node that it has made.
 #pragma once
 
+#include "sidecar/backup/backup.hpp"
 #include "sidecar/cli/output.hpp"
-#include "sidecar/engine/backup.hpp"
 
 #include <string>
 

@@ -1,9 +1,9 @@
 #include "sidecar/base/random_uuid.hpp"
+#include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/line_reader.hpp"
 #include "sidecar/cli/transfer_ends.hpp"
 #include "sidecar/cli/transfer_output.hpp"
-#include "sidecar/engine/broker_snapshot.hpp"
 #include "sidecar/transfer/delivery.hpp"
 #include "sidecar/transfer/message_json.hpp"
 

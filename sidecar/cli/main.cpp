@@ -1,12 +1,12 @@
 // rabbitmq-hot-backup: the command line, and the port program that the plugin starts.
 #include "erlang_port/stdio_channel.hpp"
+#include "sidecar/backup/port_program.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/choose_repository.hpp"
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/configured_repository.hpp"
 #include "sidecar/cli/given_keys.hpp"
-#include "sidecar/engine/port_program.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 

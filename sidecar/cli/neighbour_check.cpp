@@ -2,8 +2,8 @@
 
 #include "erlang_port/cookie.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/marks_output.hpp"
-#include "sidecar/cli/node_access.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
 

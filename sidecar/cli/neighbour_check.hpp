@@ -4,8 +4,8 @@
 
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output.hpp"
-#include "sidecar/engine/neighbours.hpp"
 #include "sidecar/repository/repository.hpp"
+#include "sidecar/restore/neighbours.hpp"
 
 #include <string>
 #include <vector>

@@ -2,7 +2,7 @@
 
 #include "erlang_port/plugin_error.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/engine/fields.hpp"
+#include "sidecar/broker/fields.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <thread>

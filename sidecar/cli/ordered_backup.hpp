@@ -3,8 +3,8 @@
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
+#include "sidecar/backup/backup.hpp"
 #include "sidecar/cli/arguments.hpp"
-#include "sidecar/engine/backup.hpp"
 
 #include <functional>
 #include <string>

@@ -1,8 +1,8 @@
 #include "sidecar/cli/proven_renaming.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/self_check.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
-#include "sidecar/engine/self_check.hpp"
 #include "sidecar/restore/target.hpp"
 #include "sidecar/sandbox/renaming.hpp"
 #include "sidecar/sandbox/restore_drill.hpp"

@@ -5,9 +5,9 @@
 #include "sidecar/cli/neighbour_check.hpp"
 #include "sidecar/cli/proven_renaming.hpp"
 #include "sidecar/cli/restored_node.hpp"
-#include "sidecar/cli/start_steps.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/repository.hpp"
+#include "sidecar/restore/start_steps.hpp"
 
 #include <algorithm>
 #include <chrono>

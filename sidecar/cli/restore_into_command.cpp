@@ -1,7 +1,7 @@
 #include "sidecar/base/checksum.hpp"
+#include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/node_access.hpp"
 #include "sidecar/cli/occupied_queues.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer_ends.hpp"

@@ -2,11 +2,11 @@
 // they need besides, and the commands that start the node.
 #pragma once
 
+#include "sidecar/backup/named_files.hpp"
 #include "sidecar/cli/output.hpp"
-#include "sidecar/cli/recovery_forecast.hpp"
-#include "sidecar/cli/start_steps.hpp"
-#include "sidecar/engine/named_files.hpp"
+#include "sidecar/restore/recovery_forecast.hpp"
 #include "sidecar/restore/restore.hpp"
+#include "sidecar/restore/start_steps.hpp"
 
 #include <optional>
 #include <string>

@@ -1,9 +1,9 @@
 #include "sidecar/cli/show_list.hpp"
 
+#include "sidecar/backup/named_files.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/list_part.hpp"
 #include "sidecar/cli/show_queues.hpp"
-#include "sidecar/engine/named_files.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
 #include "sidecar/repository/marks.hpp"

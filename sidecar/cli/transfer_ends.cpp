@@ -2,7 +2,7 @@
 
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/cli/node_access.hpp"
+#include "sidecar/broker/node_access.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 
 #include <memory>

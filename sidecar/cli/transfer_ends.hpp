@@ -1,8 +1,8 @@
 // The two ends of what brings messages: the live node, and the backup that was booted.
 #pragma once
 
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/arguments.hpp"
-#include "sidecar/engine/broker.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
 #include "sidecar/transfer/transfer.hpp"
 

@@ -14,8 +14,8 @@
 // where the node told them apart.
 #pragma once
 
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/definitions/queue_inventory.hpp"
-#include "sidecar/engine/broker.hpp"
 #include "sidecar/rabbitmq/stream_offsets.hpp"
 #include "sidecar/sandbox/difference.hpp"
 #include "sidecar/sandbox/last_writes.hpp"

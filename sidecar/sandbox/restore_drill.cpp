@@ -1,6 +1,6 @@
 #include "sidecar/sandbox/restore_drill.hpp"
 
-#include "sidecar/engine/broker_snapshot.hpp"
+#include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/sandbox/queue_startup.hpp"

@@ -1,7 +1,7 @@
 // Sessions with the plugin on all nodes of a sandbox.
 #pragma once
 
-#include "sidecar/engine/broker.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/sandbox/sandbox.hpp"
 
 #include <deque>

@@ -1,6 +1,6 @@
 #include "sidecar/transfer/delivery.hpp"
 
-#include "sidecar/engine/fields.hpp"
+#include "sidecar/broker/fields.hpp"
 
 #include <string_view>
 #include <utility>

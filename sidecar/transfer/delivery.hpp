@@ -6,7 +6,7 @@
 #pragma once
 
 #include "erlang_port/term.hpp"
-#include "sidecar/engine/broker.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/transfer/message.hpp"
 #include "sidecar/transfer/queue_name.hpp"
 

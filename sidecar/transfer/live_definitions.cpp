@@ -1,8 +1,8 @@
 #include "sidecar/transfer/live_definitions.hpp"
 
 #include "erlang_port/external_term.hpp"
-#include "sidecar/engine/broker_snapshot.hpp"
-#include "sidecar/engine/fields.hpp"
+#include "sidecar/broker/broker_snapshot.hpp"
+#include "sidecar/broker/fields.hpp"
 
 #include <algorithm>
 #include <chrono>

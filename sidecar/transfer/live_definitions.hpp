@@ -1,7 +1,7 @@
 // The definitions of a live broker: what it has now, and declaring what it lacks.
 #pragma once
 
-#include "sidecar/engine/broker.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/transfer/definition_difference.hpp"
 #include "sidecar/transfer/definition_set.hpp"
 

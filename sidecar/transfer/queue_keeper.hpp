@@ -1,7 +1,7 @@
 // Keeps queues that expire from doing so while they, and others, get their messages.
 #pragma once
 
-#include "sidecar/engine/broker.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/transfer/transfer.hpp"
 
 #include <chrono>

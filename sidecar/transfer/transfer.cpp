@@ -3,7 +3,7 @@
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rate_limiter.hpp"
-#include "sidecar/engine/fields.hpp"
+#include "sidecar/broker/fields.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/delivery.hpp"
 #include "sidecar/transfer/queue_keeper.hpp"

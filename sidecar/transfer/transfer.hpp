@@ -18,7 +18,7 @@
 // for the time that is left. Then they come to all queues that are bound to it.
 #pragma once
 
-#include "sidecar/engine/broker.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/storage/file_system.hpp"
 #include "sidecar/transfer/definition_difference.hpp"
 #include "sidecar/transfer/journal.hpp"

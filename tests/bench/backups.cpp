@@ -1,11 +1,11 @@
 // Measures what a repository costs with its size: a backup of a node with many queues while little
 // changes, and the commands of those who look after thousands of backups. The node is a directory
 // that looks like one, and the plugin a double: no broker could write so much in an evening.
-#include "sidecar/engine/backup.hpp"
+#include "sidecar/backup/backup.hpp"
 #include "sidecar/repository/marks.hpp"
+#include "tests/backup/plugin_double.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
-#include "tests/engine/plugin_double.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/http_client.hpp"
 #include "tests/harness/temp_dir.hpp"

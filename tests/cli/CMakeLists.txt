@@ -2,22 +2,22 @@
 add_hot_backup_test(cli.commands
     LABEL unit
     SOURCES commands_test.cpp
-    LIBRARIES engine_test_support)
+    LIBRARIES backup_test_support)
 
 add_hot_backup_test(cli.show
     LABEL unit
     SOURCES show_test.cpp
-    LIBRARIES hot_backup_engine snapshot_builder)
+    LIBRARIES hot_backup_backup snapshot_builder)
 
 add_hot_backup_test(cli.show_list
     LABEL unit
     SOURCES show_list_test.cpp
-    LIBRARIES hot_backup_engine snapshot_builder)
+    LIBRARIES hot_backup_backup snapshot_builder)
 
 add_hot_backup_test(cli.output
     LABEL unit
     SOURCES output_test.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/output.cpp
-    LIBRARIES hot_backup_engine)
+    LIBRARIES hot_backup_backup)
 
 add_hot_backup_test(cli.quantity
     LABEL unit
@@ -32,13 +32,12 @@ add_hot_backup_test(cli.moment
 add_hot_backup_test(cli.usage
     LABEL unit
     SOURCES usage_test.cpp samples.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/usage_error.cpp
-    LIBRARIES hot_backup_engine snapshot_builder repository_test_support)
+    LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
 
 add_hot_backup_test(cli.configured_repository
     LABEL unit
     SOURCES configured_repository_test.cpp samples.cpp
-        ${PROJECT_SOURCE_DIR}/sidecar/cli/configured_repository.cpp
-    LIBRARIES hot_backup_engine snapshot_builder repository_test_support)
+    LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
 
 add_hot_backup_test(cli.node_repository
     LABEL integration
@@ -49,6 +48,6 @@ foreach(name IN ITEMS archive at cluster copy diff key list marks prune relative
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp
-        LIBRARIES hot_backup_engine snapshot_builder repository_test_support)
+        LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
 endforeach()
 add_dependencies(cli_unit rabbitmq-hot-backup)

@@ -1,8 +1,8 @@
 // The commands on whole, damaged, foreign and locked repositories: what they print and how they
 // exit.
-#include "sidecar/engine/backup.hpp"
+#include "sidecar/backup/backup.hpp"
 #include "sidecar/repository/repository.hpp"
-#include "tests/engine/plugin_double.hpp"
+#include "tests/backup/plugin_double.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"

@@ -1,6 +1,6 @@
 // Which repository a command works in that was told none, by the configuration files of RabbitMQ:
 // no node runs here.
-#include "sidecar/cli/configured_repository.hpp"
+#include "sidecar/broker/configured_repository.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"

@@ -1,6 +1,6 @@
 # The finished product on real brokers. Each suite starts its own brokers: what shares one is together.
 add_library(integration_support STATIC support.cpp service_watch.cpp)
-target_link_libraries(integration_support PUBLIC test_tools Catch2::Catch2 hot_backup_engine)
+target_link_libraries(integration_support PUBLIC test_tools Catch2::Catch2 hot_backup_backup)
 
 function(add_integration_test name)
     add_hot_backup_test(integration.${name}
@@ -26,7 +26,7 @@ add_integration_test(late_writes late_writes_test.cpp)
 add_library(network_cluster STATIC network_cluster.cpp)
 target_link_libraries(network_cluster PUBLIC integration_support)
 add_executable(part_engine part_engine.cpp)
-target_link_libraries(part_engine PRIVATE hot_backup_engine test_harness)
+target_link_libraries(part_engine PRIVATE hot_backup_backup test_harness)
 foreach(name cluster_network cluster_deaths cluster_members)
     add_hot_backup_test(integration.${name}
         LABEL integration
@@ -46,6 +46,6 @@ add_integration_test(unknown_release unknown_release_test.cpp)
 add_integration_test(broker_end broker_death_test.cpp exhaustion_test.cpp lifecycle_test.cpp)
 
 add_executable(faulty_engine faulty_engine.cpp)
-target_link_libraries(faulty_engine PRIVATE hot_backup_engine test_harness)
+target_link_libraries(faulty_engine PRIVATE hot_backup_backup test_harness)
 add_integration_test(stop_failure stop_failure_test.cpp)
 add_dependencies(integration_integration faulty_engine)

@@ -8,7 +8,7 @@
 // exit, silence, garbage, refuse.
 #include "erlang_port/node_channel.hpp"
 #include "erlang_port/stdio_channel.hpp"
-#include "sidecar/engine/broker.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <unistd.h>

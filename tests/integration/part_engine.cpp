@@ -4,7 +4,7 @@
 // The fault is what the file `fault` in HOME says, once: "SIGNAL PID", where PID is that of a
 // process or 0 for this one.
 #include "erlang_port/stdio_channel.hpp"
-#include "sidecar/engine/port_program.hpp"
+#include "sidecar/backup/port_program.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <unistd.h>

@@ -2,7 +2,7 @@
 // not notice, and nothing may be left that only the engine could have ended.
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/base/error.hpp"
-#include "sidecar/engine/broker.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/service_watch.hpp"

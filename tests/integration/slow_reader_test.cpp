@@ -1,6 +1,6 @@
 // A slow disk slows the backup, not the broker, and costs it no memory.
 #include "erlang_port/node_channel.hpp"
-#include "sidecar/engine/broker.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/integration/support.hpp"
 

@@ -22,6 +22,8 @@ add_hot_backup_test(restore.restore
         sync_test.cpp
     LIBRARIES restore_test_support message_store_double)
 
+add_hot_backup_test(restore.neighbours LABEL unit SOURCES neighbours_test.cpp LIBRARIES hot_backup_restore)
+
 add_hot_backup_test(restore.broker
     LABEL integration
     TIMEOUT 900

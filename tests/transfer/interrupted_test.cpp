@@ -1,6 +1,6 @@
 // Transfers that are cut off or held up, and go on.
 #include "sidecar/base/error.hpp"
-#include "sidecar/engine/fields.hpp"
+#include "sidecar/broker/fields.hpp"
 #include "sidecar/transfer/delivery.hpp"
 #include "sidecar/transfer/queue_reader.hpp"
 #include "tests/harness/administration.hpp"

@@ -1,7 +1,7 @@
 #include "tests/transfer/two_brokers.hpp"
 
 #include "erlang_port/node_channel.hpp"
-#include "sidecar/engine/broker_snapshot.hpp"
+#include "sidecar/broker/broker_snapshot.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 

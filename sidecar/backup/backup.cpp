@@ -1,0 +1,441 @@
+#include "sidecar/backup/backup.hpp"
+
+#include "sidecar/backup/configuration_files.hpp"
+#include "sidecar/backup/foundation.hpp"
+#include "sidecar/backup/image.hpp"
+#include "sidecar/backup/making_log.hpp"
+#include "sidecar/backup/node_files.hpp"
+#include "sidecar/backup/own_repository.hpp"
+#include "sidecar/backup/part.hpp"
+#include "sidecar/base/version.hpp"
+#include "sidecar/broker/self_check.hpp"
+#include "sidecar/definitions/snapshot_reader.hpp"
+#include "sidecar/definitions/stray_bindings.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/healing.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
+
+#include <chrono>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+
+namespace hot_backup {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+// Passes progress on: all of it to whoever listens, and some five states a second to the plugin.
+class ProgressMeter {
+public:
+    ProgressMeter(Broker& broker, std::uint64_t job, const ProgressListener& listener)
+        : broker_(broker), job_(job), listener_(listener) {}
+
+    void operator()(const std::string& phase, std::uint64_t done, std::uint64_t total = 0) {
+        if (listener_) {
+            listener_(phase, done, total);
+        }
+        const auto now = Clock::now();
+        if (phase != phase_ || now - last_ >= std::chrono::milliseconds(200)) {
+            phase_ = phase;
+            last_ = now;
+            broker_.report_progress(job_, phase, done, total);
+        }
+    }
+
+private:
+    Broker& broker_;
+    std::uint64_t job_;
+    const ProgressListener& listener_;
+    std::string phase_;
+    Clock::time_point last_;
+};
+
+// Nodes that share a repository write one after the other, but for parts of one cluster backup.
+// Tells the log once what is waited for, and the plugin all the while that it goes on.
+std::unique_ptr<Lock> take_lock(Broker& broker, const Repository& repository,
+                                const BackupRequest& request, ProgressMeter& progress,
+                                MakingLog& log) {
+    std::optional<Clock::time_point> begin;
+    auto lock = wait_for_lock(
+        repository.file_system(), repository.directory(), "create", request.lock_patience,
+        [&](std::chrono::milliseconds pause, const Error& locked) {
+            if (!begin) {
+                begin = Clock::now();
+                log.waiting(locked);
+            }
+            progress("waiting for the repository", 0);
+            broker.wait(pause);
+        },
+        request.part ? request.part->cluster_backup : std::string());
+    if (begin) {
+        log.waited(*begin);
+    }
+    return lock;
+}
+
+// What is backed up of the node, and how.
+struct Plan {
+    NodeDescription node;
+    std::vector<CaptureRoot> roots;
+    std::chrono::milliseconds max_pause{};
+    std::uint64_t rate_limit = 0;
+    Compression compression = Compression::zstd;
+    NamedFiles named_files = NamedFiles::definitions;
+};
+
+// The request's word counts, or else the node's.
+Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
+    Plan plan;
+    plan.node = broker.describe(absolute_directory(request.repository).string());
+    plan.roots = roots_of(plan.node, request.repository);
+    plan.max_pause = request.max_pause.value_or(job.max_pause);
+    plan.rate_limit = request.rate_limit.value_or(job.rate_limit);
+    plan.compression = request.compression.value_or(job.compression);
+    if (request.secrets || job.secrets) {
+        plan.named_files = NamedFiles::all;
+    }
+    if (request.original) {
+        // What they name is on the machine that the node ran on.
+        plan.node.configuration = request.original->configuration;
+        plan.named_files = NamedFiles::none;
+    }
+    return plan;
+}
+
+Summary begin_summary(const NodeDescription& description) {
+    const auto& identity = description.identity;
+    Summary summary;
+    summary.program = program_version;
+    summary.node = identity.node;
+    summary.cluster = identity.cluster;
+    summary.rabbitmq_version = identity.rabbitmq_version;
+    summary.erlang_version = identity.erlang_version;
+    summary.plugin_version = identity.plugin_version;
+    summary.plugins = description.plugins;
+    summary.data_dir = description.data_dir;
+    return summary;
+}
+
+// Takes note of a payload, and so makes sure that it is one. What is wrong here came from the
+// plugin: nothing on a disk is damaged.
+void index_payload(SnapshotIndex& index, std::string_view payload,
+                   const std::function<void(const Item&)>& consume) {
+    try {
+        index.add(payload, consume);
+    } catch (const Error& error) {
+        throw Error(ErrorCode::failed,
+                    std::string("the plugin sent metadata that cannot be read: ") + error.what(),
+                    "Please report this with the broker's log; no backup was made.");
+    }
+}
+
+void add(MessageTotals& totals, const QueueStatistics& queue) {
+    totals.queues += queue.ready || queue.unacknowledged ? 1U : 0U;
+    totals.ready += queue.ready.value_or(0);
+    totals.unacknowledged += queue.unacknowledged.value_or(0);
+    totals.bytes += queue.bytes.value_or(0);
+}
+
+// What the node has counted of its queues.
+struct Counted {
+    std::string lines;  // docs/format.md, "statistics/queues"
+    MessageTotals totals;
+};
+
+Counted count_messages(Broker& broker) {
+    Counted counted;
+    counted.totals.counted = now();
+    // In the same order each time: then what has not changed is stored once.
+    std::multimap<std::pair<std::string, std::string>, std::string> lines;
+    broker.stream_statistics([&](const QueueStatistics& queue) {
+        lines.emplace(std::pair(queue.vhost, queue.name), to_line(queue));
+        add(counted.totals, queue);
+    });
+    for (const auto& [queue, line] : lines) {
+        counted.lines += line;
+    }
+    return counted;
+}
+
+// How many messages each queue has, for `show`, and all of them, for `list`.
+void write_statistics(BackupWriter& writer, const Counted& counted, Summary& summary) {
+    auto statistics = writer.add_file("statistics/queues", "statistics");
+    statistics.append(counted.lines);
+    statistics.close();
+    // Without queues there are no messages; with queues that the node knew nothing of, nobody
+    // knows.
+    if (counted.totals.queues > 0 || summary.counts.queues == 0) {
+        summary.messages = counted.totals;
+    }
+}
+
+// What the writing of one backup needs.
+struct Work {
+    Broker& broker;
+    const Plan& plan;
+    BackupWriter& writer;
+    const SelfCheck& self_check;
+    const SpaceGuard& space;
+    ProgressMeter& progress;
+    std::vector<std::string>& warnings;
+    MakingLog& log;
+    const Foundation& foundation;
+    const std::vector<KnownBackup>& known;
+    Part* part;  // null: it is no cluster's
+    const std::optional<OriginalNode>& original;
+};
+
+// Streams the checkpoint into metadata/snapshot: docs/format.md, "metadata/snapshot".
+void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& summary) {
+    summary.metadata.store = checkpoint.store;
+    summary.metadata.activation_us = checkpoint.activation_us;
+    summary.metadata.tables = checkpoint.tables;
+    summary.metadata.skipped = checkpoint.skipped;
+    auto snapshot = work.writer.add_file("metadata/snapshot", "metadata");
+    SnapshotIndex index;
+    StrayBindings strays;
+    std::function<void(const Item&)> find_strays;
+    if (stops_at_stray_bindings(summary.rabbitmq_version)) {
+        find_strays = [&](const Item& item) { strays.replay(item); };
+    }
+    const auto counts = work.broker.stream_checkpoint([&](std::string_view payload) {
+        index_payload(index, payload, find_strays);
+        work.self_check.check_records(payload);
+        snapshot.append(chunk_header(payload));
+        snapshot.append(payload);
+        work.progress("metadata", snapshot.size());
+    });
+    if (counts.items != index.items()) {
+        throw Error(ErrorCode::failed,
+                    "the plugin sent " + std::to_string(index.items()) +
+                        " metadata items but counts " + std::to_string(counts.items),
+                    "Please report this with the broker's log; no backup was made.");
+    }
+    const auto bytes = snapshot.size();
+    snapshot.close();
+    summary.metadata.messages = counts.messages;
+    summary.metadata.items = counts.items;
+    work.log.metadata(summary.metadata, bytes);
+    for (auto& warning : warnings_of(strays.found(), summary.rabbitmq_version)) {
+        work.warnings.push_back(std::move(warning));
+    }
+    const auto& standing = index.counts();
+    summary.counts = {.vhosts = standing[Category::vhosts],
+                      .users = standing[Category::users],
+                      .queues = standing[Category::queues],
+                      .exchanges = standing[Category::exchanges],
+                      .bindings = standing[Category::bindings],
+                      .policies = standing[Category::policies]};
+}
+
+std::unique_ptr<LiveCopy> begin_copy(const Work& work) {
+    CopyOptions options;
+    options.rate_limit = work.plan.rate_limit;
+    options.look_up = [&] { work.broker.look_up(); };
+    options.earlier = work.foundation.files(work.known);
+    return std::make_unique<LiveCopy>(
+        work.plan.roots, single_files_of(work.plan.node),
+        [&](std::string_view bytes) { return work.writer.store(bytes); }, options);
+}
+
+// The part of a backup that is of one instant: the node's files, its metadata and its counts.
+void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
+    auto& broker = work.broker;
+    const auto all = copy.remainder();
+    work.space.check(all.memory_bytes + all.tail_bytes - all.known_bytes);
+    // Before the instant: what a queue counts that was not used for a while is then exact, whatever
+    // begins right after it.
+    Counted counted;
+    ImageCalls calls;
+    calls.listener = [&](const std::string& phase, std::uint64_t done, std::uint64_t total) {
+        work.progress(phase, done, total);
+        work.space.check();
+    };
+    calls.before_stop = [&] {
+        counted = count_messages(broker);
+        work.log.counted(counted.totals);
+    };
+    if (work.part) {
+        calls.ready = [&](const Remainder& left) { return work.part->ready(left); };
+    }
+    const auto image = take_image(broker, copy, work.plan.max_pause, calls, work.log);
+    auto entries = std::async([&copy] { return copy.take_entries(); });
+    summary.instant = image.instant;
+    summary.cut = image.cut;
+    if (summary.part) {
+        summary.part->metadata = image.checkpoint.has_metadata;
+    }
+    if (has_metadata(summary)) {
+        write_metadata(work, image.checkpoint, summary);
+    }
+    broker.end_checkpoint();
+    write_statistics(work.writer, counted, summary);
+
+    for (auto& entry : entries.get()) {
+        work.writer.add_entry(std::move(entry));
+    }
+    work.log.built(copy.unchanged_files(), work.foundation.backup() != nullptr);
+    for (const auto& path : copy.changed_unseen()) {
+        work.warnings.push_back(
+            path +
+            " has other bytes than in the backup before, although its times say that nobody "
+            "wrote to it. It was copied as it is now. Make a backup with --full, and look "
+            "into what the machine's disk or clock went through");
+    }
+    if (copy.unwatched_directories() > 0) {
+        work.warnings.push_back(std::to_string(copy.unwatched_directories()) +
+                                " directories could not be watched, which made the pause longer: "
+                                "raise fs.inotify.max_user_watches");
+    }
+}
+
+Summary write_and_publish(const Work& work) {
+    work.log.begun(work.plan.node.identity, work.plan.max_pause, work.plan.rate_limit);
+    auto copy = begin_copy(work);
+    work.writer.build_upon(work.foundation.backup());
+    write_configuration(work.writer, work.plan.node.configuration, work.plan.named_files,
+                        work.warnings);
+    work.log.configuration(work.plan.node.configuration.size());
+    auto summary = begin_summary(work.plan.node);
+    if (work.part) {
+        summary.kind = part_kind;
+        summary.part = {work.part->order().cluster_backup, summary.node, false};
+    }
+    write_instant(work, *copy, summary);
+    // Giving up thousands of watches takes as long as publishing.
+    const auto given_up = std::async([&copy] { copy.reset(); });
+    if (work.original) {
+        summary.data_dir = work.original->data_dir;
+        summary.instant = work.original->instant;
+    }
+    if (auto warning = work.self_check.warning(); !warning.empty()) {
+        work.warnings.push_back(std::move(warning));
+    }
+    work.progress("publishing", 0);
+    for (const auto& warning : work.warnings) {
+        work.log.warning(warning);
+    }
+    work.log.publishing();
+    summary.log = work.log.take();
+    return work.writer.publish(std::move(summary), now(), [&] { work.broker.keep_alive(); });
+}
+
+// What was found damaged in an earlier backup gets its bytes back. The new one is good without.
+void heal_earlier(Broker& broker, const Repository& repository, const Lock& lock,
+                  const DamagedBackup& damaged, BackupResult& result) {
+    try {
+        const auto healing =
+            heal(repository, lock, damaged, result.id, [&] { broker.keep_alive(); });
+        if (healing.healed > 0) {
+            result.warnings.push_back("damage in backup " + damaged.checked +
+                                      " was healed (extents: " + std::to_string(healing.healed) +
+                                      ", left: " + std::to_string(healing.left) +
+                                      "): check it with `rabbitmq-hot-backup verify " +
+                                      damaged.checked + "`");
+        }
+    } catch (const std::exception& error) {
+        result.warnings.push_back("what is damaged in backup " + damaged.checked +
+                                  " is not healed: " + error.what());
+    }
+}
+
+// Without a job there is nothing to tell: it was refused, and was not the plugin's own order.
+// Otherwise gives the checkpoint back and tells the plugin that the job failed, if it can still be
+// told: it notices the end of the session in any case. But a port program's session goes on, and
+// its checkpoint with it.
+void report_failure(Broker& broker, std::optional<std::uint64_t> job, const Error& error) noexcept {
+    if (!job) {
+        return;
+    }
+    broker.on_interrupt({});
+    try {
+        broker.end_checkpoint();
+    } catch (const std::exception&) {
+        // Mnesia may be busy; the job has ended all the same.
+    }
+    try {
+        JobOutcome outcome;
+        outcome.error = &error;
+        broker.end_job(*job, outcome);
+    } catch (const std::exception&) {
+        // The first error is the one to report.
+    }
+}
+
+}  // namespace
+
+BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupRequest& request,
+                     const ProgressListener& listener) {
+    auto number = request.job;
+    try {
+        const auto job = broker.begin_job(request.repository, request.job);
+        number = job.number;
+        std::optional<Part> part;
+        if (request.part) {
+            part.emplace(broker, *request.part, job.number);
+        }
+        // What is wrong with the request is said before anything is made or waited for.
+        auto plan = make_plan(broker, request, job);
+        const SelfCheck self_check(plan.node);
+        const auto repository = open_own_repository(file_system, request, plan.node);
+        ProgressMeter progress(broker, job.number, listener);
+        MakingLog log;
+        const auto lock = take_lock(broker, repository, request, progress, log);
+        if (log.has_waited()) {
+            plan = make_plan(broker, request, job);
+        }
+        const SpaceGuard space(file_system, repository.directory(), plan.roots,
+                               plan.node.disk_free_limit);
+        BackupWriter::Options options;
+        options.compression = plan.compression;
+        if (request.part) {
+            options.cluster_backup = request.part->cluster_backup;
+        }
+        const auto started = now();
+        BackupWriter writer(repository, *lock, started, options);
+        const Foundation foundation(repository, writer.swept(), plan.node.identity.node, started,
+                                    request.full);
+
+        BackupResult result;
+        result.id = writer.id();
+        if (request.original) {
+            result.warnings = request.original->warnings;
+        }
+        result.summary = write_and_publish({broker, plan, writer, self_check, space, progress,
+                                            result.warnings, log, foundation, job.known,
+                                            part ? &*part : nullptr, request.original});
+        if (part) {
+            progress("waiting for the other nodes", 0);
+            // Whether it becomes a backup is no longer decided here.
+            broker.on_interrupt({});
+            part->conclude(repository, *lock, writer, result.summary, result.warnings);
+        }
+
+        // The backup exists from here on: a plugin that cannot be told any more does not undo it.
+        broker.on_interrupt({});
+        remember_repository(broker, repository, plan.node, result.warnings);
+        if (foundation.damaged()) {
+            heal_earlier(broker, repository, *lock, *foundation.damaged(), result);
+        }
+        try {
+            broker.end_job(job.number, {result.id, writer.published().digest.hex(),
+                                        result.summary.bytes, nullptr});
+        } catch (const Error& error) {
+            result.warnings.push_back(std::string("the node does not know of the backup's end: ") +
+                                      error.what());
+        }
+        return result;
+    } catch (const Error& error) {
+        report_failure(broker, number, error);
+        throw;
+    } catch (const std::exception& exception) {
+        const Error error(ErrorCode::failed, std::string("unexpected: ") + exception.what(),
+                          "Please report this.");
+        report_failure(broker, number, error);
+        throw error;
+    }
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,14 @@
+// The manifest of a cluster backup, put together of what the nodes say of their parts:
+// docs/protocol.md, "Parts".
+#pragma once
+
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/broker/fields.hpp"
+#include "sidecar/repository/format/cluster_manifest.hpp"
+
+namespace hot_backup {
+
+// Of the plugin's `publish`. Error failed: it is not what the protocol says.
+ClusterManifest compose(const MapFields& publish, const PartOrder& order);
+
+}  // namespace hot_backup

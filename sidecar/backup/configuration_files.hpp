@@ -1,0 +1,20 @@
+// The node's configuration in a backup: docs/format.md, "Files of a backup".
+#pragma once
+
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
+
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// Which of the files that the configuration names are stored with it.
+enum class NamedFiles { none, definitions, all };
+
+// Stores the files that the node has read, and what they name. One that cannot be read is a
+// warning, not a failure: the backup of everything else is worth having.
+void write_configuration(BackupWriter& writer, const std::vector<ConfigurationFile>& files,
+                         NamedFiles wanted, std::vector<std::string>& warnings);
+
+}  // namespace hot_backup

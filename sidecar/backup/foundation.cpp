@@ -1,0 +1,127 @@
+#include "sidecar/backup/foundation.hpp"
+
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/repository_sweep.hpp"
+
+#include <algorithm>
+#include <unordered_map>
+
+namespace hot_backup {
+namespace {
+
+using std::chrono::hours;
+
+constexpr hours day{24};
+constexpr hours oldest_extent = 30 * day;
+// A pack is given so much time before it is looked at: most of what a busy node writes is gone
+// soon.
+constexpr hours youngest_pack{1};
+// Of its length, so much must be needed for a pack to be built upon.
+constexpr std::uint64_t least_use = 10;  // one in so many bytes
+
+// How much of each pack the backup needs.
+std::unordered_map<std::string, std::uint64_t> uses_of(const EarlierBackup& backup) {
+    std::unordered_map<std::string, std::uint64_t> uses;
+    for (const ListedFile& file : backup.listed()) {
+        for (const Extent& extent : file.entry.extents) {
+            uses[extent.pack.text()] += extent.stored_size();
+        }
+    }
+    return uses;
+}
+
+// The packs that are not worth to be kept for what the backup needs of them.
+std::unordered_map<std::string, bool> find_left_packs(const Repository& repository,
+                                                      const EarlierBackup& backup,
+                                                      Timestamp started) {
+    std::unordered_map<std::string, bool> left;
+    for (const auto& [pack, used] : uses_of(backup)) {
+        if (started - time_of_backup(backup_of_pack(pack)) > youngest_pack) {
+            const auto status = repository.file_system().status(repository.pack_path(pack));
+            left[pack] = !status || used < status->size / least_use;
+        }
+    }
+    return left;
+}
+
+// Null when it cannot be read.
+std::shared_ptr<const EarlierBackup> read_what_is_of_use(const Repository& repository,
+                                                         ManifestReader manifest, Timestamp started,
+                                                         Turns turns) {
+    std::shared_ptr<EarlierBackup> backup;
+    try {
+        backup = std::make_shared<EarlierBackup>(std::move(manifest));
+    } catch (const Error&) {
+        return nullptr;
+    }
+    const auto left = find_left_packs(repository, *backup, started);
+    backup->leave([&](const FileEntry& file, const Extent& extent) {
+        const auto found = left.find(extent.pack.text());
+        return found != left.end() &&
+               (found->second ||
+                (started - time_of_backup(backup_of_pack(found->first)) > oldest_extent &&
+                 turns.includes(file.path)));
+    });
+    return backup;
+}
+
+}  // namespace
+
+bool Turns::includes(std::string_view path) const {
+    const auto digest = checksum(path).bytes;
+    std::uint64_t number = 0;
+    for (std::size_t index = 0; index < sizeof number; ++index) {
+        number = number << 8 | digest.at(index);
+    }
+    constexpr auto whole = std::chrono::microseconds(day);
+    const std::chrono::microseconds turn(number % static_cast<std::uint64_t>(whole.count()));
+    const auto since = (turn - from_.time_since_epoch() % whole + whole) % whole;
+    const auto passed = to_ - from_;
+    return passed >= whole || (since > std::chrono::microseconds{0} && since <= passed);
+}
+
+Foundation::Foundation(const Repository& repository, const Swept& swept, std::string_view node,
+                       Timestamp started, bool full)
+    : turns_(started, started) {
+    const auto newest = newest_of_node(repository, swept.manifests, node);
+    if (!newest) {
+        return;
+    }
+    damaged_ = find_damaged(repository, swept.once_damaged, *newest, node);
+    if (damaged_ || full) {
+        return;
+    }
+    turns_ = Turns(time_of_backup(*newest), started);
+    try {
+        // Shared: where no thread can be had, std::async takes its arguments a second time.
+        const auto manifest = std::make_shared<ManifestReader>(repository.read_manifest(*newest));
+        identity_ = {*newest, manifest->digest().hex()};
+        const auto read = [&repository, manifest, started, turns = turns_] {
+            return read_what_is_of_use(repository, std::move(*manifest), started, turns);
+        };
+        backup_ = std::async(read);
+    } catch (const Error&) {
+        // `verify` says what is wrong with it.
+    }
+}
+
+std::shared_ptr<const EarlierBackup> Foundation::backup() const {
+    return backup_.valid() ? backup_.get() : nullptr;
+}
+
+EarlierFiles Foundation::files(const std::vector<KnownBackup>& known) const {
+    if (!backup_.valid()) {
+        return {};
+    }
+    return {[backup = backup_](std::string_view path) {
+                return backup.get() ? backup.get()->find(path) : nullptr;
+            },
+            std::ranges::find(known, identity_) != known.end(),
+            [turns = turns_](std::string_view path) { return turns.includes(path); },
+            [backup = backup_] {
+                return backup.wait_for(std::chrono::milliseconds(10)) !=
+                       std::future_status::timeout;
+            }};
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,54 @@
+#include "sidecar/backup/own_repository.hpp"
+
+namespace hot_backup {
+namespace {
+
+// Why the repository that is known is not there; empty when it is.
+std::string why_gone(FileSystem& file_system, const Path& directory, const std::string& known) {
+    try {
+        return Repository::open(file_system, directory).id() == known
+                   ? ""
+                   : "another repository is in its place";
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::not_found) {
+            throw;
+        }
+        return error.what();
+    }
+}
+
+}  // namespace
+
+Repository open_own_repository(FileSystem& file_system, const BackupRequest& request,
+                               const NodeDescription& node) {
+    if (!node.repository_id.empty() && !request.new_repository) {
+        const auto why = why_gone(file_system, request.repository, node.repository_id);
+        if (!why.empty()) {
+            throw Error(ErrorCode::not_found,
+                        "the repository that " + node.identity.node + " has in " +
+                            request.repository + " is gone: " + why,
+                        "Look whether its disk is mounted. If it is gone for good, begin another "
+                        "one there on purpose, by one backup with --new-repository: "
+                        "`rabbitmqctl hot_backup --new-repository`, or `rabbitmq-hot-backup create "
+                        "--new-repository`.");
+        }
+    }
+    return Repository::open_or_create(file_system, request.repository);
+}
+
+void remember_repository(Broker& broker, const Repository& repository, const NodeDescription& node,
+                         std::vector<std::string>& warnings) {
+    if (repository.id() == node.repository_id) {
+        return;
+    }
+    try {
+        broker.remember_repository(repository.directory().string(), repository.id());
+    } catch (const Error& error) {
+        warnings.push_back(
+            "the node cannot remember this repository, so it will not notice when its disk is not "
+            "mounted: " +
+            std::string(error.what()));
+    }
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,26 @@
+// The repository that a node has at a path.
+//
+// The node remembers its UUID. Where a disk is not mounted there is an empty directory, or none, or
+// what somebody once wrote below the mount point: a new repository there would fill the wrong disk,
+// and everybody would believe that there are backups.
+#pragma once
+
+#include "sidecar/backup/backup.hpp"
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/repository/repository.hpp"
+
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// Opens it, or makes one where the node does not know of any. Error not_found: the one that it
+// knows is gone, and the request does not want another one.
+Repository open_own_repository(FileSystem& file_system, const BackupRequest& request,
+                               const NodeDescription& node);
+
+// Has the node remember it, now that a backup is in it. A node that cannot is a warning.
+void remember_repository(Broker& broker, const Repository& repository, const NodeDescription& node,
+                         std::vector<std::string>& warnings);
+
+}  // namespace hot_backup

@@ -1,0 +1,320 @@
+#include "sidecar/broker/configured_repository.hpp"
+
+#include "sidecar/repository/format/names.hpp"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <fstream>
+#include <iterator>
+#include <sstream>
+
+namespace hot_backup {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view blanks = " \t\r";
+
+std::string trimmed(std::string_view text) {
+    const auto first = std::min(text.find_first_not_of(blanks), text.size());
+    text.remove_prefix(first);
+    return std::string(text.substr(0, text.find_last_not_of(blanks) + 1));
+}
+
+bool is_file(const fs::path& path) {
+    std::error_code error;
+    return fs::is_regular_file(path, error);
+}
+
+// How it is called in rabbitmq.conf, in the application's environment, and in that of a process.
+struct Setting {
+    std::string in_settings;
+    std::string in_terms;
+    std::string variable;
+};
+
+const Setting repository_setting{"hot_backup.repository", "repository", ""};
+const Setting key_file_setting{"hot_backup.encryption.key_file", "encryption_key_file", ""};
+const std::vector<Setting> store_settings{
+    {"hot_backup.s3.endpoint", "s3_endpoint", "AWS_ENDPOINT_URL_S3"},
+    {"hot_backup.s3.region", "s3_region", "AWS_REGION"},
+    {"hot_backup.s3.ca_file", "s3_ca_file", "AWS_CA_BUNDLE"},
+    {"hot_backup.s3.lock", "s3_lock", "HOT_BACKUP_S3_LOCK"},
+    {"hot_backup.s3.path_style", "s3_path_style", "HOT_BACKUP_S3_PATH_STYLE"}};
+
+// Reads the files one after the other, and remembers which it could not.
+class Reader {
+public:
+    // Empty when there is none.
+    std::string read(const fs::path& path) {
+        std::error_code error;
+        const auto status = fs::status(path, error);
+        if (status.type() == fs::file_type::not_found) {
+            return {};
+        }
+        std::ifstream stream;
+        if (fs::is_regular_file(status)) {
+            stream.open(path, std::ios::binary);
+        }
+        if (!stream.is_open()) {
+            note_unread(path);
+            return {};
+        }
+        return {std::istreambuf_iterator<char>(stream), {}};
+    }
+
+    void look_into(const fs::path& file, std::string Setting::*name,
+                   std::string (*find)(const std::string&, const std::string&)) {
+        const auto text = read(file);
+        for (const auto& setting : store_settings) {
+            if (auto value = find(text, setting.*name); !value.empty()) {
+                store[setting.variable] = std::move(value);
+            }
+        }
+        if (auto key = find(text, key_file_setting.*name); key.starts_with('/')) {
+            key_file = std::move(key);
+        }
+        const auto path = find(text, repository_setting.*name);
+        if (path.starts_with('/') || is_in_store(path)) {
+            repository = path;
+            from = file;
+            unread.clear();  // what came before does not count any more
+        } else if (!path.empty()) {
+            note_unread(file);  // $(<FILE) and the like
+        }
+    }
+
+    // What is in a closed directory cannot even be seen: then it is that one.
+    void note_unread(fs::path path) {
+        std::error_code error;
+        while (path.has_relative_path() && fs::status(path, error).type() == fs::file_type::none) {
+            path = path.parent_path();
+        }
+        if (std::ranges::find(unread, path) == unread.end()) {
+            unread.push_back(path);
+        }
+    }
+
+    std::string repository;
+    StoreVariables store;
+    std::string key_file;
+    fs::path from;
+    std::vector<fs::path> unread;
+};
+
+std::string from_environment(const char* name) {
+    const char* value = std::getenv(name);
+    return value != nullptr ? value : "";
+}
+
+// Where RabbitMQ reads its configuration.
+class Places {
+public:
+    explicit Places(Reader& reader) : directory_(from_environment("SYS_PREFIX") + "/etc/rabbitmq") {
+        // place() looks into it.
+        script_ = reader.read(script());
+    }
+
+    fs::path script() const { return place("RABBITMQ_CONF_ENV_FILE", "rabbitmq-env.conf"); }
+
+    // What a variable says, or else the default in RabbitMQ's directory.
+    fs::path place(const std::string& variable, const char* name) const {
+        auto value = from_environment(variable.c_str());
+        if (value.empty()) {
+            value = assigned(script_, variable.substr(std::string_view("RABBITMQ_").size()));
+        }
+        return value.empty() ? directory_ / name : fs::path(value);
+    }
+
+private:
+    fs::path directory_;
+    std::string script_;
+};
+
+// A directory, or a pattern. Sorted; what cannot be listed is remembered.
+std::vector<fs::path> fragments(const fs::path& place, Reader& reader) {
+    std::error_code error;
+    const auto pattern = fs::is_directory(place, error) ? place / "*" : place;
+    const auto directory = pattern.parent_path();
+    if (::faccessat(AT_FDCWD, directory.c_str(), R_OK | X_OK, AT_EACCESS) != 0) {
+        if (errno == EACCES) {
+            reader.note_unread(directory);
+        }
+        return {};
+    }
+    std::vector<fs::path> files;
+    glob_t found{};
+    if (::glob(pattern.c_str(), 0, nullptr, &found) == 0) {
+        std::copy_if(found.gl_pathv, found.gl_pathv + found.gl_pathc, std::back_inserter(files),
+                     [](const char* path) { return is_file(path); });
+    }
+    ::globfree(&found);
+    return files;
+}
+
+// ---- Erlang terms -------------------------------------------------------------------------------
+
+// The words, strings and signs of a text of Erlang terms, one after the other.
+class Tokens {
+public:
+    explicit Tokens(std::string_view text) : text_(text) {}
+
+    // A string has its opening quote, so that it is no word. Empty at the end.
+    std::string next() {
+        skip_blanks();
+        if (text_.empty()) {
+            return {};
+        }
+        if (text_.front() == '"') {
+            return take_string();
+        }
+        constexpr std::string_view letters =
+            "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_@";
+        const auto length = std::min(text_.find_first_not_of(letters), text_.size());
+        return take(std::max<std::size_t>(length, 1));
+    }
+
+private:
+    std::string take(std::size_t length) {
+        std::string token(text_.substr(0, length));
+        text_.remove_prefix(length);
+        return token;
+    }
+
+    void skip_blanks() {
+        for (;;) {
+            text_.remove_prefix(std::min(text_.find_first_not_of(" \t\r\n"), text_.size()));
+            if (!text_.starts_with('%')) {
+                return;
+            }
+            text_.remove_prefix(std::min(text_.find('\n'), text_.size()));
+        }
+    }
+
+    std::string take_string() {
+        std::string token = take(1);
+        while (!text_.empty() && text_.front() != '"') {
+            if (text_.front() == '\\' && text_.size() > 1) {
+                text_.remove_prefix(1);
+            }
+            token += take(1);
+        }
+        take(std::min<std::size_t>(text_.size(), 1));
+        return token;
+    }
+
+    std::string_view text_;
+};
+
+}  // namespace
+
+std::string value_in_settings(const std::string& rabbitmq_conf, const std::string& name) {
+    std::string found;
+    std::istringstream lines(rabbitmq_conf);
+    for (std::string line; std::getline(lines, line);) {
+        const auto equals = line.find('=');
+        if (equals == std::string::npos || trimmed(line.substr(0, equals)) != name) {
+            continue;
+        }
+        const auto value = trimmed(line.substr(equals + 1));
+        found = value.starts_with('\'') ? value.substr(1, value.find('\'', 1) - 1)
+                                        : trimmed(value.substr(0, value.find('#')));
+    }
+    return found;
+}
+
+std::string value_in_terms(const std::string& advanced_config, const std::string& name) {
+    Tokens tokens(advanced_config);
+    std::string found;
+    std::string before;
+    std::size_t depth = 0;
+    std::size_t application = 0;  // the depth of our own settings; 0 outside of them
+    for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
+        if (token == "{" || token == "[") {
+            ++depth;
+        } else if (token == "}" || token == "]") {
+            depth -= depth > 0 ? 1 : 0;
+            application = depth < application ? 0 : application;
+        } else if (before == "{" && token == "rabbitmq_hot_backup") {
+            application = depth;
+        } else if (before == "{" && token == name && application > 0) {
+            // , "PATH"   or   , <<"PATH"
+            do {
+                token = tokens.next();
+            } while (token == "," || token == "<");
+            found = token.starts_with('"') ? token.substr(1) : token == "true" ? token : found;
+        }
+        before = token;
+    }
+    return found;
+}
+
+std::string assigned(const std::string& script, const std::string& variable) {
+    std::string found;
+    std::istringstream lines(script);
+    for (std::string line; std::getline(lines, line);) {
+        line = trimmed(line);
+        line = line.starts_with("export ") ? trimmed(line.substr(7)) : line;
+        const auto equals = line.find('=');
+        const auto name = line.substr(0, equals);
+        if (equals == std::string::npos || (name != variable && name != "RABBITMQ_" + variable)) {
+            continue;
+        }
+        const auto value = line.substr(equals + 1);
+        const bool quoted = value.starts_with('"') || value.starts_with('\'');
+        found = quoted ? value.substr(1, value.find(value.front(), 1) - 1)
+                       : value.substr(0, value.find_first_of(" \t;#"));
+    }
+    return found;
+}
+
+std::string last_repository(fs::path data_directory) {
+    if (!data_directory.has_filename()) {
+        data_directory = data_directory.parent_path();
+    }
+    // {<<"PATH">>,<<"UUID">>}. for each repository, the last one first.
+    const auto known = Reader().read(data_directory += "-backup_repositories");
+    Tokens tokens(known);
+    for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
+        if (token.starts_with('"')) {
+            const auto place = token.substr(1);
+            return place.starts_with('/') || is_in_store(place) ? place : std::string();
+        }
+    }
+    return {};
+}
+
+std::string environment_script() {
+    Reader reader;
+    return reader.read(Places(reader).script());
+}
+
+ConfiguredRepository configured_repository() {
+    Reader reader;
+    const Places places(reader);
+    auto main = places.place("RABBITMQ_CONFIG_FILE", "rabbitmq");
+    if (!is_file(main)) {
+        // RabbitMQ takes the older format first, and so does not look at the other one.
+        const auto older = fs::path(main) += ".config";
+        main += is_file(older) ? ".config" : ".conf";
+    }
+    auto terms = places.place("RABBITMQ_ADVANCED_CONFIG_FILE", "advanced.config");
+    if (main.extension() == ".config") {
+        terms = main;
+    } else {
+        reader.look_into(main, &Setting::in_settings, value_in_settings);
+    }
+    for (const auto& file :
+         fragments(places.place("RABBITMQ_CONFIG_FILES", "conf.d/*.conf"), reader)) {
+        reader.look_into(file, &Setting::in_settings, value_in_settings);
+    }
+    reader.look_into(terms, &Setting::in_terms, value_in_terms);
+    return {reader.repository, reader.from, reader.store, reader.key_file, reader.unread};
+}
+
+}  // namespace hot_backup

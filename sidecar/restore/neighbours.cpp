@@ -1,0 +1,214 @@
+#include "sidecar/restore/neighbours.hpp"
+
+#include "erlang_port/node_connection.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/restore/restore.hpp"
+
+#include <algorithm>
+#include <future>
+
+namespace hot_backup {
+namespace {
+
+using erlang::Term;
+using State = Neighbour::State;
+using namespace std::chrono_literals;
+
+constexpr std::chrono::milliseconds patience = 5s;
+// For so long the nodes of a cluster are restored one after the other.
+constexpr std::chrono::seconds one_restore = 24h;
+
+// A running node, over the distribution.
+class RunningNode {
+public:
+    RunningNode(const std::string& node, const NeighbourQuestion& question)
+        : connection_({.node = node,
+                       .cookie = question.cookie,
+                       .tls = question.tls,
+                       .timeout = patience,
+                       .interrupt = question.interrupt}) {}
+
+    bool serves() { return ask("rabbit", "is_running", {}).is_atom("true"); }
+
+    // With itself. Not even that when it does not say.
+    std::vector<std::string> members() {
+        auto answer = ask("rabbit_nodes", "list_members", {});
+        if (!is_list(answer)) {
+            answer = ask("rabbit_mnesia", "cluster_nodes", {erlang::atom("all")});
+        }
+        std::vector<std::string> nodes;
+        if (const auto* list = answer.as<erlang::List>()) {
+            for (const auto& node : list->elements) {
+                if (const auto* name = node.as<erlang::Atom>()) {
+                    nodes.push_back(name->name);
+                }
+            }
+        }
+        return nodes;
+    }
+
+    struct Origin {
+        std::string backup;
+        Timestamp restored;
+    };
+    // What its data directory was restored from, if it was.
+    std::optional<Origin> origin() {
+        const auto directory = data_directory();
+        if (!directory) {
+            return std::nullopt;
+        }
+        const auto path = ask("filename", "join", {*directory, erlang::binary(origin_file)});
+        const auto content = ask("file", "read_file", {path});
+        const auto time = ask(
+            "file", "read_file_info",
+            {path, erlang::list({erlang::tuple({erlang::atom("time"), erlang::atom("posix")})})});
+        const auto* text = second_of_ok(content);
+        const auto* information = second_of_ok(time);
+        constexpr std::size_t modified = 5;  // of the record file_info
+        const auto* seconds = information ? information->element(modified) : nullptr;
+        if (text == nullptr || text->as<erlang::Binary>() == nullptr || seconds == nullptr) {
+            return std::nullopt;
+        }
+        return Origin{text->as<erlang::Binary>()->bytes,
+                      Timestamp(std::chrono::seconds(seconds->as_unsigned().value_or(0)))};
+    }
+
+private:
+    static bool is_list(const Term& term) { return term.as<erlang::List>() != nullptr; }
+
+    static const Term* second_of_ok(const Term& term) {
+        const auto* tag = term.element(0);
+        return tag != nullptr && tag->is_atom("ok") ? term.element(1) : nullptr;
+    }
+
+    std::optional<Term> data_directory() {
+        for (const auto& [application, key] :
+             {std::pair{"rabbit", "data_dir"}, std::pair{"mnesia", "dir"}}) {
+            const auto answer =
+                ask("application", "get_env", {erlang::atom(application), erlang::atom(key)});
+            if (const auto* directory = second_of_ok(answer)) {
+                return *directory;
+            }
+        }
+        return std::nullopt;
+    }
+
+    // {badrpc, Reason} where its release does not have the function.
+    Term ask(const char* module, const char* function, std::vector<Term> arguments) {
+        return connection_.rpc(module, function, std::move(arguments), patience);
+    }
+
+    erlang::NodeConnection connection_;
+};
+
+// Whether it only waits for the nodes that are restored now, or has done nothing without them yet.
+bool is_of_the_same_restore(RunningNode& node, const NeighbourQuestion& question) {
+    const auto origin = node.origin();
+    if (question.cluster_backup.empty() || !origin || origin->backup != question.cluster_backup) {
+        return false;
+    }
+    return !node.serves() || (now() - origin->restored < one_restore &&
+                              (!question.restored_before ||
+                               origin->restored - *question.restored_before > one_restore));
+}
+
+State state_of(const std::string& name, const NeighbourQuestion& question) {
+    RunningNode node(name, question);
+    if (is_of_the_same_restore(node, question)) {
+        return State::restored;
+    }
+    const auto members = node.members();
+    const auto is_restored = [&](const std::string& member) {
+        return std::ranges::find(question.restored, member) != question.restored.end();
+    };
+    return members.size() == 1 && std::ranges::none_of(members, is_restored) ? State::apart
+                                                                             : State::member;
+}
+
+bool runs(const std::string& node, const NeighbourQuestion& question) {
+    const auto at = node.find('@');
+    const auto host = at == std::string::npos ? std::string() : node.substr(at + 1);
+    return erlang::is_registered(node.substr(0, at), host, erlang::resolve_host(host),
+                                 erlang::Clock::now() + patience, question.interrupt);
+}
+
+// An interrupt is no answer: it is thrown again.
+Neighbour unknown_because(const std::string& node, const Error& error) {
+    if (error.code() == ErrorCode::interrupted) {
+        throw error;
+    }
+    return {node, State::unknown, error.what()};
+}
+
+Neighbour ask_itself(const std::string& node, const NeighbourQuestion& question) {
+    if (question.cookie.empty()) {
+        return {node, State::unknown, "a node of that name runs, and " + question.no_cookie};
+    }
+    try {
+        return {node, state_of(node, question), {}};
+    } catch (const Error& error) {
+        return unknown_because(node, error);
+    }
+}
+
+Neighbour ask(const std::string& node, const NeighbourQuestion& question) {
+    try {
+        if (runs(node, question)) {
+            auto neighbour = ask_itself(node, question);
+            // The node may have ended meanwhile. A busy epmd also names one that has just ended.
+            if (neighbour.state != State::unknown || runs(node, question)) {
+                return neighbour;
+            }
+        }
+        return {node, State::down, {}};
+    } catch (const Error& error) {
+        return unknown_because(node, error);
+    }
+}
+
+}  // namespace
+
+std::string_view to_string(Neighbour::State state) {
+    switch (state) {
+        case State::down:
+            return "down";
+        case State::apart:
+            return "apart";
+        case State::restored:
+            return "restored";
+        case State::member:
+            return "member";
+        default:
+            return "unknown";
+    }
+}
+
+std::vector<Neighbour> ask_neighbours(const std::vector<std::string>& nodes,
+                                      const NeighbourQuestion& question) {
+    std::vector<std::future<Neighbour>> answers;
+    for (const auto& node : nodes) {
+        answers.push_back(std::async(std::launch::async, [&] { return ask(node, question); }));
+    }
+    std::vector<Neighbour> neighbours;
+    for (auto& answer : answers) {
+        neighbours.push_back(answer.get());
+    }
+    return neighbours;
+}
+
+std::vector<std::string> nodes_in(std::string_view erlang_text) {
+    constexpr std::string_view between = "{}[],'\" \t\r\n";
+    std::vector<std::string> nodes;
+    while (!erlang_text.empty()) {
+        const auto end = std::min(erlang_text.find_first_of(between), erlang_text.size());
+        const auto word = erlang_text.substr(0, end);
+        if (word.find('@') != std::string_view::npos &&
+            std::ranges::find(nodes, word) == nodes.end()) {
+            nodes.emplace_back(word);
+        }
+        erlang_text.remove_prefix(std::min(end + 1, erlang_text.size()));
+    }
+    return nodes;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,269 @@
+#include "sidecar/restore/start_steps.hpp"
+
+#include "erlang_port/epmd.hpp"
+#include "sidecar/base/name_services.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
+
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <array>
+#include <cstdlib>
+#include <fstream>
+#include <map>
+#include <memory>
+
+namespace hot_backup {
+namespace {
+
+constexpr const char* service_user = "rabbitmq";
+constexpr const char* environment_file = "/etc/rabbitmq/rabbitmq-env.conf";
+
+// As a word of a shell's command line.
+std::string quoted(const std::string& text) {
+    constexpr std::string_view plain =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_@%+=:,./-";
+    if (!text.empty() && text.find_first_not_of(plain) == std::string::npos) {
+        return text;
+    }
+    std::string result = "'";
+    for (const char c : text) {
+        result += c == '\'' ? "'\\''" : std::string{c};
+    }
+    return result + "'";
+}
+
+std::string host_of(const std::string& node) {
+    return node.substr(node.find('@') + 1);
+}
+
+bool has_long_name(const RestoredNode& node) {
+    return host_of(node.node).find('.') != std::string::npos;
+}
+
+std::string this_host() {
+    std::array<char, 256> name{};
+    ::gethostname(name.data(), name.size() - 1);
+    return name.data();
+}
+
+// Whether the name leads to this machine, so that the node can listen under it.
+bool leads_here(const std::string& host) {
+    in_addr address{};
+    try {
+        address = erlang::resolve_host(host);
+    } catch (const Error&) {
+        return false;
+    }
+    constexpr std::uint32_t loopback = 127;
+    if (ntohl(address.s_addr) >> 24 == loopback) {
+        return true;
+    }
+    ifaddrs* list = nullptr;
+    if (::getifaddrs(&list) != 0) {
+        return true;  // nobody can tell
+    }
+    const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> owner(list, ::freeifaddrs);
+    for (const auto* one = list; one != nullptr; one = one->ifa_next) {
+        if (one->ifa_addr != nullptr && one->ifa_addr->sa_family == AF_INET) {
+            // NOLINTNEXTLINE: this cast is how the socket interface is meant to be used.
+            const auto* own = reinterpret_cast<const sockaddr_in*>(one->ifa_addr);
+            if (own->sin_addr.s_addr == address.s_addr) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+// The node that RabbitMQ's service starts on this machine, by the file that it reads first. What a
+// shell would have to work out in there is taken for something else.
+class Service {
+public:
+    Service() {
+        std::ifstream file(environment_file);
+        for (std::string line; std::getline(file, line);) {
+            const auto equals = line.find('=');
+            auto name = line.substr(0, equals);
+            name.erase(0, name.find_first_not_of(" \t"));
+            if (equals == std::string::npos || name.starts_with('#')) {
+                continue;
+            }
+            constexpr std::string_view prefix = "RABBITMQ_";
+            auto value = line.substr(equals + 1);
+            std::erase_if(value, [](char c) { return c == '"' || c == '\''; });
+            settings_[name.starts_with(prefix) ? name.substr(prefix.size()) : name] = value;
+        }
+    }
+
+    std::string setting(const std::string& name) const {
+        const auto found = settings_.find(name);
+        return found == settings_.end() ? std::string() : found->second;
+    }
+
+    bool has_long_names() const { return setting("USE_LONGNAME") == "true"; }
+
+    std::string node() const {
+        const auto name = setting("NODENAME");
+        if (name.find('@') != std::string::npos) {
+            return name;
+        }
+        const auto host = this_host();
+        return (name.empty() ? "rabbit" : name) + "@" +
+               (has_long_names() ? host : host.substr(0, host.find('.')));
+    }
+
+    // Of a node of that name.
+    Path base() const {
+        const auto base = setting("MNESIA_BASE");
+        return base.empty() ? "/var/lib/rabbitmq/mnesia" : base;
+    }
+    Path data_directory(const std::string& node) const {
+        const auto directory = setting("MNESIA_DIR");
+        return directory.empty() ? base() / node : Path(directory);
+    }
+
+private:
+    std::map<std::string, std::string> settings_;
+};
+
+std::string append(const std::string& line, const std::string& file) {
+    return "echo " + quoted(line) + " >> " + file;
+}
+
+// What the service has to be told, so that it starts this node.
+void configure(const RestoredNode& node, const Service& service, std::vector<std::string>& steps) {
+    const auto set = [&](const std::string& name, const std::string& value) {
+        steps.push_back(append(name + "=" + quoted(value), environment_file));
+    };
+    if (has_long_name(node) && !service.has_long_names()) {
+        set("USE_LONGNAME", "true");
+    }
+    if (service.node() != node.node) {
+        set("NODENAME", node.node);
+    }
+    if (service.data_directory(node.node) != node.data_directory) {
+        set("MNESIA_DIR", node.data_directory);
+    }
+    if (node.feature_flags &&
+        *node.feature_flags != service.base() / (node.node + "-feature_flags")) {
+        set("FEATURE_FLAGS_FILE", *node.feature_flags);
+    }
+}
+
+// Whether files can belong to the user here: a container without privileges may know a few only.
+bool is_mapped(uid_t user) {
+    std::ifstream ranges("/proc/self/uid_map");
+    std::uint64_t first = 0;
+    std::uint64_t outside = 0;
+    std::uint64_t count = 0;
+    while (ranges >> first >> outside >> count) {
+        if (user >= first && user - first < count) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// RabbitMQ's packages run it as a user of its own, whoever starts it.
+void give_to_service(const RestoredNode& node, std::vector<std::string>& steps) {
+    use_own_name_services();
+    const passwd* user = ::getpwnam(service_user);
+    struct stat status {};
+    if (user == nullptr || !node.moved_aside.empty() ||
+        ::stat(node.data_directory.c_str(), &status) != 0 || status.st_uid == user->pw_uid) {
+        return;
+    }
+    std::string command = "chown -R rabbitmq: " + quoted(node.data_directory);
+    if (node.feature_flags) {
+        command += " " + quoted(*node.feature_flags);
+    }
+    steps.push_back(command);
+}
+
+}  // namespace
+
+std::vector<std::pair<std::string, std::string>> environment_of(const RestoredNode& node) {
+    std::vector<std::pair<std::string, std::string>> environment{
+        {"RABBITMQ_NODENAME", node.node}, {"RABBITMQ_MNESIA_DIR", node.data_directory}};
+    if (has_long_name(node)) {
+        environment.emplace_back("RABBITMQ_USE_LONGNAME", "true");
+    }
+    if (node.feature_flags) {
+        environment.emplace_back("RABBITMQ_FEATURE_FLAGS_FILE", *node.feature_flags);
+    }
+    for (const MovedPart& part : node.moved_parts) {
+        if (part.role == "quorum") {
+            environment.emplace_back("RABBITMQ_QUORUM_DIR", part.to);
+        } else if (part.role == "stream") {
+            environment.emplace_back("RABBITMQ_STREAM_DIR", part.to);
+        } else if (part.role == "quorum_wal") {
+            environment.emplace_back("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS",
+                                     "-ra wal_data_dir \"" + part.to.string() + "\"");
+        }
+    }
+    return environment;
+}
+
+std::optional<std::string> service_owner(const Path& target) {
+    use_own_name_services();
+    const Path directory = std::filesystem::absolute(target).lexically_normal();
+    const passwd* user = ::getpwnam(service_user);
+    struct stat status {};
+    if (::geteuid() != 0 || user == nullptr || !is_mapped(user->pw_uid) ||
+        ::stat(directory.c_str(), &status) == 0 ||
+        ::stat(directory.parent_path().c_str(), &status) != 0 || status.st_uid != 0) {
+        return std::nullopt;
+    }
+    return service_user;
+}
+
+StartSteps start_steps(const RestoredNode& node) {
+    StartSteps steps;
+    give_to_service(node, steps.before);
+    const auto host = host_of(node.node);
+    if (!leads_here(host)) {
+        steps.before.push_back(append("127.0.1.1 " + host, "/etc/hosts"));
+    }
+    const Service service;
+    if (node.moved_parts.empty() && (node.data_directory == node.original_data_directory ||
+                                     node.data_directory == service.data_directory(node.node))) {
+        configure(node, service, steps.before);
+        steps.command = {"systemctl start rabbitmq-server"};
+        return steps;
+    }
+    for (const auto& [name, value] : environment_of(node)) {
+        steps.command.push_back(name + "=" + quoted(value) + " \\");
+        steps.environment += name + "=" + quoted(value) + " ";
+    }
+    steps.command.emplace_back("rabbitmq-server");
+    return steps;
+}
+
+StartAlone start_alone(const RestoredNode& node, const StartSteps& start,
+                       const std::vector<std::string>& others, bool khepri) {
+    const std::string ctl = "rabbitmqctl -n " + quoted(node.node) + " ";
+    const auto version = RabbitmqVersion::of(node.rabbitmq_version);
+    StartAlone steps;
+    steps.shrinks = version && *version >= RabbitmqVersion{3, 12, 0};
+    if (khepri) {
+        steps.after.push_back(ctl + "force_standalone_khepri_boot");
+    } else {
+        steps.before = start.environment + "rabbitmqctl force_boot";
+    }
+    if (steps.shrinks) {
+        steps.after.push_back(
+            ctl + "eval 'rabbit_quorum_queue:force_all_queues_shrink_member_to_current_member().'");
+    }
+    if (!khepri) {
+        for (const auto& other : others) {
+            steps.after.push_back(ctl + "forget_cluster_node " + quoted(other));
+        }
+    }
+    return steps;
+}
+
+}  // namespace hot_backup
