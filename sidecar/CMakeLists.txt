@@ -48,7 +48,7 @@ add_layer(transfer transfer)
 
 add_executable(rabbitmq-hot-backup)
 add_folders(rabbitmq-hot-backup
-    cli)
+    cli/output cli cli/create cli/inspect cli/restore cli/transfer cli/maintenance)
 target_link_libraries(rabbitmq-hot-backup PRIVATE ${top_layer} CLI11::CLI11)
 
 configure_file(base/version.hpp.in ${PROJECT_BINARY_DIR}/generated/sidecar/base/version.hpp @ONLY)

@@ -11,7 +11,8 @@
 
 namespace hot_backup {
 
-// Kinds of failure that a caller or an exit code tells apart; sidecar/cli/exit_code.hpp maps them.
+// Kinds of failure that a caller or an exit code tells apart; sidecar/cli/output/exit_code.hpp maps
+// them.
 enum class ErrorCode {
     failed,       // anything without a code of its own
     usage,        // the command line is wrong

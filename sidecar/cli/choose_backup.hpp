@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"
-#include "sidecar/cli/output.hpp"
+#include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <string>

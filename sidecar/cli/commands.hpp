@@ -3,8 +3,8 @@
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"
-#include "sidecar/cli/exit_code.hpp"
-#include "sidecar/cli/output.hpp"
+#include "sidecar/cli/output/exit_code.hpp"
+#include "sidecar/cli/output/output.hpp"
 
 namespace hot_backup {
 

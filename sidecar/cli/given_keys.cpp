@@ -2,7 +2,7 @@
 
 #include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/cli/output.hpp"
+#include "sidecar/cli/output/output.hpp"
 
 #include <fcntl.h>
 #include <termios.h>

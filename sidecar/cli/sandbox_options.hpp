@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"
-#include "sidecar/cli/output.hpp"
+#include "sidecar/cli/output/output.hpp"
 #include "sidecar/sandbox/sandbox.hpp"
 
 #include <string_view>

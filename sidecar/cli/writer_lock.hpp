@@ -1,7 +1,7 @@
 // The lock of a repository for a command that changes it.
 #pragma once
 
-#include "sidecar/cli/output.hpp"
+#include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <chrono>

@@ -16,7 +16,7 @@ add_hot_backup_test(cli.show_list
 
 add_hot_backup_test(cli.output
     LABEL unit
-    SOURCES output_test.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/output.cpp
+    SOURCES output_test.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/output/output.cpp
     LIBRARIES hot_backup_backup)
 
 add_hot_backup_test(cli.quantity

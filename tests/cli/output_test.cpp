@@ -1,4 +1,4 @@
-#include "sidecar/cli/output.hpp"
+#include "sidecar/cli/output/output.hpp"
 
 #include <catch2/catch.hpp>
 

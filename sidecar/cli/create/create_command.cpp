@@ -1,0 +1,67 @@
+#include "erlang_port/node_channel.hpp"
+#include "sidecar/backup/backup.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/node_access.hpp"
+#include "sidecar/cli/choose_repository.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/create/create_cluster_command.hpp"
+#include "sidecar/cli/create/create_from_directory.hpp"
+#include "sidecar/cli/create/created_backup.hpp"
+#include "sidecar/cli/create/ordered_backup.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/open.hpp"
+
+#include <memory>
+
+namespace hot_backup {
+namespace {
+
+// The node's own, where none was given. In any other, too, the backup is encrypted where those of
+// the node are.
+std::string repository_for(const Arguments& arguments, const erlang::NodeOptions& node) {
+    const auto answer = ask_for_repository(node);
+    const auto chosen = answer ? *answer : choose_configured_repository();
+    use_key_of(chosen);
+    return arguments.repository_given ? absolute_directory(arguments.repository).string()
+                                      : chosen.path;
+}
+
+}  // namespace
+
+ExitCode create_command(const Arguments& arguments, Output& output) {
+    if (!arguments.directory.directory.empty()) {
+        return create_from_directory_command(arguments, output);
+    }
+    const auto node = node_access(arguments.credentials, arguments.node);
+    Broker broker(std::make_unique<erlang::NodeChannel>(node), throw_if_interrupted);
+    if (broker.identity().members.size() > 1) {
+        if (!arguments.cluster.this_node) {
+            return create_cluster_command(broker, arguments, output);
+        }
+    } else if (arguments.cluster.all_nodes || !arguments.cluster.allow_missing.empty()) {
+        throw Error(ErrorCode::usage, printable(arguments.node) + " is a member of no cluster",
+                    "Leave out --cluster and --allow-missing.");
+    }
+
+    const auto repository = repository_for(arguments, node);
+    const ProgressListener listener = [&](std::string_view phase, std::uint64_t done,
+                                          std::uint64_t total) {
+        output.progress(phase, done, total);
+    };
+    const auto result = node.tls ? order_backup(node, arguments, repository, listener)
+                                 : back_up(broker, storage_of(repository),
+                                           {.repository = repository,
+                                            .max_pause = arguments.max_pause,
+                                            .rate_limit = arguments.rate_limit,
+                                            .compression = arguments.compression,
+                                            .secrets = arguments.secrets,
+                                            .lock_patience = arguments.retry_lock,
+                                            .new_repository = arguments.new_repository,
+                                            .full = arguments.full},
+                                           listener);
+
+    print_created(result, repository, OrderedJson::object(), output);
+    return exit_done;
+}
+
+}  // namespace hot_backup

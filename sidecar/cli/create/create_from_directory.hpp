@@ -1,0 +1,12 @@
+#pragma once
+
+#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/output/exit_code.hpp"
+#include "sidecar/cli/output/output.hpp"
+
+namespace hot_backup {
+
+// `create --from-directory`: a backup of a node that does not run, from what is left of it.
+ExitCode create_from_directory_command(const Arguments& arguments, Output& output);
+
+}  // namespace hot_backup

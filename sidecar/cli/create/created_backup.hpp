@@ -1,0 +1,15 @@
+// What `create` says of the backup of a node that it has made.
+#pragma once
+
+#include "sidecar/backup/backup.hpp"
+#include "sidecar/cli/output/output.hpp"
+
+#include <string>
+
+namespace hot_backup {
+
+// Prints it, and the summary line with `more` in it.
+void print_created(const BackupResult& result, const std::string& repository,
+                   const OrderedJson& more, Output& output);
+
+}  // namespace hot_backup

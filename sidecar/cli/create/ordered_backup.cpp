@@ -1,0 +1,120 @@
+#include "sidecar/cli/create/ordered_backup.hpp"
+
+#include "erlang_port/plugin_error.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/fields.hpp"
+#include "sidecar/repository/open.hpp"
+
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace hot_backup {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto call_timeout = 15s;
+// The node's program has half a minute to accept, and as long to begin.
+constexpr auto start_timeout = 90s;
+constexpr auto job_poll_interval = 300ms;
+
+// What a function of rabbit_hot_backup says after `ok`.
+erlang::Term ask(erlang::NodeConnection& connection, const std::string& function,
+                 erlang::Term argument, std::chrono::milliseconds patience) {
+    const auto answer =
+        connection.call("rabbit_hot_backup", function, {std::move(argument)}, patience);
+    const auto* tag = answer.element(0);
+    const auto* value = answer.element(1);
+    if (tag != nullptr && value != nullptr && tag->is_atom("ok")) {
+        return *value;
+    }
+    if (const auto* error = value != nullptr ? value->as<erlang::Map>() : nullptr) {
+        throw erlang::plugin_error(*error);
+    }
+    throw Error(ErrorCode::failed, connection.node() + " does not know its own backup any more",
+                "Its plugin was started anew: look into the log of the broker.");
+}
+
+erlang::Term wishes(const Arguments& arguments, const std::string& repository) {
+    std::vector<std::pair<std::string_view, erlang::Term>> wanted{
+        {"this_node", erlang::atom("true")},
+        {"repository", erlang::binary(repository)},
+        {"lock_patience", erlang::integer(static_cast<std::uint64_t>(
+                              std::chrono::milliseconds(arguments.retry_lock).count()))},
+        {"new_repository", erlang::atom(arguments.new_repository ? "true" : "false")},
+        {"full", erlang::atom(arguments.full ? "true" : "false")}};
+    if (arguments.max_pause) {
+        wanted.emplace_back(
+            "max_pause", erlang::integer(static_cast<std::uint64_t>(arguments.max_pause->count())));
+    }
+    if (arguments.rate_limit) {
+        wanted.emplace_back("rate_limit", erlang::integer(*arguments.rate_limit));
+    }
+    if (arguments.compression) {
+        wanted.emplace_back("compression", erlang::atom(name_of(*arguments.compression)));
+    }
+    if (arguments.secrets) {
+        wanted.emplace_back("secrets", erlang::atom("true"));
+    }
+    return erlang::map(std::move(wanted));
+}
+
+// The ID of the backup.
+std::string await(erlang::NodeConnection& connection, const erlang::Term& job,
+                  const ProgressListener& listener) {
+    for (;;) {
+        const auto answer = ask(connection, "job", job, call_timeout);
+        const auto* map = answer.as<erlang::Map>();
+        if (map == nullptr) {
+            MapFields::throw_unexpected("answer", "job");
+        }
+        const MapFields status("job", *map);
+        const auto state = status.atom("state");
+        if (state == "done") {
+            return status.text("backup");
+        }
+        if (state != "requested" && state != "running") {
+            throw status.find("error") != nullptr
+                ? error_of(*map, "error")
+                : Error(ErrorCode::interrupted, "the backup was cancelled",
+                        "Nothing was published; start another when you want one.");
+        }
+        if (const auto* progress = status.find("progress")) {
+            listener(status.text("phase"), progress->element(0)->as_unsigned().value_or(0),
+                     progress->element(1)->as_unsigned().value_or(0));
+        }
+        std::this_thread::sleep_for(job_poll_interval);
+        throw_if_interrupted();
+    }
+}
+
+void cancel(erlang::NodeOptions node, const erlang::Term& job) noexcept {
+    try {
+        node.interrupt = {};
+        erlang::NodeConnection connection(node);
+        ask(connection, "cancel", job, call_timeout);
+    } catch (const std::exception&) {
+        // `cancel` says only ok; and a node that cannot be reached has lost its program, or goes
+        // on.
+    }
+}
+
+}  // namespace
+
+BackupResult order_backup(const erlang::NodeOptions& node, const Arguments& arguments,
+                          const std::string& repository, const ProgressListener& listener) {
+    erlang::NodeConnection connection(node);
+    const auto job = ask(connection, "start_backup", wishes(arguments, repository), start_timeout);
+    try {
+        const auto id = await(connection, job, listener);
+        return {id, open_repository(repository).read_manifest(id).summary(), {}};
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::interrupted) {
+            cancel(node, job);
+        }
+        throw;
+    }
+}
+
+}  // namespace hot_backup

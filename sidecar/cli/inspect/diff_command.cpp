@@ -1,0 +1,256 @@
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/inspect/show_list.hpp"
+#include "sidecar/cli/inspect/show_queues.hpp"
+#include "sidecar/cli/moment.hpp"
+#include "sidecar/repository/open.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/sandbox/definition_differences.hpp"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+namespace hot_backup {
+namespace {
+
+// People see the queues that changed most, unless they want all of them.
+constexpr std::size_t max_changed_queues = 50;
+
+struct Side {
+    std::string id;
+    std::string part;  // with the metadata
+    Timestamp instant;
+    std::string rabbitmq_version;
+};
+
+Side side_of(const Repository& repository, const std::string& text, Output& output) {
+    Side side;
+    side.id = choose_backup(repository, text, output);
+    side.instant = instant_of(repository, side.id);
+    side.part = choose_part(repository, side.id, {});
+    side.rabbitmq_version = repository.read_manifest(side.part).summary().rabbitmq_version;
+    return side;
+}
+
+// Who compares backups learns that a password has changed, and nothing about it.
+void hide_password(Json& definition) {
+    if (definition.is_object() && definition.contains("password_hash")) {
+        definition["password_hash"] = "***";
+    }
+}
+
+// In order of kind, vhost and name. Both are read as definitions of the later release.
+std::vector<Difference> compare_definitions(const Repository& repository, const Side& from,
+                                            const Side& to) {
+    StoredSnapshot stored_before(repository, from.part);
+    StoredSnapshot stored_after(repository, to.part);
+    Snapshot before(stored_before, SnapshotIndex::scan(stored_before));
+    Snapshot after(stored_after, SnapshotIndex::scan(stored_after));
+    std::vector<Difference> differences;
+    find_definition_differences(before, after, to.rabbitmq_version, [&](Difference difference) {
+        hide_password(difference.expected);
+        hide_password(difference.found);
+        differences.push_back(std::move(difference));
+    });
+    std::ranges::sort(differences, {}, [](const Difference& one) {
+        return std::tie(one.kind, one.vhost, one.name);
+    });
+    return differences;
+}
+
+const char* change_of(const Difference& difference) {
+    if (difference.expected.is_null()) {
+        return "added";
+    }
+    return difference.found.is_null() ? "removed" : "changed";
+}
+
+void report(const Difference& difference, Output& output) {
+    const std::string change = change_of(difference);
+    const bool changed = change == "changed";
+    output.line(
+        std::string(change == "added" ? "+ "
+                    : changed         ? "~ "
+                                      : "- ") +
+        difference.kind + ' ' + printable(difference.name) +
+        (difference.vhost.empty() ? "" : " in " + printable(difference.vhost)) +
+        (changed ? ": " + to_line(difference.expected) + " -> " + to_line(difference.found) : ""));
+    output.message({{"message_type", "definition"},
+                    {"change", change},
+                    {"kind", difference.kind},
+                    {"vhost", difference.vhost},
+                    {"name", difference.name},
+                    {"before", difference.expected},
+                    {"after", difference.found}});
+}
+
+// ------------------------------------------------------------------
+// Messages
+
+// A queue in both backups, or in one of them.
+struct QueuePair {
+    std::optional<StoredQueue> before;
+    std::optional<StoredQueue> after;
+
+    const StoredQueue& known() const { return after ? *after : before.value(); }
+    // How many messages more or fewer there are.
+    std::uint64_t distance() const {
+        const auto old = before ? messages_of(*before).value_or(0) : 0;
+        const auto now = after ? messages_of(*after).value_or(0) : 0;
+        return old < now ? now - old : old - now;
+    }
+    bool is_changed() const {
+        const auto counts = [](const std::optional<StoredQueue>& queue) {
+            const auto& known = queue->statistics;
+            return std::tie(known.ready, known.unacknowledged, known.bytes, known.first_offset,
+                            known.last_offset);
+        };
+        return !before || !after || counts(before) != counts(after);
+    }
+};
+
+// By vhost and name.
+std::vector<QueuePair> compare_queues(const Repository& repository, const Side& from,
+                                      const Side& to) {
+    std::map<std::pair<std::string, std::string>, QueuePair> pairs;
+    const auto add = [&](const Side& side, std::optional<StoredQueue> QueuePair::*place) {
+        for (auto& vhost : read_vhosts(repository, side.id, {})) {
+            for (auto& queue : vhost.queues) {
+                pairs[{vhost.name, queue.statistics.name}].*place = std::move(queue);
+            }
+        }
+    };
+    add(from, &QueuePair::before);
+    add(to, &QueuePair::after);
+    std::vector<QueuePair> changed;
+    for (auto& [name, pair] : pairs) {
+        if (pair.is_changed()) {
+            changed.push_back(std::move(pair));
+        }
+    }
+    return changed;
+}
+
+std::string size_text(const std::optional<std::uint64_t>& bytes) {
+    return bytes ? format_bytes(*bytes) : "-";
+}
+
+// What a queue had that is in one of them only.
+std::string content_text(const StoredQueue& queue) {
+    const auto messages = messages_of(queue);
+    return messages ? plural(*messages, "message", "messages") : "nobody had counted its messages";
+}
+
+std::string stream_text(const QueueStatistics& before, const QueueStatistics& after) {
+    if (*after.last_offset < *before.last_offset) {
+        return "offsets began anew, up to " + std::to_string(*after.last_offset);
+    }
+    const auto gone = std::max(*after.first_offset, *before.first_offset) - *before.first_offset;
+    return plural(*after.last_offset - *before.last_offset, "message", "messages") + " written, " +
+           std::to_string(gone) + " expired";
+}
+
+std::string change_text(const QueuePair& pair) {
+    if (!pair.before) {
+        return "new, with " + content_text(*pair.after);
+    }
+    if (!pair.after) {
+        return "gone, with " + content_text(*pair.before);
+    }
+    const auto& before = pair.before->statistics;
+    const auto& after = pair.after->statistics;
+    if (before.last_offset && after.last_offset && before.first_offset && after.first_offset) {
+        return stream_text(before, after);
+    }
+    std::string text;
+    const auto add = [&text](const std::string& old, const std::string& now, const char* what) {
+        if (old != now) {
+            text.append(text.empty() ? "" : ", ")
+                .append(old)
+                .append(" -> ")
+                .append(now)
+                .append(what);
+        }
+    };
+    add(count_text(before.ready), count_text(after.ready), " ready");
+    add(count_text(before.unacknowledged), count_text(after.unacknowledged), " unacknowledged");
+    add(size_text(before.bytes), size_text(after.bytes), "");
+    return text.empty() ? "other messages of the same size" : text;
+}
+
+OrderedJson side_json(const std::optional<StoredQueue>& queue) {
+    if (!queue) {
+        return nullptr;
+    }
+    auto json = to_json(*queue);
+    json.erase("name");
+    if (const auto messages = messages_of(*queue)) {
+        json["messages"] = *messages;
+    }
+    return json;
+}
+
+void print_queues(std::vector<QueuePair> pairs, bool all, Output& output) {
+    for (const auto& pair : pairs) {
+        const auto& known = pair.known().statistics;
+        output.message({{"message_type", "queue"},
+                        {"vhost", known.vhost},
+                        {"name", known.name},
+                        {"before", side_json(pair.before)},
+                        {"after", side_json(pair.after)}});
+    }
+    const auto total = pairs.size();
+    if (!all && total > max_changed_queues) {
+        std::ranges::stable_sort(pairs, std::ranges::greater{}, &QueuePair::distance);
+        pairs.resize(max_changed_queues);
+    }
+    for (const auto& pair : pairs) {
+        const auto& known = pair.known().statistics;
+        output.line("queue " + printable(known.name) + " in " + printable(known.vhost) + ": " +
+                    change_text(pair));
+    }
+    if (pairs.size() < total) {
+        output.line(std::to_string(total - pairs.size()) +
+                    " more queues, none of which changed more: see --all or --json");
+    }
+}
+
+void print_sides(const Side& from, const Side& to, Output& output) {
+    const auto later = to.instant - from.instant;
+    output.line("from " + from.id + ", " + moment_text(from.instant));
+    output.line("to   " + to.id + ", " + moment_text(to.instant) + ": " +
+                span_text(std::chrono::abs(later)) + (later.count() < 0 ? " before" : " later"));
+}
+
+}  // namespace
+
+ExitCode diff_command(const Arguments& arguments, Output& output) {
+    const auto repository = open_repository(arguments.repository);
+    const auto from = side_of(repository, arguments.backups.at(0), output);
+    const auto to = side_of(repository, arguments.backups.at(1), output);
+    print_sides(from, to, output);
+
+    const auto definitions = compare_definitions(repository, from, to);
+    std::map<std::string, std::uint64_t> counts{{"added", 0}, {"removed", 0}, {"changed", 0}};
+    for (const auto& difference : definitions) {
+        ++counts[change_of(difference)];
+        report(difference, output);
+    }
+    auto queues = compare_queues(repository, from, to);
+    const auto changed_queues = queues.size();
+    print_queues(std::move(queues), arguments.all, output);
+    output.line(plural(definitions.size(), "definition", "definitions") + " and " +
+                plural(changed_queues, "queue", "queues") + " differ");
+    output.summary({{"from", from.id},
+                    {"to", to.id},
+                    {"from_instant", to_text(from.instant)},
+                    {"to_instant", to_text(to.instant)},
+                    {"added", counts["added"]},
+                    {"removed", counts["removed"]},
+                    {"changed", counts["changed"]},
+                    {"queues", changed_queues}});
+    return exit_done;
+}
+
+}  // namespace hot_backup

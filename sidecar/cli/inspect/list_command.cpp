@@ -1,0 +1,334 @@
+#include "sidecar/base/parallel.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/inspect/list_stamp.hpp"
+#include "sidecar/cli/output/cluster_output.hpp"
+#include "sidecar/cli/output/cluster_parts_output.hpp"
+#include "sidecar/cli/output/marks_output.hpp"
+#include "sidecar/cli/output/summary_output.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/open.hpp"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <optional>
+
+namespace hot_backup {
+namespace {
+
+std::string messages_text(const std::optional<MessageTotals>& messages) {
+    return messages ? std::to_string(messages->ready + messages->unacknowledged) : "-";
+}
+
+constexpr std::size_t columns = 10;
+
+std::string row(const std::array<std::string, columns>& cells) {
+    constexpr std::array<std::size_t, columns> widths{20, 6, 8, 8, 9, 6, 9, 22, 9, 0};
+    std::string text;
+    for (std::size_t i = 0; i < columns; ++i) {
+        text += (i == 0 ? "" : "  ") + pad(cells[i], widths[i]);
+    }
+    return text;
+}
+
+// What is said of one manifest.
+struct Entry {
+    std::string id;
+    std::string line;                  // for people or for programs; empty: it is no backup
+    std::vector<PlacedPart> parts;     // of a cluster's backup
+    std::optional<std::string> whole;  // of a part: its cluster's backup
+    std::string node;                  // of a part
+    std::optional<ErrorCode> error;
+};
+
+// Reads manifests and puts them into words, in any thread.
+class Describer {
+public:
+    Describer(const Repository& repository, const Output& output)
+        : repository_(repository), at_hand_{repository}, output_(output) {
+        try {
+            marks_.emplace(repository);
+        } catch (const SystemError&) {
+            // Backups are listed even where their marks cannot be.
+        }
+    }
+
+    Entry describe(const std::string& id, bool is_cluster) const {
+        Entry entry;
+        entry.id = id;
+        try {
+            is_cluster ? describe_cluster(entry) : describe_node(entry);
+        } catch (const Error& error) {
+            // Or it was deleted since it was listed.
+            if (error.code() != ErrorCode::not_found) {
+                describe_unreadable(entry, error);
+            }
+        }
+        return entry;
+    }
+
+private:
+    Marks marks_of(const Entry& entry) const {
+        return marks_ ? marks_->read(entry.id) : read_marks(repository_, entry.id);
+    }
+
+    std::chrono::seconds age_of(Timestamp instant) const {
+        return std::chrono::floor<std::chrono::seconds>(now_ - instant);
+    }
+
+    void describe_node(Entry& entry) const {
+        const ManifestReader manifest(repository_.file_system(),
+                                      repository_.manifest_path(entry.id), entry.id);
+        const Summary& summary = manifest.summary();
+        if (summary.part) {
+            entry.whole = summary.part->cluster_backup;
+            entry.node = summary.node;
+        } else if (output_.json()) {
+            for_programs(entry, to_json(entry.id, summary), manifest.path(), summary.instant);
+        } else {
+            for_people(entry, summary, new_bytes(summary),
+                       summary.cut ? format_pause(summary.cut->pause_us) : "-", summary.node);
+        }
+    }
+
+    void describe_cluster(Entry& entry) const {
+        const auto manifest = repository_.read_cluster(entry.id);
+        const auto& summary = manifest.summary;
+        entry.parts = place_parts(at_hand_, entry.id, manifest);
+        if (output_.json()) {
+            auto json = to_json(entry.id, manifest);
+            add_states(json, entry.parts);
+            for_programs(entry, std::move(json), repository_.cluster_path(entry.id),
+                         summary.instant);
+        } else {
+            for_people(
+                entry, summary, summary.new_bytes, format_pause(summary.stop.pause_us),
+                "cluster of " + std::to_string(manifest.parts.size()) + ": " + summary.cluster);
+        }
+    }
+
+    // It is listed and not left out: it takes space, and the operator has to know.
+    void describe_unreadable(Entry& entry, const Error& error) const {
+        entry.whole = repository_.cluster_of(entry.id);
+        if (entry.whole) {
+            entry.node = entry.id;  // nobody can tell the node
+            return;
+        }
+        entry.error = error.code();
+        OrderedJson json{{"backup", entry.id}, {"unreadable", error.what()}};
+        add_marks(json, marks_of(entry));
+        entry.line = output_.json() ? output_.summary_line(std::move(json))
+                                    : entry.id + "  UNREADABLE: " + printable(error.what());
+    }
+
+    // `summary`: of a node or of a cluster.
+    void for_people(Entry& entry, const auto& summary, std::uint64_t new_bytes,
+                    const std::string& pause, const std::string& node) const {
+        const Marks marks = marks_of(entry);
+        entry.line =
+            row({entry.id, format_age(age_of(summary.instant)), format_bytes(summary.bytes),
+                 format_bytes(new_bytes), pause, std::to_string(summary.counts.queues),
+                 messages_text(summary.messages), describe_checks(marks, now_),
+                 marks.protection ? "yes" : "-", printable(node)});
+    }
+
+    void for_programs(Entry& entry, OrderedJson json, const Path& manifest,
+                      Timestamp instant) const {
+        json["manifest"] = manifest.string();
+        json["age_seconds"] = age_of(instant).count();
+        add_marks(json, marks_of(entry));
+        entry.line = output_.summary_line(std::move(json));
+    }
+
+    const Repository& repository_;
+    const std::vector<Repository> at_hand_;
+    const Output& output_;
+    const Timestamp now_ = now();
+    std::optional<MarkIndex> marks_;
+};
+
+// Goes through the manifests of a repository, the oldest first, and says what there is.
+class Listing {
+public:
+    Listing(const Repository& repository, bool with_parts, Output& output)
+        : repository_(repository),
+          with_parts_(with_parts),
+          output_(output),
+          clusters_(repository.clusters()) {}
+
+    // Of all manifests, or of these backups.
+    void print(const std::optional<std::vector<std::string>>& only) {
+        auto ids = only.value_or(std::vector<std::string>());
+        if (!only) {
+            ids = repository_.list_manifests();
+            const auto added = ids.insert(ids.end(), clusters_.begin(), clusters_.end());
+            std::inplace_merge(ids.begin(), added, ids.end());
+        }
+        const Describer describer(repository_, output_);
+        constexpr std::size_t at_once = 1000;  // what is read is some kilobytes each
+        for (std::size_t begin = 0; begin < ids.size(); begin += at_once) {
+            std::vector<Entry> entries(std::min(at_once, ids.size() - begin));
+            for_each_index(entries.size(), repository_.file_system().reads_at_once(),
+                           [&](std::size_t index) {
+                               const auto& id = ids[begin + index];
+                               entries[index] = describer.describe(id, is_cluster(id));
+                           });
+            std::ranges::for_each(entries, [&](const Entry& entry) { print(entry); });
+        }
+        if (backups_ == 0 && !only) {
+            output_.line("no backups in " + repository_.directory().string());
+        }
+        print_doubtful();
+    }
+
+    void throw_if_unreadable() const {
+        if (unreadable_ > 0) {
+            throw Error(code_,
+                        std::to_string(unreadable_) + " of " + std::to_string(backups_) +
+                            " backups in " + repository_.directory().string() + " cannot be read",
+                        "Run `rabbitmq-hot-backup verify --all` for the details.");
+        }
+    }
+
+private:
+    bool is_cluster(const std::string& id) const {
+        return std::ranges::binary_search(clusters_, id);
+    }
+
+    void print(const Entry& entry) {
+        if (entry.whole && !is_cluster(*entry.whole)) {
+            doubtful_[*entry.whole].push_back({entry.node, entry.id});
+        }
+        if (entry.line.empty()) {
+            return;
+        }
+        if (backups_++ == 0) {
+            output_.line(row({"ID", "AGE", "SIZE", "NEW", "PAUSE", "QUEUES", "MESSAGES", "VERIFIED",
+                              "PROTECTED", "NODE"}));
+        }
+        output_.json() ? output_.json_line(entry.line) : output_.line(entry.line);
+        if (with_parts_ && !entry.parts.empty()) {
+            print_parts(entry.parts, output_);
+        }
+        unreadable_ += entry.error ? 1U : 0U;
+        if (entry.error == ErrorCode::damaged) {
+            code_ = ErrorCode::damaged;
+        }
+    }
+
+    // They take space, and somebody has to settle them.
+    void print_doubtful() const {
+        for (const auto& [id, parts] : doubtful_) {
+            std::string nodes;
+            OrderedJson json{{"message_type", "in_doubt"}, {"backup", id}};
+            for (const auto& [node, backup] : parts) {
+                nodes += (nodes.empty() ? "" : ", ") + printable(node);
+                json["parts"].push_back({{"node", node}, {"backup", backup}});
+            }
+            output_.line(id + "  in doubt (" + nodes + "), not a backup");
+            output_.message(json);
+        }
+    }
+
+    const Repository& repository_;
+    const bool with_parts_;
+    Output& output_;
+    const std::vector<std::string> clusters_;
+    std::size_t backups_ = 0;
+    std::size_t unreadable_ = 0;
+    ErrorCode code_ = ErrorCode::failed;
+    // Of each cluster backup that is none, its parts here: node and ID.
+    std::map<std::string, std::vector<std::pair<std::string, std::string>>> doubtful_;
+};
+
+// What there is of the path: a repository is made by its first backup.
+Path existing_part(FileSystem& file_system, Path path) {
+    while (path.has_relative_path() && !file_system.status(path)) {
+        path = path.parent_path();
+    }
+    return path;
+}
+
+OrderedJson space_of(const Path& path) {
+    auto& file_system = storage_of(path);
+    const auto space = file_system.space(existing_part(file_system, path));
+    OrderedJson json{{"message_type", "repository"}, {"path", path.string()}};
+    if (space.total > 0) {
+        json["free_bytes"] = space.available;
+        json["total_bytes"] = space.total;
+    }
+    return json;
+}
+
+void report_space(const Path& path, Output& output) {
+    if (!output.json()) {
+        return;
+    }
+    auto json = space_of(path);
+    // What all backups together take.
+    json["used_bytes"] = storage_of(path).used(path / "packs");
+    output.message(json);
+}
+
+Repository open_or_report_space(const Path& path, Output& output) {
+    try {
+        return open_repository(path);
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::not_found) {
+            report_space(absolute_directory(path), output);
+        }
+        throw;
+    }
+}
+
+// Whether the list is as it was when `known` was its stamp. Who asks is told at once: reading the
+// list may take a while.
+bool is_unchanged(const ListStamp& stamp, const std::string& known, Output& output) {
+    const bool changed = stamp.text() != known;
+    output.message({{"message_type", "stamp"}, {"stamp", stamp.text()}, {"changed", changed}});
+    output.finish();
+    return !changed;
+}
+
+// For who knows the list of that stamp: all there are by name, and which ones are to be told.
+std::optional<std::vector<std::string>> choose_changed(const Repository& repository,
+                                                       const ListStamp& stamp,
+                                                       const std::string& known, Output& output) {
+    const auto changed = stamp.changed_since(known);
+    if (!changed) {
+        return std::nullopt;
+    }
+    auto ids = repository.list();
+    output.message({{"message_type", "names"}, {"backups", ids}});
+    std::erase_if(ids, [&](const std::string& id) { return !changed->contains(id); });
+    return ids;
+}
+
+}  // namespace
+
+ExitCode list_command(const Arguments& arguments, Output& output) {
+    const auto repository = open_or_report_space(arguments.repository, output);
+    std::optional<std::vector<std::string>> only;
+    if (arguments.unless) {
+        const ListStamp stamp(repository);
+        if (is_unchanged(stamp, *arguments.unless, output)) {
+            if (arguments.only_changes) {
+                output.message(space_of(repository.directory()));
+            } else {
+                report_space(repository.directory(), output);
+            }
+            return exit_done;
+        }
+        if (arguments.only_changes) {
+            only = choose_changed(repository, stamp, *arguments.unless, output);
+        }
+    }
+    Listing listing(repository, arguments.cluster.list_parts, output);
+    listing.print(only);
+    // Last, so that its space is that of now.
+    report_space(repository.directory(), output);
+    listing.throw_if_unreadable();
+    return exit_done;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,57 @@
+#include "sidecar/cli/maintenance/verify_stored.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/repository/maintenance/stored_check.hpp"
+#include "sidecar/repository/open.hpp"
+
+namespace hot_backup {
+
+ExitCode verify_stored(const NoKey& reason, Output& output) {
+    const Path& directory = reason.repository();
+    const auto report = check_stored(storage_of(directory), directory,
+                                     {[&](std::uint64_t done, std::uint64_t total) {
+                                          output.progress("verify stored bytes", done, total);
+                                      },
+                                      throw_if_interrupted});
+    for (const auto& finding : report.findings) {
+        output.line("  DAMAGED " + printable(finding.name) + ": " + printable(finding.reason));
+        output.message({{"message_type", "damage"},
+                        {"what", "stored"},
+                        {"name", finding.name},
+                        {"reason", finding.reason}});
+    }
+    output.line("stored bytes of " + plural(report.files, "file", "files") + ", " +
+                format_bytes(report.bytes) + ", compared: " +
+                (report.findings.empty() ? "all are what was written" : "not all are whole"));
+    output.warning("nobody looked inside, for " + std::string(reason.what()) +
+                   ". Whether all files of a backup are there can only be told with a key");
+    output.summary({{"whole", report.findings.empty()},
+                    {"looked_inside", false},
+                    {"files", report.files},
+                    {"bytes", report.bytes},
+                    {"findings", report.findings.size()}});
+    if (!report.findings.empty()) {
+        throw Error(ErrorCode::damaged,
+                    plural(report.findings.size(), "file", "files") + " of repository " +
+                        directory.string() + " damaged",
+                    "Verify with a key to see which backups need them. Make a new backup now, then "
+                    "look for the reason on the disk.");
+    }
+    return exit_done;
+}
+
+void check_keys(const Repository& repository) {
+    if (!repository.master_keys()) {
+        return;
+    }
+    const KeyRing ring(repository.file_system(), repository.keys());
+    if (!ring.problem().empty()) {
+        throw Error(
+            ErrorCode::damaged,
+            "only one of the two files with the keys is whole: " + ring.problem(),
+            "`rabbitmq-hot-backup key rotate` writes both anew. Then look for the reason on "
+            "the disk.");
+    }
+}
+
+}  // namespace hot_backup

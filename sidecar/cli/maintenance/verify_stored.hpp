@@ -1,0 +1,20 @@
+// `verify` of an encrypted repository: what can be proven without a key, and of the keys
+// themselves.
+#pragma once
+
+#include "sidecar/cli/output/exit_code.hpp"
+#include "sidecar/cli/output/output.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/repository.hpp"
+
+namespace hot_backup {
+
+// Of the repository that there is no key for: compares the stored bytes of all files with their
+// digests, and says that nobody looked inside.
+// Error damaged: some are not what was written.
+ExitCode verify_stored(const NoKey& reason, Output& output);
+
+// Error damaged: one of the two files with the keys cannot be read.
+void check_keys(const Repository& repository);
+
+}  // namespace hot_backup

@@ -1,0 +1,91 @@
+#include "sidecar/cli/output/absent_files.hpp"
+
+#include "sidecar/repository/file_reader.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::string_view configuration_root = "configuration/";
+// Nobody writes a longer one by hand.
+constexpr std::uint64_t longest_configuration = 16UL << 20;
+
+// As far as it can be read: what is damaged, others say.
+std::string read(const Repository& repository, const std::string& backup_id,
+                 const FileEntry& file) {
+    std::string content;
+    try {
+        FileReader reader(repository, file, backup_id);
+        while (const auto piece = reader.next()) {
+            content += *piece;
+        }
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::damaged) {
+            throw;
+        }
+    }
+    return content;
+}
+
+// The file itself, or something below it where it is a directory.
+bool has(const std::set<std::string>& stored, const NamedFile& file) {
+    const auto path = std::string(named_files_root) + file.path.string();
+    const auto next = stored.lower_bound(path);
+    return next != stored.end() && (*next == path || next->starts_with(path + "/"));
+}
+
+}  // namespace
+
+std::vector<NamedFile> absent_files(const Repository& repository, const std::string& backup_id) {
+    std::set<std::string> stored;
+    std::vector<NamedFile> named;
+    auto manifest = repository.read_manifest(backup_id);
+    while (const auto file = manifest.next_file()) {
+        if (file->path > configuration_root && !file->path.starts_with(configuration_root)) {
+            break;  // they are in order, and all the node's data follows
+        }
+        if (file->kind != "configuration") {
+            continue;
+        }
+        if (file->path.starts_with(named_files_root)) {
+            stored.insert(file->path);
+        } else if (file->size <= longest_configuration) {
+            const auto more = named_files(file->path.substr(configuration_root.size()),
+                                          read(repository, backup_id, *file));
+            named.insert(named.end(), more.begin(), more.end());
+        }
+    }
+    std::erase_if(named, [&](const NamedFile& file) { return has(stored, file); });
+    return named;
+}
+
+void add_new(std::vector<NamedFile> more, std::vector<NamedFile>& files) {
+    for (auto& file : more) {
+        if (std::ranges::find(files, file.path, &NamedFile::path) == files.end()) {
+            files.push_back(std::move(file));
+        }
+    }
+}
+
+void print_absent_files(const std::vector<NamedFile>& files, Output& output) {
+    std::string text;
+    for (const auto& file : files) {
+        text += (text.empty() ? "" : ", ") + printable(file.path.string()) + " (" +
+                printable(file.setting) + ")";
+    }
+    if (!text.empty()) {
+        output.line("not in the backup, and named by the configuration: " + text);
+    }
+}
+
+OrderedJson to_json(const std::vector<NamedFile>& files) {
+    auto json = OrderedJson::array();
+    for (const auto& file : files) {
+        json.push_back({{"path", file.path.string()}, {"setting", file.setting}});
+    }
+    return json;
+}
+
+}  // namespace hot_backup

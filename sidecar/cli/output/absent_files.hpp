@@ -1,0 +1,23 @@
+// The files that a node's configuration names and its backup does not have: who restores the node
+// has to bring them, or it does not start.
+#pragma once
+
+#include "sidecar/backup/named_files.hpp"
+#include "sidecar/cli/output/output.hpp"
+#include "sidecar/repository/repository.hpp"
+
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// Of a backup of one node, or of a part.
+std::vector<NamedFile> absent_files(const Repository& repository, const std::string& backup_id);
+// Appends those that are not among `files` yet: nodes of a cluster name much the same.
+void add_new(std::vector<NamedFile> more, std::vector<NamedFile>& files);
+
+// One line that names them; nothing when there are none.
+void print_absent_files(const std::vector<NamedFile>& files, Output& output);
+OrderedJson to_json(const std::vector<NamedFile>& files);
+
+}  // namespace hot_backup

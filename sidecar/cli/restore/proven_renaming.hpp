@@ -1,0 +1,19 @@
+// `restore --as-node`: a node gets another name only when a drill has shown that it serves all
+// under it.
+#pragma once
+
+#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/output/output.hpp"
+#include "sidecar/restore/restore.hpp"
+
+namespace hot_backup {
+
+// Error usage: that is no name of a node, or the target is not free. Error failed: the release is
+// not known, or the drill found a difference. Else as of a drill.
+Renaming proven_renaming(const Repository& repository, const std::string& id,
+                         const Arguments& arguments, Output& output);
+
+// For a backup of a cluster, or of one of its members.
+Error no_renaming_in_cluster();
+
+}  // namespace hot_backup

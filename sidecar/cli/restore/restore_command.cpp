@@ -1,0 +1,234 @@
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/output/absent_files.hpp"
+#include "sidecar/cli/restore/neighbour_check.hpp"
+#include "sidecar/cli/restore/proven_renaming.hpp"
+#include "sidecar/cli/restore/restored_node.hpp"
+#include "sidecar/repository/open.hpp"
+#include "sidecar/repository/repository.hpp"
+#include "sidecar/restore/start_steps.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace hot_backup {
+namespace {
+
+// `cluster`: the backup that it is a part of, or empty.
+Restored restore(const Repository& repository, const std::string& id, const std::string& cluster,
+                 const Path& target, const Arguments& arguments, Output& output) {
+    RestoreOptions options;
+    options.target = target;
+    options.force = arguments.force;
+    options.salvage = arguments.salvage;
+    options.owner = arguments.owner ? arguments.owner : service_owner(target);
+    if (!arguments.as_node.empty() && arguments.as_node != repository.node_of(id)) {
+        options.renaming = proven_renaming(repository, id, arguments, output);
+    }
+    RestoreCallbacks callbacks;
+    callbacks.interrupt = throw_if_interrupted;
+    callbacks.progress = [&](std::uint64_t done, std::uint64_t total) {
+        output.progress("restore " + id, done, total);
+    };
+    const auto start = std::chrono::steady_clock::now();
+    auto node = restore_node(repository, id, options, callbacks);
+    const std::chrono::duration<double> time = std::chrono::steady_clock::now() - start;
+    if (!cluster.empty()) {
+        log_restore(repository, cluster, node.node, node.data_directory, output);
+    }
+    auto start_here = start_steps(node);
+    return {std::move(node),
+            id,
+            time.count(),
+            std::move(start_here),
+            absent_files(repository, id),
+            forecast_recovery(repository, id, cluster)};
+}
+
+void throw_if_lost(std::size_t files) {
+    if (files > 0) {
+        throw Error(ErrorCode::damaged,
+                    "the backup is damaged: " + plural(files, "file is", "files are") +
+                        " missing in the restored node, or cut off",
+                    "See which are listed as lost; another backup may have them whole.");
+    }
+}
+
+void add_others(const Repository& repository, const std::string& cluster, const Restored& first,
+                const std::vector<Neighbour>& neighbours, OrderedJson& json, Output& output) {
+    json["other_nodes"] = to_json(neighbours);
+    if (neighbours.empty()) {
+        return;
+    }
+    OtherNodes others;
+    for (const auto& neighbour : neighbours) {
+        others.names.push_back(neighbour.node);
+    }
+    const auto store = cluster.empty()
+                           ? repository.read_manifest(first.backup).summary().metadata.store
+                           : repository.read_cluster(cluster).summary.metadata.store;
+    others.khepri = store == "khepri";
+    print_start_alone(first, others, output);
+    json["start_alone"] = start_alone_json(first, others);
+}
+
+// A node's backup, or its part of a cluster's.
+ExitCode restore_one(const Repository& repository, const std::string& id,
+                     const std::string& cluster, const Arguments& arguments, Output& output) {
+    const auto node = repository.read_manifest(id).summary().node;
+    const auto neighbours = check_neighbours(repository, cluster,
+                                             {{node, id, arguments.target_dir}}, arguments, output);
+    if (!arguments.as_node.empty() && !neighbours.empty()) {
+        throw no_renaming_in_cluster();
+    }
+    const auto restored = restore(repository, id, cluster, arguments.target_dir, arguments, output);
+    print(restored, output);
+    auto json = to_json(restored);
+    add_others(repository, cluster, restored, neighbours, json, output);
+    output.summary(std::move(json));
+    throw_if_lost(restored.node.lost.size());
+    return exit_done;
+}
+
+// Where a part is that is not in this repository.
+std::string place_of(const ClusterPart& part) {
+    return printable(part.node) + " in " + printable(part.path) + " on " + printable(part.host);
+}
+
+struct Parts {
+    std::vector<ClusterPart> here;
+    std::vector<ClusterPart> elsewhere;
+};
+
+Parts find_parts(const Repository& repository, const std::string& cluster,
+                 const ClusterManifest& manifest, Output& output) {
+    Parts parts;
+    std::string elsewhere;
+    for (const auto& part : manifest.parts) {
+        if (repository.has_part(part)) {
+            parts.here.push_back(part);
+        } else if (part.repository == repository.id()) {
+            throw Error(ErrorCode::damaged,
+                        "the part of " + printable(part.node) + " in cluster backup " + cluster +
+                            " is not in this repository any more",
+                        "Restore another backup; or one node's part: --part NODE.");
+        } else {
+            parts.elsewhere.push_back(part);
+            elsewhere += (elsewhere.empty() ? "" : "; ") + place_of(part);
+        }
+    }
+    if (parts.here.empty()) {
+        throw Error(ErrorCode::not_found,
+                    "no part of cluster backup " + cluster + " is in this repository",
+                    "Restore each where it is: " + elsewhere + ".");
+    }
+    if (!elsewhere.empty()) {
+        output.line("Not in this repository, to be restored where they are: " + elsewhere + ".");
+    }
+    return parts;
+}
+
+// A manifest that somebody else has written must not lead out of the target.
+Path target_of(const Path& base, const std::string& node) {
+    if (node.empty() || node == "." || node == ".." || node.find('/') != std::string::npos) {
+        throw Error(ErrorCode::damaged, "\"" + printable(node) + "\" is no name of a node",
+                    "Restore another backup, or one node's part into a directory of your choice: "
+                    "--part NODE.");
+    }
+    return base / node;
+}
+
+// Each part becomes TARGET/NODE.
+ExitCode restore_cluster(const Repository& repository, const std::string& cluster,
+                         const Arguments& arguments, Output& output) {
+    const auto manifest = repository.read_cluster(cluster);
+    const auto parts = find_parts(repository, cluster, manifest, output);
+    const Path base = arguments.target_dir;
+    std::error_code error;
+    std::filesystem::create_directory(base, error);
+    if (error) {
+        throw Error(ErrorCode::failed,
+                    "cannot make directory " + printable(base.string()) + ": " + error.message(),
+                    "Name a directory below one that exists and may be written.");
+    }
+    std::vector<NodeToRestore> nodes;
+    for (const auto& part : parts.here) {
+        nodes.push_back({part.node, part.backup, target_of(base, part.node)});
+    }
+    const auto neighbours = check_neighbours(repository, cluster, nodes, arguments, output);
+    OrderedJson json{{"backup", cluster}, {"kind", "cluster"}};
+    json["parts"] = OrderedJson::array();
+    std::size_t lost = 0;
+    std::optional<Restored> first;
+    for (const auto& node : nodes) {
+        auto restored = restore(repository, node.backup, cluster, node.target, arguments, output);
+        print(restored, output);
+        output.line("");
+        json["parts"].push_back(to_json(restored));
+        lost += restored.node.lost.size();
+        if (!first) {
+            first = std::move(restored);
+        }
+    }
+    json["elsewhere"] = OrderedJson::array();
+    for (const auto& part : parts.elsewhere) {
+        json["elsewhere"].push_back(
+            {{"node", part.node}, {"path", part.path}, {"host", part.host}});
+    }
+    output.line("Start all nodes of the cluster at the same time: each waits for the others.");
+    add_others(repository, cluster, *first, neighbours, json, output);
+    output.summary(std::move(json));
+    throw_if_lost(lost);
+    return exit_done;
+}
+
+std::string part_of(const Repository& repository, const std::string& cluster,
+                    const std::string& node) {
+    const auto manifest = repository.read_cluster(cluster);
+    const auto part = std::ranges::find(manifest.parts, node, &ClusterPart::node);
+    if (part == manifest.parts.end()) {
+        std::string nodes;
+        for (const auto& known : manifest.parts) {
+            nodes += (nodes.empty() ? "" : ", ") + printable(known.node);
+        }
+        throw Error(ErrorCode::usage,
+                    "cluster backup " + cluster + " has no part of " + printable(node),
+                    "It has those of " + nodes + ".");
+    }
+    if (!repository.has_part(*part)) {
+        throw Error(ErrorCode::not_found,
+                    "the part of " + printable(node) + " is not in this repository",
+                    "Restore it where it is: " + place_of(*part) + ".");
+    }
+    return part->backup;
+}
+
+}  // namespace
+
+ExitCode restore_command(const Arguments& arguments, Output& output) {
+    const auto repository = open_repository(arguments.repository);
+    const auto id = choose_backup(repository, arguments.backups.front(), output);
+    if (!repository.has_cluster(id)) {
+        // One command for the nodes of any cluster, also for one that has a single node.
+        const auto& part = arguments.cluster.part;
+        if (const auto node = repository.read_manifest(id).summary().node;
+            !part.empty() && part != node) {
+            throw Error(ErrorCode::usage,
+                        "backup " + id + " is of " + printable(node) +
+                            " alone, and has no part of " + printable(part),
+                        "Leave out --part.");
+        }
+        return restore_one(repository, id, {}, arguments, output);
+    }
+    if (!arguments.as_node.empty()) {
+        throw no_renaming_in_cluster();
+    }
+    if (!arguments.cluster.part.empty()) {
+        return restore_one(repository, part_of(repository, id, arguments.cluster.part), id,
+                           arguments, output);
+    }
+    return restore_cluster(repository, id, arguments, output);
+}
+
+}  // namespace hot_backup

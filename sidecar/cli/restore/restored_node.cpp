@@ -1,0 +1,202 @@
+#include "sidecar/cli/restore/restored_node.hpp"
+
+#include "sidecar/cli/output/absent_files.hpp"
+#include "sidecar/cli/output/stray_bindings_output.hpp"
+
+#include <cmath>
+#include <filesystem>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace hot_backup {
+namespace {
+
+void print_lost(const std::string& id, const LostFile& lost, Output& output) {
+    output.line("  LOST " + printable(lost.path) + ": " + printable(lost.reason));
+    output.message({{"message_type", "damage"},
+                    {"backup", id},
+                    {"what", "file"},
+                    {"name", lost.path},
+                    {"reason", lost.reason}});
+}
+
+void print_commands(const std::vector<std::string>& lines, Output& output) {
+    for (const std::string& line : lines) {
+        output.line("  " + printable(line));
+    }
+}
+
+void print_places(const Restored& restored, Output& output) {
+    const auto& node = restored.node;
+    output.line("  data directory  " + printable(node.data_directory.string()));
+    if (node.feature_flags) {
+        output.line("  feature flags   " + printable(node.feature_flags->string()));
+    }
+    if (node.configuration) {
+        output.line("  configuration   " + printable(node.configuration->string()) +
+                    " (as the node had it; copy what you want to /etc/rabbitmq)");
+    }
+    for (const MovedPart& part : node.moved_parts) {
+        output.line("  moved           " + printable(part.from.string()) + " is now " +
+                    printable(part.to.string()));
+    }
+    for (const Path& path : node.moved_aside) {
+        output.line("  moved aside     " + printable(path.string()));
+    }
+    for (const LostFile& lost : node.lost) {
+        print_lost(restored.backup, lost, output);
+    }
+    print_stray_bindings(node.left_out, "  left out        ", output);
+}
+
+// Where the files that the configuration names are, when they were backed up with it.
+std::optional<Path> named_files_of(const RestoredNode& node) {
+    const Path named = node.configuration.value_or(Path()) / Path(named_files_root).filename();
+    std::error_code error;
+    return node.configuration && std::filesystem::exists(named, error) ? std::optional(named)
+                                                                       : std::nullopt;
+}
+
+void print_named_files(const Restored& restored, Output& output) {
+    if (const auto named = named_files_of(restored.node)) {
+        output.line("  named files     " + printable(named->string()) +
+                    " has what the configuration names, each file by its path from / on: copy "
+                    "there what is missing");
+    }
+    print_absent_files(restored.absent, output);
+    if (!restored.absent.empty()) {
+        output.line(
+            "  Bring these yourself, or take the settings out: RabbitMQ needs them to "
+            "start.");
+    }
+}
+
+void print_recovery(const RecoveryForecast& recovery, Output& output) {
+    output.line("RabbitMQ's recovery will take " +
+                std::string(recovery.measured ? "about " : "roughly ") +
+                format_duration(std::ceil(recovery.seconds)) +
+                (recovery.measured ? ", as in the last restore drill"
+                                   : ", by the number of queues and messages") +
+                ". While it goes on, and some seconds longer, queues may show fewer messages than "
+                "they have.");
+}
+
+std::string joined(const std::vector<std::string>& lines) {
+    std::string text;
+    for (const std::string& line : lines) {
+        text += (text.empty() ? "" : "\n") + line;
+    }
+    return text;
+}
+
+void add_start(const Restored& restored, OrderedJson& json) {
+    json["environment"] = OrderedJson::object();
+    for (const auto& [name, value] : environment_of(restored.node)) {
+        json["environment"][name] = value;
+    }
+    const auto& steps = restored.start;
+    json["before_start"] = steps.before;
+    json["start"] = joined(steps.command);
+}
+
+}  // namespace
+
+void print(const Restored& restored, Output& output) {
+    const auto& node = restored.node;
+    output.line("restored " + restored.backup + " of " + printable(node.node) + ", RabbitMQ " +
+                printable(node.rabbitmq_version));
+    output.line("  " + format_bytes(node.bytes) + " in " + plural(node.files, "file", "files") +
+                ", " + format_duration(restored.seconds));
+    print_places(restored, output);
+    print_named_files(restored, output);
+    if (node.data_directory != node.original_data_directory || !node.moved_parts.empty()) {
+        output.line("Make sure that the original node does not run: it has the same name.");
+    }
+    const auto& steps = restored.start;
+    output.line(steps.before.empty() ? "Start it with:"
+                                     : "Start it with these, the first ones only once, as root:");
+    output.line("");
+    print_commands(steps.before, output);
+    print_commands(steps.command, output);
+    if (restored.recovery) {
+        output.line("");
+        print_recovery(*restored.recovery, output);
+    }
+}
+
+OrderedJson to_json(const Restored& restored) {
+    const auto& node = restored.node;
+    OrderedJson json{{"backup", restored.backup},
+                     {"node", node.node},
+                     {"rabbitmq_version", node.rabbitmq_version},
+                     {"files", node.files},
+                     {"bytes", node.bytes},
+                     {"seconds", restored.seconds},
+                     {"data_dir", node.data_directory.string()},
+                     {"original_data_dir", node.original_data_directory.string()}};
+    if (node.feature_flags) {
+        json["feature_flags"] = node.feature_flags->string();
+    }
+    if (node.configuration) {
+        json["configuration"] = node.configuration->string();
+    }
+    json["moved"] = OrderedJson::array();
+    for (const MovedPart& part : node.moved_parts) {
+        json["moved"].push_back(
+            {{"role", part.role}, {"from", part.from.string()}, {"to", part.to.string()}});
+    }
+    json["moved_aside"] = OrderedJson::array();
+    for (const Path& path : node.moved_aside) {
+        json["moved_aside"].push_back(path.string());
+    }
+    json["lost"] = OrderedJson::array();
+    for (const LostFile& lost : node.lost) {
+        json["lost"].push_back({{"file", lost.path}, {"reason", lost.reason}});
+    }
+    json["left_out"] = to_json(node.left_out);
+    json["absent_files"] = to_json(restored.absent);
+    if (const auto named = named_files_of(node)) {
+        json["named_files"] = named->string();
+    }
+    if (restored.recovery) {
+        json["recovery"] = {{"seconds", restored.recovery->seconds},
+                            {"measured", restored.recovery->measured}};
+    }
+    add_start(restored, json);
+    return json;
+}
+
+void print_start_alone(const Restored& first, const OtherNodes& others, Output& output) {
+    std::string names;
+    for (const auto& name : others.names) {
+        names += (names.empty() ? "" : ", ") + printable(name);
+    }
+    const auto alone = start_alone(first.node, first.start, others.names, others.khepri);
+    output.line("");
+    output.line("The cluster had " + names +
+                ", too. Where these are restored as well, start all nodes at the same time: each "
+                "waits for the others. Only where they are given up for good, let " +
+                printable(first.node.node) + " begin without them:");
+    output.line("");
+    if (!alone.before.empty()) {
+        print_commands({alone.before}, output);
+    }
+    output.line("  # start it as above, then what else was restored");
+    print_commands(alone.after, output);
+    output.line("");
+    output.line(std::string(alone.shrinks ? "Streams" : "Quorum queues and streams") +
+                " that had half of their members or more on nodes that are given up do not run "
+                "then: delete them, and declare them anew.");
+}
+
+OrderedJson start_alone_json(const Restored& first, const OtherNodes& others) {
+    const auto alone = start_alone(first.node, first.start, others.names, others.khepri);
+    auto before = OrderedJson::array();
+    if (!alone.before.empty()) {
+        before.push_back(alone.before);
+    }
+    return {{"node", first.node.node}, {"before_start", before}, {"after_start", alone.after}};
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,38 @@
+// What `restore --target-dir` says of a node that it has restored: where its files are now, what
+// they need besides, and the commands that start the node.
+#pragma once
+
+#include "sidecar/backup/named_files.hpp"
+#include "sidecar/cli/output/output.hpp"
+#include "sidecar/restore/recovery_forecast.hpp"
+#include "sidecar/restore/restore.hpp"
+#include "sidecar/restore/start_steps.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+struct Restored {
+    RestoredNode node;
+    std::string backup;
+    double seconds = 0;
+    StartSteps start;
+    std::vector<NamedFile> absent;  // files that its configuration names and no backup has
+    std::optional<RecoveryForecast> recovery;
+};
+
+void print(const Restored& restored, Output& output);
+OrderedJson to_json(const Restored& restored);
+
+// The other nodes of the cluster, not restored with these, and what to do when they are given up.
+struct OtherNodes {
+    std::vector<std::string> names;
+    bool khepri = false;  // where the cluster's metadata is
+};
+// `first`: the one to be started without them.
+void print_start_alone(const Restored& first, const OtherNodes& others, Output& output);
+OrderedJson start_alone_json(const Restored& first, const OtherNodes& others);
+
+}  // namespace hot_backup

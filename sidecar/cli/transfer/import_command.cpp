@@ -1,0 +1,140 @@
+#include "sidecar/base/random_uuid.hpp"
+#include "sidecar/broker/broker_snapshot.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/transfer/line_reader.hpp"
+#include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/cli/transfer/transfer_output.hpp"
+#include "sidecar/transfer/delivery.hpp"
+#include "sidecar/transfer/message_json.hpp"
+
+#include <deque>
+#include <string>
+
+namespace hot_backup {
+namespace {
+
+QueueName find_queue_of(Broker& node, const std::string& name) {
+    BrokerSnapshot stored(node);
+    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
+    return choose_queue(snapshot, name, QueueHome::node);
+}
+
+// One run of the command.
+class Import {
+public:
+    Import(const Arguments& arguments, Output& output)
+        : wanted_(arguments.messages),
+          output_(output),
+          target_(connect_to_target(arguments, arguments.transfer.into.empty()
+                                                   ? arguments.node
+                                                   : arguments.transfer.into)),
+          queue_(find_queue_of(target_, wanted_.queue)),
+          delivery_(target_, random_uuid(), queue_, 0, callbacks()) {
+        if (wanted_.body_directory) {
+            bodies_.emplace(*wanted_.body_directory);
+        }
+    }
+
+    void run() {
+        try {
+            deliver_all();
+        } catch (const Error& error) {
+            throw_with_progress(error);
+        }
+        output_.line(plural(confirmed_, "message", "messages") + " into " +
+                     printable(describe(queue_)));
+        output_.summary({{"node", target_.identity().node},
+                         {"vhost", queue_.vhost},
+                         {"queue", queue_.name},
+                         {"messages", confirmed_}});
+    }
+
+private:
+    DeliveryCallbacks callbacks() {
+        return {[this](std::uint64_t end) { sent_ = end; },
+                [this](std::uint64_t position) { note_confirmed(position); },
+                [this](const std::vector<std::string>& alarms) {
+                    print_blocked(target_.identity().node, alarms, output_);
+                }};
+    }
+
+    void deliver_all() {
+        LineReader lines(wanted_.file, [this] { idle(); });
+        while (const auto line = lines.next()) {
+            ++line_;
+            if (auto message = read(*line)) {
+                bytes_ += message->size();
+                lines_.push_back(line_);
+                delivery_.add(std::move(*message));
+                output_.progress("deliver to " + printable(queue_.name), bytes_, 0);
+            }
+        }
+        delivery_.finish();
+    }
+
+    // Nobody waits for a message until others have come.
+    void idle() {
+        target_.look_up();
+        delivery_.flush();
+    }
+
+    // What is wrong with a line is told when the queue has all before it.
+    std::optional<Message> read(const std::string& line) {
+        try {
+            return read_message(line, queue_.name, bodies_ ? &*bodies_ : nullptr);
+        } catch (const Error& error) {
+            delivery_.finish();
+            throw Error(error.code(), "line " + std::to_string(line_) + ": " + error.what(),
+                        error.hint());
+        }
+    }
+
+    void note_confirmed(std::uint64_t position) {
+        for (; confirmed_ < position; ++confirmed_) {
+            confirmed_line_ = lines_.front();
+            lines_.pop_front();
+        }
+    }
+
+    // What the queue has for certain, and what it may have.
+    std::string progress() const {
+        const auto doubtful = sent_ - confirmed_;
+        const auto last = doubtful == 0 ? std::string() : std::to_string(lines_.at(doubtful - 1));
+        if (confirmed_ == 0) {
+            return doubtful == 0 ? "has none of the messages"
+                                 : "may have the messages up to line " + last;
+        }
+        return "has the messages up to line " + std::to_string(confirmed_line_) +
+               (doubtful == 0 ? "" : ", and may have those up to line " + last);
+    }
+
+    [[noreturn]] void throw_with_progress(const Error& error) const {
+        throw Error(error.code(), std::string(error.what()) + "; the queue " + progress(),
+                    error.hint() + (confirmed_ == 0 ? ""
+                                                    : " Leave out what the queue has: `tail -n +" +
+                                                          std::to_string(confirmed_line_ + 1) +
+                                                          "` gives the lines behind it."));
+    }
+
+    const MessagesArguments& wanted_;
+    Output& output_;
+    Broker target_;
+    QueueName queue_;
+    std::optional<BodyDirectory> bodies_;
+    std::uint64_t line_ = 0;
+    std::uint64_t bytes_ = 0;
+    std::uint64_t sent_ = 0;            // messages that were handed over
+    std::uint64_t confirmed_ = 0;       // messages that the queue has
+    std::uint64_t confirmed_line_ = 0;  // of the last one
+    std::deque<std::uint64_t> lines_;   // of messages that are not confirmed
+    Delivery delivery_;
+};
+
+}  // namespace
+
+ExitCode import_command(const Arguments& arguments, Output& output) {
+    Import(arguments, output).run();
+    return exit_done;
+}
+
+}  // namespace hot_backup

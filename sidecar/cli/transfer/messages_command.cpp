@@ -1,0 +1,92 @@
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/sandbox_options.hpp"
+#include "sidecar/cli/transfer/message_server.hpp"
+#include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/transfer/message_json.hpp"
+#include "sidecar/transfer/source_contents.hpp"
+
+#include <iostream>
+#include <limits>
+
+namespace hot_backup {
+namespace {
+
+// Whether somebody still reads them.
+bool print_message(const OrderedJson& message, Output& output) {
+    if (output.json()) {
+        OrderedJson typed{{"message_type", "message"}};
+        typed.update(message);
+        output.message(typed);
+    } else {
+        output.line(to_line(message));
+    }
+    if (std::cout.flush()) {
+        return true;
+    }
+    if (!Output::reader_left()) {
+        output.finish();
+    }
+    return false;
+}
+
+// Returns how many were printed.
+std::uint64_t print_messages(QueueReader& reader, const QueueName& queue,
+                             const MessagesArguments& wanted, const BodyDirectory* bodies,
+                             Output& output) {
+    const MessageChoice choice{{{wanted.from, std::numeric_limits<std::uint64_t>::max()}},
+                               wanted.text};
+    ChosenMessages messages(reader, choice, throw_if_interrupted);
+    std::uint64_t printed = 0;
+    while (printed != wanted.count) {
+        const auto message = messages.next();
+        if (!message) {
+            break;
+        }
+        ++printed;
+        if (!print_message(message_json(messages.number(), *message, bodies), output)) {
+            return printed;
+        }
+    }
+    if (printed == 0 && wanted.count != 0) {
+        output.note(describe(queue) + " has " + plural(messages.number(), "message", "messages") +
+                    " in the backup, and none of them is what was asked for");
+    }
+    return printed;
+}
+
+}  // namespace
+
+ExitCode messages_command(const Arguments& arguments, Output& output) {
+    const auto repositories = open_repositories(arguments);
+    const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
+    const auto backup = find_whole_backup(repositories, id);
+    if (arguments.messages.serve) {
+        serve_messages(backup, sandbox_options(arguments.sandbox, backup.rabbitmq_version), output);
+        return exit_done;
+    }
+    const auto queue = find_queue(backup, arguments.messages.queue);
+    const auto options = sandbox_options(arguments.sandbox, backup.rabbitmq_version);
+    std::optional<BodyDirectory> bodies;
+    if (const auto& directory = arguments.messages.body_directory) {
+        bodies.emplace(*directory);
+        bodies->make();
+    }
+    auto callbacks = boot_callbacks(backup, output);
+    callbacks.interrupt = throw_if_interrupted;
+    BootedBackup booted(backup, options, callbacks);
+    std::uint64_t printed = 0;
+    booted.keep_log_of([&] {
+        SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
+        const auto source = source_of(booted, brokers);
+        const auto reader = open_queue(source, queue, callbacks.interrupt);
+        printed =
+            print_messages(*reader, queue, arguments.messages, bodies ? &*bodies : nullptr, output);
+    });
+    output.summary(
+        {{"backup", id}, {"vhost", queue.vhost}, {"queue", queue.name}, {"messages", printed}});
+    return exit_done;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,94 @@
+#include "sidecar/cli/transfer/occupied_queues.hpp"
+
+#include "sidecar/base/error.hpp"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <string>
+
+namespace hot_backup {
+namespace {
+
+constexpr int half_a_second = 500;
+
+std::string contents_of(const PlannedQueue& queue) {
+    return printable(describe(queue.move.to)) + " has " +
+           plural(queue.there->messages, "message", "messages") +
+           (queue.there->consumers == 0
+                ? std::string()
+                : " and " + plural(queue.there->consumers, "consumer", "consumers")) +
+           " already";
+}
+
+// What is typed up to the end of the line. Empty at the end of the input.
+std::string read_answer(const std::function<void()>& look_up) {
+    std::string answer;
+    while (true) {
+        pollfd input{STDIN_FILENO, POLLIN, 0};
+        const bool ready = ::poll(&input, 1, half_a_second) > 0;
+        look_up();
+        if (!ready) {
+            continue;
+        }
+        char character = 0;
+        if (::read(STDIN_FILENO, &character, 1) != 1 || character == '\n') {
+            return answer;
+        }
+        answer += character;
+    }
+}
+
+}  // namespace
+
+std::vector<PlannedQueue> find_occupied(const TransferPlan& plan, const Journal& journal) {
+    std::vector<PlannedQueue> occupied;
+    std::ranges::copy_if(plan.queues, std::back_inserter(occupied), [&](const auto& queue) {
+        return queue.there && queue.there->messages > 0 && journal.find(queue.move.to).sent == 0;
+    });
+    return occupied;
+}
+
+void ask_about_occupied(const std::vector<PlannedQueue>& queues, Output& output,
+                        const std::function<void()>& look_up) {
+    if (queues.empty()) {
+        return;
+    }
+    for (const auto& queue : queues) {
+        output.warning(contents_of(queue) + ": those of the backup come behind them");
+        output.message({{"message_type", "occupied"},
+                        {"vhost", queue.move.to.vhost},
+                        {"queue", queue.move.to.name},
+                        {"messages", queue.there->messages},
+                        {"consumers", queue.there->consumers}});
+    }
+    if (output.json() || ::isatty(STDIN_FILENO) != 1 || ::isatty(STDERR_FILENO) != 1) {
+        return;
+    }
+    std::fputs("Restore all the same? Messages that are still there will be there twice. [y/N] ",
+               stderr);
+    const auto answer = read_answer(look_up);
+    constexpr std::array agreements{"y", "Y", "yes", "Yes", "YES"};
+    if (std::ranges::find(agreements, answer) == agreements.end()) {
+        throw Error(ErrorCode::failed, "nothing was restored, as you wished",
+                    "Under another name (--as) a queue comes back beside the one that is there.");
+    }
+}
+
+void refuse_occupied(const std::vector<PlannedQueue>& queues) {
+    if (queues.empty()) {
+        return;
+    }
+    throw Error(
+        ErrorCode::failed,
+        contents_of(queues.front()) +
+            (queues.size() == 1 ? std::string()
+                                : ", and so have " + plural(queues.size() - 1, "other", "others")),
+        "Nothing was restored. Leave these queues out, empty them first, or restore without "
+        "--if-empty: what is restored comes behind what is there.");
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,293 @@
+#include "sidecar/base/checksum.hpp"
+#include "sidecar/broker/node_access.hpp"
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/sandbox_options.hpp"
+#include "sidecar/cli/transfer/occupied_queues.hpp"
+#include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/cli/transfer/transfer_output.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
+#include "sidecar/sandbox/sandbox_brokers.hpp"
+#include "sidecar/transfer/delayed_messages.hpp"
+#include "sidecar/transfer/transfer.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace hot_backup {
+namespace {
+
+// One run of the command.
+class RestoreInto {
+public:
+    RestoreInto(const Arguments& arguments, Output& output)
+        : arguments_(arguments),
+          wanted_(arguments.transfer),
+          output_(output),
+          repositories_(open_repositories(arguments)),
+          id_(choose_backup(repositories_.front(), arguments.backups.front(), output)),
+          backup_(find_whole_backup(repositories_, id_)),
+          target_(connect_to_target(arguments, arguments.transfer.into)) {}
+
+    void run() {
+        plan_ = make_plan();
+        check_choice();
+        print_plan(plan_, output_);
+        if (wanted_.dry_run) {
+            print_expected_messages(plan_, expected_messages(), wanted_.messages, output_);
+            output_.line("nothing was changed");
+        } else if (wanted_.definitions_only) {
+            declare_only();
+        } else {
+            restore_messages();
+        }
+        output_.summary({{"backup", id_},
+                         {"node", target_.identity().node},
+                         {"dry_run", wanted_.dry_run},
+                         {"queues", plan_.queues.size()},
+                         {"declared", declared_},
+                         {"messages", messages_},
+                         {"earlier", earlier_},
+                         {"doubtful", doubtful_},
+                         {"delayed", delayed_},
+                         {"not_restored", failures_.size()}});
+        throw_if_incomplete(failures_);
+    }
+
+private:
+    TransferRequest request() const {
+        const bool everything = wanted_.everything;
+        return {{wanted_.queues, wanted_.vhosts, arguments_.all || everything},
+                unreadable_,
+                wanted_.as,
+                wanted_.to_vhost,
+                {wanted_.quorum, wanted_.users || everything, wanted_.permissions || everything,
+                 wanted_.parameters || everything, everything},
+                wanted_.delayed,
+                wanted_.delayed_only};
+    }
+
+    TransferPlan make_plan() {
+        const auto& metadata = backup_.with_metadata();
+        StoredSnapshot stored(*metadata.repository, metadata.backup);
+        Snapshot snapshot(stored, SnapshotIndex::scan(stored));
+        return plan_transfer(snapshot, backup_.rabbitmq_version, target_, request());
+    }
+
+    // A place says nothing without its queue.
+    void check_choice() const {
+        if (!wanted_.messages.is_all() && plan_.queues.size() != 1) {
+            throw Error(ErrorCode::usage,
+                        "--message and --grep are about one queue, and " +
+                            std::to_string(plan_.queues.size()) + " were chosen",
+                        "Name one with --queue.");
+        }
+    }
+
+    // By the statistics of the backup, which are some seconds off: to know more it would have to be
+    // booted.
+    std::map<QueueName, std::uint64_t> expected_messages() const {
+        std::map<QueueName, std::uint64_t> messages;
+        for (const auto& node : backup_.nodes) {
+            read_statistics(*node.repository, node.backup, [&](const QueueStatistics& queue) {
+                auto& count = messages[{queue.vhost, queue.name}];
+                // Of a stream each node has a replica.
+                count = std::max(count,
+                                 queue.last_offset
+                                     ? *queue.last_offset - queue.first_offset.value_or(0) + 1
+                                     : queue.ready.value_or(0) + queue.unacknowledged.value_or(0));
+            });
+        }
+        return messages;
+    }
+
+    // A restore with messages that was cut off earlier may be continued later.
+    void declare_only() {
+        std::optional<Journal> journal;
+        if (std::filesystem::exists(journal_path())) {
+            journal.emplace(journal_path(), restore_identity());
+        }
+        declare(journal ? &*journal : nullptr);
+    }
+
+    void declare(Journal* journal) {
+        note(declare_missing(plan_, target_, journal));
+        const auto is_declared = [&](const DefinitionFinding& finding, const char* kind) {
+            return finding.state == DefinitionFinding::State::missing && finding.kind == kind;
+        };
+        const auto& findings = plan_.difference.findings;
+        declared_ += static_cast<std::uint64_t>(std::ranges::count(
+            findings, DefinitionFinding::State::missing, &DefinitionFinding::state));
+        for (const auto& vhost : findings) {
+            if (is_declared(vhost, "vhost") &&
+                std::ranges::none_of(findings, [&](const auto& other) {
+                    return is_declared(other, "permission") && other.vhost == vhost.name;
+                })) {
+                output_.warning("vhost " + printable(vhost.name) +
+                                " is new: no user has permissions in it yet");
+            }
+        }
+        output_.line(plural(declared_, "definition", "definitions") + " declared on " +
+                     printable(target_.identity().node));
+    }
+
+    void restore_messages() {
+        const auto options = sandbox_options(arguments_.sandbox, backup_.rabbitmq_version);
+        Journal journal(journal_path(), restore_identity());
+        if (journal.resumed()) {
+            output_.line("going on with the restore of the journal " + printable(journal.path()));
+        }
+        try {
+            if (!wanted_.if_empty) {
+                ask_about_occupied(find_occupied(plan_, journal), output_,
+                                   [this] { target_.look_up(); });
+            }
+            bring_messages(options, journal);
+        } catch (...) {
+            if (!journal.has_entries()) {
+                journal.remove();
+            }
+            throw;
+        }
+        // With it the same command tries what is missing again, and only that.
+        if (failures_.empty() || !journal.has_entries()) {
+            journal.remove();
+        }
+        print_lifetimes(plan_, output_);
+    }
+
+    void bring_messages(const SandboxOptions& options, Journal& journal) {
+        check_empty(journal);
+        auto callbacks = boot_callbacks(backup_, output_);
+        // The target drops a connection that leaves its ticks unanswered.
+        callbacks.interrupt = [this] { target_.look_up(); };
+        BootedBackup booted(backup_, options, callbacks);
+        booted.keep_log_of([&] {
+            SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
+            const auto source = source_of(booted, brokers);
+            plan_without_unreadable(source);
+            check_empty(journal);
+            declare(&journal);
+            copy_delayed_messages(plan_, source);
+            note(transfer_messages(plan_, source, target_, journal,
+                                   {arguments_.rate_limit.value_or(0), wanted_.messages},
+                                   transfer_callbacks()));
+        });
+    }
+
+    void check_empty(const Journal& journal) const {
+        if (wanted_.if_empty) {
+            refuse_occupied(find_occupied(plan_, journal));
+        }
+    }
+
+    // The boot took a while: somebody may have declared something meanwhile. What cannot be read is
+    // not declared either.
+    void plan_without_unreadable(const TransferSource& source) {
+        plan_ = make_plan();
+        Failures failures;
+        for (const auto& [queue, reason] : find_unreadable(plan_, source)) {
+            unreadable_.insert(queue);
+            failures.push_back(reason);
+        }
+        if (!failures.empty()) {
+            note(failures);
+            plan_ = make_plan();
+        }
+    }
+
+    void note(const Failures& failures) {
+        print_failures(failures, output_);
+        failures_.insert(failures_.end(), failures.begin(), failures.end());
+    }
+
+    RestoreIdentity restore_identity() const {
+        return {id_, backup_.name, target_.identity().cluster, wanted_.as.value_or(""),
+                to_text(wanted_.messages)};
+    }
+
+    // The same restore finds it again, through whichever node of the cluster; another one has
+    // another.
+    std::string journal_path() const {
+        if (wanted_.journal) {
+            return *wanted_.journal;
+        }
+        const Path& place = repositories_.front().directory();
+        const auto repository =
+            is_in_store(place) ? place.string() : std::filesystem::canonical(place).string();
+        Json all{target_.identity().cluster,
+                 wanted_.as.value_or(""),
+                 wanted_.queues,
+                 wanted_.vhosts,
+                 arguments_.all,
+                 repository};
+        if (wanted_.to_vhost) {
+            all.push_back(*wanted_.to_vhost);
+        }
+        if (!wanted_.messages.is_all()) {
+            all.push_back({{"messages", to_text(wanted_.messages)}});
+        }
+        // How far the queues are is not its business.
+        if (wanted_.delayed_only) {
+            all.push_back("delayed");
+        }
+        return scratch_parent(arguments_.sandbox) /
+               ("rabbitmq-hot-backup-restore-" + id_ + "-" +
+                checksum(to_line(all)).hex().substr(0, 16) + ".journal");
+    }
+
+    TransferCallbacks transfer_callbacks() {
+        TransferCallbacks callbacks;
+        callbacks.progress = [this](const PlannedQueue& queue, std::uint64_t, std::uint64_t bytes) {
+            output_.progress("deliver to " + printable(queue.move.to.name), bytes, 0);
+        };
+        callbacks.blocked = [this](const std::vector<std::string>& alarms) {
+            print_blocked(target_.identity().node, alarms, output_);
+        };
+        callbacks.finished = [this](const QueueOutcome& outcome) { report(outcome); };
+        return callbacks;
+    }
+
+    void report(const QueueOutcome& outcome) {
+        if (outcome.type == delaying_type) {
+            delayed_ += outcome.messages;
+        } else {
+            messages_ += outcome.messages;
+            earlier_ += outcome.earlier;
+            doubtful_ += outcome.doubtful_end - outcome.doubtful_begin;
+        }
+        print_outcome(outcome, output_);
+    }
+
+    const Arguments& arguments_;
+    const TransferArguments& wanted_;
+    Output& output_;
+    std::vector<Repository> repositories_;
+    std::string id_;
+    WholeBackup backup_;
+    Broker target_;
+    TransferPlan plan_;
+    std::set<QueueName> unreadable_;
+    Failures failures_;
+    std::uint64_t declared_ = 0;
+    std::uint64_t messages_ = 0;
+    std::uint64_t earlier_ = 0;
+    std::uint64_t doubtful_ = 0;
+    std::uint64_t delayed_ = 0;  // messages, into exchanges; all others are of queues
+};
+
+}  // namespace
+
+ExitCode restore_into_command(const Arguments& arguments, Output& output) {
+    RestoreInto(arguments, output).run();
+    return exit_done;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,34 @@
+#include "sidecar/cli/transfer/transfer_ends.hpp"
+
+#include "erlang_port/node_channel.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/node_access.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+
+#include <memory>
+
+namespace hot_backup {
+
+Broker connect_to_target(const Arguments& arguments, const std::string& node) {
+    return Broker(std::make_unique<erlang::NodeChannel>(node_access(arguments.credentials, node)),
+                  throw_if_interrupted);
+}
+
+QueueName find_queue(const WholeBackup& backup, const std::string& name) {
+    const auto& metadata = backup.with_metadata();
+    StoredSnapshot stored(*metadata.repository, metadata.backup);
+    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
+    return choose_queue(snapshot, name, QueueHome::backup);
+}
+
+TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers) {
+    TransferSource source;
+    for (auto* broker : brokers.all()) {
+        const auto number = source.size();
+        source.push_back({*broker, booted.sandbox().amqp_port(number),
+                          booted.restored()[number].data_directory / "stream"});
+    }
+    return source;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,185 @@
+#include "sidecar/cli/transfer/transfer_output.hpp"
+
+#include "sidecar/transfer/delayed_messages.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace hot_backup {
+namespace {
+
+// What is there already is not worth a line.
+void print_finding(const DefinitionFinding& finding, Output& output) {
+    using State = DefinitionFinding::State;
+    static const std::map<State, std::pair<const char*, const char*>> words{
+        {State::missing, {"missing", "to declare"}},
+        {State::same, {"same", "there already"}},
+        {State::differs, {"differs", "DIFFERS, left alone"}},
+        {State::withheld, {"withheld", "NOT declared"}},
+        {State::refused, {"refused", "REFUSED"}}};
+    const auto& [word, line] = words.at(finding.state);
+    if (finding.state != State::same) {
+        const bool has_vhost = !finding.vhost.empty() && finding.kind != "vhost";
+        output.line(std::string("  ") + line + ": " + finding.kind + " " + printable(finding.name) +
+                    (has_vhost ? " in vhost " + printable(finding.vhost) : "") +
+                    (finding.detail.empty() ? "" : ": " + printable(finding.detail)));
+    }
+    output.message({{"message_type", "definition"},
+                    {"state", word},
+                    {"kind", finding.kind},
+                    {"vhost", finding.vhost},
+                    {"name", finding.name},
+                    {"detail", finding.detail}});
+}
+
+// One line for all queues that it is about, of which it names the first.
+void print_notice(const QueueNotice& notice, const char* type, Output& output) {
+    constexpr std::size_t named = 3;
+    std::string names;
+    for (std::size_t n = 0; n < std::min(named, notice.queues.size()); ++n) {
+        names += (n == 0 ? "" : ", ") + describe(notice.queues[n]);
+    }
+    if (notice.queues.size() > named) {
+        names += " and " + plural(notice.queues.size() - named, "other", "others");
+    }
+    output.warning(printable(names) + ": " + notice.what);
+    for (const auto& queue : notice.queues) {
+        output.message({{"message_type", type},
+                        {"vhost", queue.vhost},
+                        {"queue", queue.name},
+                        {"reason", notice.what}});
+    }
+}
+
+// What waits in exchanges. Where the metadata is in Khepri, how much that is is not known yet.
+void print_delayed(const DelayedMessages& delayed, Output& output) {
+    if (delayed.messages == 0) {
+        return;
+    }
+    const auto& exchange = delayed.exchange.to;
+    const auto text =
+        (delayed.messages ? plural(*delayed.messages, "delayed message", "delayed messages")
+                          : std::string("what there is of delayed messages")) +
+        " in " + printable(describe_exchange(exchange));
+    if (!delayed.wanted) {
+        output.warning(text +
+                       " will not be brought, for they come to all its queues once they are due: "
+                       "--delayed brings them, too, --delayed-only nothing else");
+    } else if (!delayed.obstacle.empty()) {
+        output.warning(text + " cannot be brought: " + printable(delayed.obstacle));
+    } else {
+        output.line("  to deliver: " + text +
+                    (delayed.to_declare ? "" : ", beside what waits there now"));
+    }
+    OrderedJson json{{"message_type", "delayed"},
+                     {"vhost", exchange.vhost},
+                     {"exchange", exchange.name},
+                     {"wanted", delayed.wanted},
+                     {"obstacle", delayed.obstacle}};
+    if (delayed.messages) {
+        json["expected_messages"] = *delayed.messages;
+    }
+    output.message(json);
+}
+
+}  // namespace
+
+void print_plan(const TransferPlan& plan, Output& output) {
+    for (const auto& finding : plan.difference.findings) {
+        print_finding(finding, output);
+    }
+    for (const auto& left_out : plan.left_out) {
+        output.warning(printable(describe(left_out.queue)) + " is left out: " + left_out.reason);
+        output.message({{"message_type", "left_out"},
+                        {"vhost", left_out.queue.vhost},
+                        {"queue", left_out.queue.name},
+                        {"reason", left_out.reason}});
+    }
+    for (const auto& change : plan.changes) {
+        print_notice(change, "changed", output);
+    }
+    for (const auto& delayed : plan.delayed) {
+        print_delayed(delayed, output);
+    }
+    print_lifetimes(plan, output);
+}
+
+void print_expected_messages(const TransferPlan& plan,
+                             const std::map<QueueName, std::uint64_t>& messages,
+                             const MessageChoice& choice, Output& output) {
+    for (const auto& queue : plan.queues) {
+        const auto found = messages.find(queue.move.from);
+        const auto text = (choice.is_all() ? "" : "what was chosen of ") +
+                          (found == messages.end() ? std::string("an unknown number of")
+                                                   : "about " + std::to_string(found->second));
+        std::string there;
+        OrderedJson json{{"message_type", "queue"},
+                         {"vhost", queue.move.to.vhost},
+                         {"queue", queue.move.to.name},
+                         {"type", queue.type}};
+        if (found != messages.end()) {
+            json["expected_messages"] = found->second;
+        }
+        if (queue.there) {
+            there = ", which has " + plural(queue.there->messages, "message", "messages") +
+                    " and " + plural(queue.there->consumers, "consumer", "consumers") + " now";
+            json["present_messages"] = queue.there->messages;
+            json["present_consumers"] = queue.there->consumers;
+        }
+        output.line("  to deliver: " + text + " messages into " +
+                    printable(describe(queue.move.to)) + there);
+        output.message(json);
+    }
+}
+
+void print_outcome(const QueueOutcome& outcome, Output& output) {
+    const bool is_exchange = outcome.type == delaying_type;
+    const auto queue =
+        printable(is_exchange ? describe_exchange(outcome.move.to) : describe(outcome.move.to));
+    output.line("  " + plural(outcome.messages, "message", "messages") + " into " + queue +
+                (outcome.earlier == 0
+                     ? std::string()
+                     : ", " + std::to_string(outcome.earlier) + " of them in an earlier run"));
+    if (outcome.doubtful_end > outcome.doubtful_begin) {
+        output.warning("messages " + std::to_string(outcome.doubtful_begin + 1) + " to " +
+                       std::to_string(outcome.doubtful_end) +
+                       (outcome.chosen ? " of the chosen ones" : " of the backup") +
+                       " may be twice in " + queue +
+                       ": they were under way when an earlier run was cut off");
+    }
+    output.message({{"message_type", is_exchange ? "exchange" : "queue"},
+                    {"vhost", outcome.move.to.vhost},
+                    {is_exchange ? "exchange" : "queue", outcome.move.to.name},
+                    {"type", outcome.type},
+                    {"messages", outcome.messages},
+                    {"earlier", outcome.earlier},
+                    {"doubtful_begin", outcome.doubtful_begin},
+                    {"doubtful_end", outcome.doubtful_end}});
+}
+
+void print_blocked(const std::string& node, const std::vector<std::string>& alarms,
+                   Output& output) {
+    for (const auto& alarm : alarms) {
+        output.warning(printable(node) + " blocks its publishers (alarm: " + printable(alarm) +
+                       "); waiting until it goes on");
+    }
+    output.message({{"message_type", "blocked"}, {"alarms", alarms}});
+}
+
+void print_lifetimes(const TransferPlan& plan, Output& output) {
+    for (const auto& lifetime : plan.lifetimes) {
+        print_notice(lifetime, "short_lived", output);
+    }
+}
+
+void print_failures(const Failures& failures, Output& output) {
+    for (const auto& failure : failures) {
+        output.warning(printable(failure.what()));
+        output.message({{"message_type", "not_restored"},
+                        {"reason", failure.what()},
+                        {"hint", failure.hint()}});
+    }
+}
+
+}  // namespace hot_backup

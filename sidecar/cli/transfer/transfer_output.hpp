@@ -1,0 +1,34 @@
+// What `restore --into` says: what is going to happen, what happened, and what did not.
+#pragma once
+
+#include "sidecar/cli/output/output.hpp"
+#include "sidecar/transfer/transfer.hpp"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// Definitions that are missing or differ, queues that are left out, and what is to be known of
+// others.
+void print_plan(const TransferPlan& plan, Output& output);
+
+// What will be delivered to each queue, by the numbers of messages that the backup's queues had as
+// far as they are known, and what is there already.
+void print_expected_messages(const TransferPlan& plan,
+                             const std::map<QueueName, std::uint64_t>& messages,
+                             const MessageChoice& choice, Output& output);
+
+void print_outcome(const QueueOutcome& outcome, Output& output);
+
+// The target takes no messages, for these reasons; none: it does again.
+void print_blocked(const std::string& node, const std::vector<std::string>& alarms, Output& output);
+
+// Queues that are restored and will not last.
+void print_lifetimes(const TransferPlan& plan, Output& output);
+
+void print_failures(const Failures& failures, Output& output);
+
+}  // namespace hot_backup
