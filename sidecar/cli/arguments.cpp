@@ -53,7 +53,7 @@ void add_commands(Parser& parser) {
     add_import(parser);
     add_archive(parser);
     add_copy(parser);
-    add_marks(parser);
+    add_annotations(parser);
     add_note(parser);
     add_prune(parser);
     add_key(parser);

@@ -50,7 +50,7 @@ void add_import(Parser& parser);
 void add_archive(Parser& parser);
 void add_copy(Parser& parser);
 // delete, protect and unprotect.
-void add_marks(Parser& parser);
+void add_annotations(Parser& parser);
 void add_note(Parser& parser);
 void add_prune(Parser& parser);
 void add_key(Parser& parser);

@@ -35,7 +35,7 @@ void add_copy(Parser& parser) {
     });
 }
 
-void add_marks(Parser& parser) {
+void add_annotations(Parser& parser) {
     parser.add_retry_lock(*parser.add_several(
         "delete", "Delete backups. Never damages another one.", Arguments::Command::remove));
     parser

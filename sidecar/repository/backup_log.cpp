@@ -1,7 +1,7 @@
 #include "sidecar/repository/backup_log.hpp"
 
 #include "sidecar/base/json_fields.hpp"
-#include "sidecar/repository/mark_file.hpp"
+#include "sidecar/repository/annotation_file.hpp"
 
 #include <algorithm>
 
@@ -41,7 +41,7 @@ std::vector<LogEvent> LogWriter::take() {
 
 void append_to_log(const Repository& repository, std::string_view backup_id, LogEvent event) {
     cut(event.text);
-    const MarksLock lock(repository);
+    const AnnotationsLock lock(repository);
     auto events = read_later_log(repository, backup_id);
     events.push_back(std::move(event));
     if (events.size() > most_log_events) {
@@ -52,13 +52,13 @@ void append_to_log(const Repository& repository, std::string_view backup_id, Log
     for (const auto& one : events) {
         lines.push_back(to_json(one));
     }
-    write_mark(repository, lock, backup_id, log_mark, lines);
+    write_annotation(repository, lock, backup_id, log_annotation, lines);
 }
 
 std::vector<LogEvent> read_later_log(const Repository& repository, std::string_view backup_id) {
     std::vector<LogEvent> events;
     try {
-        for (const auto& line : read_mark(repository, backup_id, log_mark)) {
+        for (const auto& line : read_annotation(repository, backup_id, log_annotation)) {
             events.push_back(read_log_event(line));
         }
     } catch (const Error&) {

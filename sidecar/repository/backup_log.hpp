@@ -15,7 +15,7 @@ namespace hot_backup {
 
 class Repository;
 
-inline constexpr std::string_view log_mark = "log";
+inline constexpr std::string_view log_annotation = "log";
 
 // Gathers what happens while a backup is made.
 class LogWriter {

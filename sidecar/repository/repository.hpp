@@ -87,7 +87,7 @@ public:
     Path manifests() const { return directory_ / "manifests"; }
     Path cluster_manifests() const { return directory_ / "clusters"; }
     Path packs() const { return directory_ / "packs"; }
-    Path marks() const { return directory_ / "marks"; }
+    Path annotations() const { return directory_ / "marks"; }
     Path keys() const { return directory_ / "keys"; }
     Path manifest_path(std::string_view backup_id) const;
     Path cluster_path(std::string_view cluster_id) const;

@@ -1,6 +1,6 @@
 #include "sidecar/restore/recovery_forecast.hpp"
 
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 
 #include <algorithm>
 
@@ -18,7 +18,7 @@ constexpr double messages_a_second = 20'000;
 std::optional<RecoveryForecast> forecast_recovery(const Repository& repository,
                                                   const std::string& backup_id,
                                                   const std::string& cluster) {
-    const auto booted = read_marks(repository, cluster.empty() ? backup_id : cluster).booted;
+    const auto booted = read_annotations(repository, cluster.empty() ? backup_id : cluster).booted;
     if (booted && booted->boot_us > 0) {
         return RecoveryForecast{static_cast<double>(booted->boot_us) / 1e6, true};
     }

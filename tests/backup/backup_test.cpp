@@ -5,8 +5,8 @@
 
 #include "sidecar/backup/foundation.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/maintenance/verify.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
 #include "sidecar/storage/node_file.hpp"

@@ -2,7 +2,7 @@
 // changes, and the commands of those who look after thousands of backups. The node is a directory
 // that looks like one, and the plugin a double: no broker could write so much in an evening.
 #include "sidecar/backup/backup.hpp"
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "tests/backup/plugin_double.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"

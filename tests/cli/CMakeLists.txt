@@ -44,7 +44,7 @@ add_hot_backup_test(cli.node_repository
     TIMEOUT 600
     SOURCES node_repository_test.cpp)
 
-foreach(name IN ITEMS archive at cluster copy diff key list marks prune relative_paths released)
+foreach(name IN ITEMS archive at cluster copy diff key list annotations prune relative_paths released)
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp

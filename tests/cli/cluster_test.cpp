@@ -1,6 +1,6 @@
 // The commands on backups of a cluster. The backups are made by hand; those of real nodes are in
 // tests/integration.
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/process.hpp"
@@ -133,7 +133,7 @@ TEST_CASE("verify checks the parts that are here, and says which are not") {
     CHECK(states(verified.line("summary")) == nlohmann::json{"whole", "whole", "not_checked"});
     CHECK_THAT(cluster.text({"verify"}, cluster.own),
                Contains("not checked here: rabbit@a in " + cluster.shared.string() + " on host a"));
-    CHECK(read_marks(Repository::open(posix_file_system(), cluster.shared), cid).verified);
+    CHECK(read_annotations(Repository::open(posix_file_system(), cluster.shared), cid).verified);
     const auto all = cluster.run({"verify", "--with", cluster.own}, cluster.shared);
     CHECK(all.exit_code == 0);
     CHECK(states(all.line("summary")) == nlohmann::json{"whole", "whole", "whole"});

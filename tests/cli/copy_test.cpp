@@ -1,5 +1,5 @@
 // copy, as an operator runs it. What a copy is like is tested in tests/repository/copy_test.cpp.
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/process.hpp"

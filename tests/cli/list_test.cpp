@@ -1,5 +1,5 @@
 // What `list` tells programs: where a manifest lies, and whether anything has changed.
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"

@@ -1,5 +1,5 @@
 // prune, as an operator runs it. What it keeps is tested in tests/repository/retention_test.cpp.
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/process.hpp"

@@ -1,9 +1,9 @@
 // An archive: exact, whole or not at all, and a repository once it is unpacked.
 #include "sidecar/repository/copy/archive.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/tar.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"
@@ -66,10 +66,10 @@ TEST_CASE("what is unpacked is a repository with this backup, and nothing else")
     CHECK(verify_backup(unpacked, id).whole());
     CHECK(read_backup(unpacked, id) == sample_files());
     // What was verified here are not the files that were unpacked there.
-    auto marks = read_marks(repository, id);
-    REQUIRE(marks.verified);
-    marks.verified = std::nullopt;
-    CHECK(read_marks(unpacked, id) == marks);
+    auto annotations = read_annotations(repository, id);
+    REQUIRE(annotations.verified);
+    annotations.verified = std::nullopt;
+    CHECK(read_annotations(unpacked, id) == annotations);
     CHECK(posix_file_system().list(unpacked.packs()).size() == 4);
     for (const auto& entry :
          std::filesystem::recursive_directory_iterator(place / directory_in_it)) {

@@ -1,9 +1,9 @@
 // Backups that build upon each other: whichever are deleted, in whichever order, the others are as
 // they were, and nothing stays that nobody needs.
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/archive.hpp"
 #include "sidecar/repository/format/needed_extents.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "tests/repository/changing_node.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"

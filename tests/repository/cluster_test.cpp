@@ -1,7 +1,7 @@
 // Cluster backups in a repository: published, listed, in doubt, deleted.
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/archive.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "tests/repository/cluster_sample.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -237,7 +237,7 @@ TEST_CASE("a deletion removes the cluster manifest first, then the parts, and no
               }).what(),
               "is not discarded"));
     protect(repository, cid, {sample_time(), ""});
-    CHECK(read_marks(repository, cid).protection);
+    CHECK(read_annotations(repository, cid).protection);
     CHECK(place.sweep().packs == 0);
     CHECK(error_of([&] {
               place.locked([&](const Lock& l) { delete_backup(repository, l, cid); });
@@ -249,7 +249,7 @@ TEST_CASE("a deletion removes the cluster manifest first, then the parts, and no
         place.locked([&](const Lock& l) { delete_backup(repository, l, cid); });
         CHECK(repository.parts_here(cid).empty());
         CHECK(place.disk.list(repository.cluster_manifests()).empty());
-        CHECK(place.disk.list(repository.marks()).empty());
+        CHECK(place.disk.list(repository.annotations()).empty());
         CHECK(place.disk.list(repository.packs()).size() ==
               repository.read_manifest(other).summary().packs.size());
     }

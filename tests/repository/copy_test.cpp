@@ -1,11 +1,11 @@
 // Copies of backups in another repository: whole or not there, and as good as what they come from,
 // whatever is deleted on either side.
 #include "sidecar/repository/copy/copy.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/copy/archive.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/changing_node.hpp"
@@ -236,7 +236,7 @@ TEST_CASE("a copy that is cut off leaves nothing half-done, and goes on") {
         disk.remove("/t/lock");  // whoever held it is dead
         copy(here, there, here.list());
         require_as_they_were(there, all);
-        REQUIRE(read_marks(there, all.begin()->first).protection);
+        REQUIRE(read_annotations(there, all.begin()->first).protection);
     }
 }
 
@@ -342,10 +342,10 @@ TEST_CASE("protection and log go along, and what was verified does not") {
     record_check(source, id, CheckKind::verified, {sample_time(), 0, 1, 2, "0.1.0", ""});
     append_to_log(source, id, {sample_time(), "note", "copied to tape"});
     copy(source, target, {id});
-    const auto marks = read_marks(target, id);
-    REQUIRE(marks.protection);
-    CHECK(marks.protection->reason == "before the upgrade");
-    CHECK_FALSE(marks.verified);
+    const auto annotations = read_annotations(target, id);
+    REQUIRE(annotations.protection);
+    CHECK(annotations.protection->reason == "before the upgrade");
+    CHECK_FALSE(annotations.verified);
     CHECK(read_later_log(target, id) == read_later_log(source, id));
     CHECK(error_of([&] { remove(target, id); }).code() == ErrorCode::kept);
 }

@@ -1,8 +1,8 @@
 // A disk that is really full: a small tmpfs in a mount namespace of its own, at every size from too
 // small for anything to large enough.
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/sample.hpp"
@@ -183,14 +183,14 @@ TEST_CASE(
         if (!has(error.what(), "No space left on device") || !has(error.hint(), "Free space")) {
             return 2;
         }
-        if (read_marks(repository, id).protection->reason != "old" ||
-            disk.list(repository.marks()).size() != 1) {
+        if (read_annotations(repository, id).protection->reason != "old" ||
+            disk.list(repository.annotations()).size() != 1) {
             return 3;
         }
         unprotect(repository, id);
         const Lock lock(disk, repository.directory(), "delete");
         delete_backup(repository, lock, id);
-        return repository.list().empty() && disk.list(repository.marks()).empty() ? 0 : 4;
+        return repository.list().empty() && disk.list(repository.annotations()).empty() ? 0 : 4;
     });
     CHECK(result == 0);
 }

@@ -1,11 +1,11 @@
 // Encrypted repositories: who gets in and who does not, what can be read of them without a key, and
 // that no accident locks everybody out.
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/archive.hpp"
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/encryption/sealed_block.hpp"
 #include "sidecar/repository/maintenance/stored_check.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"
@@ -69,7 +69,7 @@ bool all_is_whole(Encrypted& sample) {
     try {
         const Repository repository = sample.open();
         return verify_backup(repository, sample_id).whole() && sample.ring().problem().empty() &&
-               read_marks(repository, sample_id).protection->reason == "the reason";
+               read_annotations(repository, sample_id).protection->reason == "the reason";
     } catch (const Error& error) {
         REQUIRE(error.code() == ErrorCode::damaged);
         return false;

@@ -1,7 +1,7 @@
 // Cuts the power before every call to the file system: a backup that was published is still there
 // and whole, one that was not is not listed or is whole, and the next run works.
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
@@ -167,7 +167,7 @@ TEST_CASE("the power goes while a mark is written") {
         [&](FileSystem& disk) { protect(Repository::open(disk, "/r"), id, after); },
         [&](MemoryFileSystem& disk, bool done) {
             const Repository repository = Repository::open(disk, "/r");
-            const auto protection = read_marks(repository, id).protection;
+            const auto protection = read_annotations(repository, id).protection;
             const bool unchanged = first_one ? !protection : protection == before;
             REQUIRE((protection == after || (unchanged && !done)));
             require_whole(repository);
@@ -187,7 +187,7 @@ TEST_CASE("the power goes while a protection is taken away") {
         [&](FileSystem& disk) { unprotect(Repository::open(disk, "/r"), id); },
         [&](MemoryFileSystem& disk, bool done) {
             const Repository repository = Repository::open(disk, "/r");
-            const auto protection = read_marks(repository, id).protection;
+            const auto protection = read_annotations(repository, id).protection;
             REQUIRE((!protection || (!done && protection->reason == "before")));
         });
 }
@@ -214,7 +214,7 @@ TEST_CASE("the power goes while several backups are pruned") {
         [&](MemoryFileSystem& disk, bool done) {
             const Repository repository = Repository::open(disk, "/r");
             REQUIRE(lists(repository, third));
-            REQUIRE(read_marks(repository, third).protection->reason == "stays");
+            REQUIRE(read_annotations(repository, third).protection->reason == "stays");
             REQUIRE((!done || repository.list().size() == 1));
             require_whole(repository);
             write_sample(repository, third_time + std::chrono::hours{1});

@@ -1,8 +1,8 @@
 // Damage is healed wherever the pack is, and whatever form it has.
 #include "sidecar/repository/maintenance/healing.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/memory_file_system.hpp"

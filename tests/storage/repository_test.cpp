@@ -1,7 +1,7 @@
 // A repository in a store is like one on a disk, whoever dies while he writes to it.
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "tests/repository/changing_node.hpp"
 #include "tests/repository/cluster_sample.hpp"

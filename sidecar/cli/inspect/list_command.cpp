@@ -1,9 +1,9 @@
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/list_stamp.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/cluster_parts_output.hpp"
-#include "sidecar/cli/output/marks_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
@@ -47,7 +47,7 @@ public:
     Describer(const Repository& repository, const Output& output)
         : repository_(repository), at_hand_{repository}, output_(output) {
         try {
-            marks_.emplace(repository);
+            annotations_.emplace(repository);
         } catch (const SystemError&) {
             // Backups are listed even where their marks cannot be.
         }
@@ -68,8 +68,9 @@ public:
     }
 
 private:
-    Marks marks_of(const Entry& entry) const {
-        return marks_ ? marks_->read(entry.id) : read_marks(repository_, entry.id);
+    Annotations annotations_of(const Entry& entry) const {
+        return annotations_ ? annotations_->read(entry.id)
+                            : read_annotations(repository_, entry.id);
     }
 
     std::chrono::seconds age_of(Timestamp instant) const {
@@ -116,7 +117,7 @@ private:
         }
         entry.error = error.code();
         OrderedJson json{{"backup", entry.id}, {"unreadable", error.what()}};
-        add_marks(json, marks_of(entry));
+        add_annotations(json, annotations_of(entry));
         entry.line = output_.json() ? output_.summary_line(std::move(json))
                                     : entry.id + "  UNREADABLE: " + printable(error.what());
     }
@@ -124,19 +125,19 @@ private:
     // `summary`: of a node or of a cluster.
     void for_people(Entry& entry, const auto& summary, std::uint64_t new_bytes,
                     const std::string& pause, const std::string& node) const {
-        const Marks marks = marks_of(entry);
+        const Annotations annotations = annotations_of(entry);
         entry.line =
             row({entry.id, format_age(age_of(summary.instant)), format_bytes(summary.bytes),
                  format_bytes(new_bytes), pause, std::to_string(summary.counts.queues),
-                 messages_text(summary.messages), describe_checks(marks, now_),
-                 marks.protection ? "yes" : "-", printable(node)});
+                 messages_text(summary.messages), describe_checks(annotations, now_),
+                 annotations.protection ? "yes" : "-", printable(node)});
     }
 
     void for_programs(Entry& entry, OrderedJson json, const Path& manifest,
                       Timestamp instant) const {
         json["manifest"] = manifest.string();
         json["age_seconds"] = age_of(instant).count();
-        add_marks(json, marks_of(entry));
+        add_annotations(json, annotations_of(entry));
         entry.line = output_.summary_line(std::move(json));
     }
 
@@ -144,7 +145,7 @@ private:
     const std::vector<Repository> at_hand_;
     const Output& output_;
     const Timestamp now_ = now();
-    std::optional<MarkIndex> marks_;
+    std::optional<AnnotationIndex> annotations_;
 };
 
 // Goes through the manifests of a repository, the oldest first, and says what there is.

@@ -23,13 +23,13 @@ constexpr nanoseconds slack = 1min;
 constexpr nanoseconds longest_tick = 20ms;
 
 std::vector<Path> directories_of(const Repository& repository) {
-    return {repository.manifests(), repository.cluster_manifests(), repository.marks()};
+    return {repository.manifests(), repository.cluster_manifests(), repository.annotations()};
 }
 
 std::string digest_of_protected(const Repository& repository) {
     std::string names;
-    if (repository.file_system().status(repository.marks())) {
-        for (const auto& name : repository.file_system().list(repository.marks())) {
+    if (repository.file_system().status(repository.annotations())) {
+        for (const auto& name : repository.file_system().list(repository.annotations())) {
             names += name.ends_with(".protected") ? name : "";
         }
     }

@@ -5,9 +5,9 @@
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/cluster_parts_output.hpp"
-#include "sidecar/cli/output/marks_output.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 
@@ -87,11 +87,11 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
         return;
     }
     const auto manifest = repository.read_cluster(cluster_id);
-    const auto marks = read_marks(repository, cluster_id);
+    const auto annotations = read_annotations(repository, cluster_id);
     const std::vector<Repository> at_hand{repository};
     const auto parts = place_parts(at_hand, cluster_id, manifest);
     print_summary(cluster_id, manifest, output);
-    show_marks(marks, output);
+    show_annotations(annotations, output);
     output.line("parts");
     print_parts(parts, output);
     print_missing(manifest, output);
@@ -121,7 +121,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     if (output.json()) {
         auto json = to_json(cluster_id, manifest);
         add_states(json, parts);
-        add_marks(json, marks);
+        add_annotations(json, annotations);
         json["absent_files"] = to_json(absent);
         json["affected_queues"] = affected_json(manifest);
         if (vhosts) {

@@ -3,7 +3,7 @@
 
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 
 #include <string>
 
@@ -15,6 +15,6 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
                   const Arguments& arguments, Output& output);
 
 // Whether the backup is protected and when it was verified, for people.
-void show_marks(const Marks& marks, Output& output);
+void show_annotations(const Annotations& annotations, Output& output);
 
 }  // namespace hot_backup

@@ -4,7 +4,7 @@
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
-#include "sidecar/cli/output/marks_output.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/repository/open.hpp"
@@ -55,21 +55,21 @@ void show_summary(const std::string& id, const Summary& summary, Output& output)
 
 }  // namespace
 
-void show_marks(const Marks& marks, Output& output) {
-    if (const auto& protection = marks.protection) {
+void show_annotations(const Annotations& annotations, Output& output) {
+    if (const auto& protection = annotations.protection) {
         output.line("protected   " +
                     (protection->when ? "since " + to_text(*protection->when)
                                       : "by a mark that cannot be read") +
                     (protection->reason.empty() ? "" : ": " + printable(protection->reason)));
     }
-    if (!marks.verified && !marks.booted) {
+    if (!annotations.verified && !annotations.booted) {
         output.line("verified    never");
     }
-    if (marks.verified) {
-        output.line("verified    " + describe_check(*marks.verified, CheckKind::verified));
+    if (annotations.verified) {
+        output.line("verified    " + describe_check(*annotations.verified, CheckKind::verified));
     }
-    if (marks.booted) {
-        output.line("verified    " + describe_check(*marks.booted, CheckKind::booted));
+    if (annotations.booted) {
+        output.line("verified    " + describe_check(*annotations.booted, CheckKind::booted));
     }
 }
 
@@ -168,9 +168,9 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
     auto manifest = repository.read_manifest(id);
     const auto& summary = manifest.summary();
 
-    const auto marks = read_marks(repository, id);
+    const auto annotations = read_annotations(repository, id);
     show_summary(id, summary, output);
-    show_marks(marks, output);
+    show_annotations(annotations, output);
     const auto absent = absent_files(repository, id);
     print_absent_files(absent, output);
     std::optional<OrderedJson> files;
@@ -193,7 +193,7 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
     if (output.json()) {
         auto json = to_json(id, summary);
         json.update(details_json(summary));
-        add_marks(json, marks);
+        add_annotations(json, annotations);
         json["absent_files"] = to_json(absent);
         json["vhosts"] = to_json(vhosts, queues);
         json["left_out"] = to_json(strays);

@@ -4,9 +4,9 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/list_part.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 

@@ -1,8 +1,8 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/writer_lock.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/open.hpp"
 

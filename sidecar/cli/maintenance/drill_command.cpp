@@ -2,7 +2,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
-#include "sidecar/cli/output/marks_output.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/sandbox/restore_drill.hpp"
 

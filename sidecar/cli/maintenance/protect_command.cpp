@@ -1,6 +1,6 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/output/marks_output.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/repository/open.hpp"
 
 namespace hot_backup {

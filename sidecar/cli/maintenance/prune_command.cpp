@@ -1,7 +1,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/output/marks_output.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
@@ -77,10 +77,10 @@ std::vector<Candidate> read_candidates(const Repository& repository) {
             candidate.problem = error.what();
             candidate.is_gone = error.code() == ErrorCode::not_found;
         }
-        const auto marks = read_marks(repository, ids[index]);
-        candidate.backup.is_protected = marks.protection.has_value();
-        if (marks.verified) {
-            candidate.backup.intact = marks.verified->findings == 0;
+        const auto annotations = read_annotations(repository, ids[index]);
+        candidate.backup.is_protected = annotations.protection.has_value();
+        if (annotations.verified) {
+            candidate.backup.intact = annotations.verified->findings == 0;
         }
     });
     std::erase_if(candidates, [](const Candidate& candidate) { return candidate.is_gone; });

@@ -3,7 +3,7 @@
 #include "erlang_port/cookie.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/node_access.hpp"
-#include "sidecar/cli/output/marks_output.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
 

@@ -1,9 +1,9 @@
 #include "sidecar/repository/copy/archive.hpp"
 
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/tar.hpp"
 #include "sidecar/repository/encryption/sealed_block.hpp"
 #include "sidecar/repository/maintenance/thin_pack.hpp"
-#include "sidecar/repository/marks.hpp"
 
 #include <algorithm>
 
@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t buffer_size = std::size_t{1} << 20;
 // A mark that goes along has at most a log's two hundred lines; what is longer is none.
-constexpr std::size_t max_mark_size = std::size_t{1} << 20;
+constexpr std::size_t max_annotation_size = std::size_t{1} << 20;
 
 // Makes few pieces of many small ones.
 class Gatherer {
@@ -58,7 +58,7 @@ Archive::Archive(const Repository& repository, const std::string& backup_id)
     bytes_ = tar_end().size();
     add("", 0, {});
     add_packs();
-    add_marks();
+    add_annotations();
     add_manifests();
     add_keys();
     // Last, as in a repository: what was unpacked of half an archive is none.
@@ -192,27 +192,28 @@ void Archive::add_packs() {
     }
 }
 
-void Archive::add_marks() {
-    std::map<std::string, std::string> marks;
-    for (const std::string& name : list_marks(repository_, backup_id_)) {
+void Archive::add_annotations() {
+    std::map<std::string, std::string> annotations;
+    for (const std::string& name : list_annotations(repository_, backup_id_)) {
         // What was found of the files here says nothing of those that will be unpacked.
         if (!name.ends_with(".protected") && !name.ends_with(".log")) {
             continue;
         }
         try {
-            const auto file = repository_.file_system().open(repository_.marks() / name);
-            std::string text(std::min<std::uint64_t>(file->status().size, max_mark_size), '\0');
+            const auto file = repository_.file_system().open(repository_.annotations() / name);
+            std::string text(std::min<std::uint64_t>(file->status().size, max_annotation_size),
+                             '\0');
             text.resize(file->read_at(0, text));
-            marks.emplace(name, std::move(text));
+            annotations.emplace(name, std::move(text));
         } catch (const Error&) {
             // Removed meanwhile, or unreadable: the backup is worth having without it.
         }
     }
-    if (marks.empty()) {
+    if (annotations.empty()) {
         return;
     }
     add("marks/", 0, {});
-    for (auto& [name, text] : marks) {
+    for (auto& [name, text] : annotations) {
         const auto size = text.size();
         add_content("marks/" + name, size,
                     [text = std::move(text)](const Sink& sink) { sink(text); });

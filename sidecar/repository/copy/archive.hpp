@@ -58,7 +58,7 @@ private:
     void add_text(std::string path, std::string text);
     void add_keys();
     void add_packs();
-    void add_marks();
+    void add_annotations();
     void write_pack(const std::string& pack_name, const Pack& pack, const Sink& sink) const;
     void add_manifests();
     void write_sealed(const Path& path, std::uint64_t size, const Sink& sink) const;

@@ -1,10 +1,10 @@
 #include "sidecar/repository/copy/copy.hpp"
 
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/copy_packs.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/repository_sweep.hpp"
-#include "sidecar/repository/marks.hpp"
 #include "sidecar/repository/object_lock.hpp"
 
 #include <algorithm>
@@ -13,7 +13,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::uint64_t sealed_buffer_size = std::uint64_t{1} << 20;
-constexpr std::string_view copied_marks[] = {".protected", ".log"};
+constexpr std::string_view copied_annotations[] = {".protected", ".log"};
 
 struct Sealed {
     std::uint64_t size = 0;
@@ -59,7 +59,7 @@ void forget(std::vector<Piece>& pieces) {
 
 // Marks the pieces that another backup names, too. Returns whether that one names more of what is
 // not younger than the manifest with this ID.
-bool mark_named(ManifestReader& other, std::string_view id, PiecesByPack& packs) {
+bool annotation_named(ManifestReader& other, std::string_view id, PiecesByPack& packs) {
     bool names_more = false;
     PackName name;
     std::vector<Piece>* pieces = nullptr;
@@ -267,10 +267,10 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
     const auto& ids = known->second;
     const auto after = ids.upper_bound(manifest_id);
     // One that cannot be read is of no use, and in nobody's way: nothing is removed beside it.
-    const auto mark = [&](const std::string& id) -> std::optional<bool> {
+    const auto annotation = [&](const std::string& id) -> std::optional<bool> {
         try {
             auto manifest = target_.read_manifest(id);
-            return mark_named(manifest, manifest_id, packs);
+            return annotation_named(manifest, manifest_id, packs);
         } catch (const Error& error) {
             if (!is_damage(error)) {
                 throw;
@@ -283,7 +283,7 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
     };
     for (auto before = after; before != ids.begin();) {
         --before;
-        if (!mark(*before)) {
+        if (!annotation(*before)) {
             continue;
         }
         for (const auto& [name, pieces] : packs) {
@@ -294,7 +294,7 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
         break;
     }
     for (auto next = after; next != ids.end(); ++next) {
-        if (const auto names_more = mark(*next)) {
+        if (const auto names_more = annotation(*next)) {
             one_history = one_history && !*names_more;
             break;
         }
@@ -346,25 +346,26 @@ void BackupCopy::stage(const std::string& manifest_id, const ManifestReader& man
 }
 
 // Before the backup is published: nobody may find it there without its protection.
-void BackupCopy::copy_marks(const std::string& backup_id) const {
+void BackupCopy::copy_annotations(const std::string& backup_id) const {
     auto& file_system = target_.file_system();
-    for (const std::string& name : list_marks(source_, backup_id)) {
+    for (const std::string& name : list_annotations(source_, backup_id)) {
         const bool goes_along = std::ranges::any_of(
-            copied_marks, [&](std::string_view mark) { return name.ends_with(mark); });
-        const Path path = target_.marks() / name;
+            copied_annotations,
+            [&](std::string_view annotation) { return name.ends_with(annotation); });
+        const Path path = target_.annotations() / name;
         if (!goes_along || file_system.status(path)) {
             continue;
         }
         std::string text;
         try {
-            text = read_whole(source_.file_system(), source_.marks() / name);
+            text = read_whole(source_.file_system(), source_.annotations() / name);
         } catch (const Error&) {
             continue;  // removed meanwhile, or unreadable: the backup is worth having without it
         }
-        file_system.make_directory(target_.marks());
-        file_system.inherit_owner(target_.marks());
+        file_system.make_directory(target_.annotations());
+        file_system.inherit_owner(target_.annotations());
         file_system.sync_directory(target_.directory());
-        const MarksLock marks_lock(target_);
+        const AnnotationsLock annotations_lock(target_);
         const Path temporary = Path(path) += temporary_suffix;
         file_system.remove(temporary);
         const auto file = file_system.create(temporary);
@@ -372,14 +373,14 @@ void BackupCopy::copy_marks(const std::string& backup_id) const {
         file->append(text);
         file->sync();
         file_system.rename(temporary, path);
-        file_system.sync_directory(target_.marks());
+        file_system.sync_directory(target_.annotations());
     }
 }
 
 void BackupCopy::publish(const std::string& backup_id,
                          const std::map<std::string, std::string>& nodes,
                          const std::optional<std::string>& cluster) {
-    copy_marks(backup_id);
+    copy_annotations(backup_id);
     lock_.throw_unless_held();
     for (const auto& [id, node] : nodes) {
         auto& of_node = known_[node];

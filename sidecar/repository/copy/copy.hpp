@@ -66,7 +66,7 @@ private:
     void require_room(std::uint64_t bytes) const;
     void give_up() const noexcept;
     void stage(const std::string& manifest_id, const ManifestReader& manifest) const;
-    void copy_marks(const std::string& backup_id) const;
+    void copy_annotations(const std::string& backup_id) const;
     // `nodes`: of its manifests, by ID. `cluster`: the text of its manifest, of a cluster backup.
     void publish(const std::string& backup_id, const std::map<std::string, std::string>& nodes,
                  const std::optional<std::string>& cluster);

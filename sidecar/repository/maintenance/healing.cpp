@@ -1,9 +1,9 @@
 #include "sidecar/repository/maintenance/healing.hpp"
 
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/mended_pack.hpp"
-#include "sidecar/repository/marks.hpp"
 
 #include <algorithm>
 #include <map>
@@ -138,7 +138,7 @@ std::uint64_t heal_pack(const Repository& repository, const Lock& lock, const st
 }
 
 bool was_found_damaged(const Repository& repository, const std::string& backup) {
-    const auto verified = read_marks(repository, backup).verified;
+    const auto verified = read_annotations(repository, backup).verified;
     return verified && verified->findings > 0;
 }
 

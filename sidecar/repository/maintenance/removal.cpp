@@ -1,9 +1,9 @@
 #include "sidecar/repository/maintenance/removal.hpp"
 
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/needed_packs.hpp"
 #include "sidecar/repository/maintenance/thin_out.hpp"
-#include "sidecar/repository/marks.hpp"
 
 #include <algorithm>
 
@@ -78,7 +78,7 @@ std::vector<std::string> Removal::withdraw(const std::vector<std::string>& backu
             }
         }
         // From the look at the mark until the manifest is gone, nobody protects the backup.
-        const MarksLock marks_lock(repository_);
+        const AnnotationsLock annotations_lock(repository_);
         for (const auto& [id, manifests] : batch) {
             before_each();
             if (!is_protected(repository_, id)) {

@@ -1,9 +1,9 @@
 #include "sidecar/repository/maintenance/repository_sweep.hpp"
 
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/needed_packs.hpp"
-#include "sidecar/repository/marks.hpp"
 
 #include <algorithm>
 
@@ -54,11 +54,11 @@ Swept sweep(const Repository& repository, const Lock& lock) {
     }
     std::vector<std::string_view> all;
     std::ranges::merge(ids, of_clusters, std::back_inserter(all));
-    const MarkIndex marks(repository);
-    marks.sweep(all);
+    const AnnotationIndex annotations(repository);
+    annotations.sweep(all);
 
     Swept swept{.last_id = std::string(all.empty() ? "" : all.back()),
-                .once_damaged = marks.once_damaged()};
+                .once_damaged = annotations.once_damaged()};
     NeededPacks needed(repository, ids);
     auto next_id = ids.begin();  // both are in order
     for (const std::string& name : names) {

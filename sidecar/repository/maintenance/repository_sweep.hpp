@@ -16,7 +16,7 @@ struct Swept {
     std::string last_id = {};  // the highest of a backup, a part or a pack that is left
     // What it saw, oldest first: a backup need not list ten thousand names again.
     std::vector<std::string> manifests = {};
-    std::vector<std::string> once_damaged = {};  // as MarkIndex has them
+    std::vector<std::string> once_damaged = {};  // as AnnotationIndex has them
 };
 
 // Removes what unfinished backups left: temporary files, and packs and marks of no backup.

@@ -1,8 +1,8 @@
 #include "sidecar/repository/maintenance/verify.hpp"
 
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/marks.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -25,7 +25,7 @@ std::string intact_before(const Repository& repository, const std::string& backu
     for (const auto& id : std::views::reverse(ids)) {
         if (id < backup_id && repository.node_of(id) == node) {
             const auto check =
-                read_marks(repository, repository.cluster_of(id).value_or(id)).verified;
+                read_annotations(repository, repository.cluster_of(id).value_or(id)).verified;
             if (!check || check->findings > 0 || check->when > now()) {
                 return {};
             }

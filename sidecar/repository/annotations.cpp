@@ -1,4 +1,4 @@
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/backup_log.hpp"
@@ -11,11 +11,11 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view protected_mark = "protected";
-constexpr std::string_view damaged_mark = "damaged";
+constexpr std::string_view protected_annotation = "protected";
+constexpr std::string_view damaged_annotation = "damaged";
 
 struct CheckWords {
-    std::string_view mark;
+    std::string_view annotation;
     std::string_view good;
     std::string_view bad;
 };
@@ -26,15 +26,18 @@ CheckWords words_of(CheckKind kind) {
 }
 
 // Most marks are not there, and a list of thousands of backups cannot afford an exception for each.
-bool has_mark(const Repository& repository, std::string_view backup_id, std::string_view mark) {
-    return repository.file_system().status(mark_path(repository, backup_id, mark)).has_value();
+bool has_annotation(const Repository& repository, std::string_view backup_id,
+                    std::string_view annotation) {
+    return repository.file_system()
+        .status(annotation_path(repository, backup_id, annotation))
+        .has_value();
 }
 
 // A file that has the name protects, whatever is in it. Throws SystemError when nobody can tell.
 std::optional<Protection> read_protection(const Repository& repository,
                                           std::string_view backup_id) {
     try {
-        const auto lines = read_mark(repository, backup_id, protected_mark);
+        const auto lines = read_annotation(repository, backup_id, protected_annotation);
         const Fields& fields = lines.front();
         return Protection{fields.time("when"), fields.has("reason") ? fields.text("reason") : ""};
     } catch (const SystemError& error) {
@@ -64,38 +67,39 @@ Check check_of(const Fields& fields, CheckKind kind) {
 }
 
 // `has`: whether there is a mark of that name.
-Marks read_those(const Repository& repository, std::string_view backup_id,
-                 const std::function<bool(std::string_view mark)>& has) {
+Annotations read_those(const Repository& repository, std::string_view backup_id,
+                       const std::function<bool(std::string_view annotation)>& has) {
     const auto read_check = [&](CheckKind kind) -> std::optional<Check> {
         try {
-            if (const auto mark = words_of(kind).mark; has(mark)) {
-                return check_of(read_mark(repository, backup_id, mark).front(), kind);
+            if (const auto annotation = words_of(kind).annotation; has(annotation)) {
+                return check_of(read_annotation(repository, backup_id, annotation).front(), kind);
             }
         } catch (const std::runtime_error&) {
             // One that cannot be read is none.
         }
         return std::nullopt;
     };
-    Marks marks{{}, read_check(CheckKind::verified), read_check(CheckKind::booted)};
+    Annotations annotations{{}, read_check(CheckKind::verified), read_check(CheckKind::booted)};
     try {
-        if (has(protected_mark)) {
-            marks.protection = read_protection(repository, backup_id);
+        if (has(protected_annotation)) {
+            annotations.protection = read_protection(repository, backup_id);
         }
     } catch (const SystemError&) {
-        marks.protection.emplace();
+        annotations.protection.emplace();
     }
-    return marks;
+    return annotations;
 }
 
-std::string_view backup_of_mark(std::string_view name) {
+std::string_view backup_of_annotation(std::string_view name) {
     return name.substr(0, name.find('Z') + 1);
 }
 
 }  // namespace
 
-Marks read_marks(const Repository& repository, std::string_view backup_id) {
-    return read_those(repository, backup_id,
-                      [&](std::string_view mark) { return has_mark(repository, backup_id, mark); });
+Annotations read_annotations(const Repository& repository, std::string_view backup_id) {
+    return read_those(repository, backup_id, [&](std::string_view annotation) {
+        return has_annotation(repository, backup_id, annotation);
+    });
 }
 
 bool is_protected(const Repository& repository, std::string_view backup_id) {
@@ -103,7 +107,7 @@ bool is_protected(const Repository& repository, std::string_view backup_id) {
 }
 
 Error protected_error(const Repository& repository, std::string_view backup_id) {
-    const auto protection = read_marks(repository, backup_id).protection;
+    const auto protection = read_annotations(repository, backup_id).protection;
     const bool has_reason = protection && !protection->reason.empty();
     return {ErrorCode::kept,
             "backup " + std::string(backup_id) + " is protected" +
@@ -118,19 +122,20 @@ void protect(const Repository& repository, std::string_view backup_id,
     if (!protection.reason.empty()) {
         content["reason"] = protection.reason;
     }
-    write_mark(repository, MarksLock(repository), backup_id, protected_mark, {content});
+    write_annotation(repository, AnnotationsLock(repository), backup_id, protected_annotation,
+                     {content});
 }
 
 bool unprotect(const Repository& repository, std::string_view backup_id) {
-    const MarksLock lock(repository);
+    const AnnotationsLock lock(repository);
     if (!repository.has_backup(backup_id)) {
         throw repository.no_such_backup(backup_id);
     }
     if (!is_protected(repository, backup_id)) {
         return false;
     }
-    repository.file_system().remove(mark_path(repository, backup_id, protected_mark));
-    repository.file_system().sync_directory(repository.marks());
+    repository.file_system().remove(annotation_path(repository, backup_id, protected_annotation));
+    repository.file_system().sync_directory(repository.annotations());
     return true;
 }
 
@@ -153,18 +158,18 @@ void record_check(const Repository& repository, std::string_view backup_id, Chec
     const auto kept = std::min(findings.size(), most_kept_findings);
     lines.insert(lines.end(), findings.begin(),
                  findings.begin() + static_cast<std::ptrdiff_t>(kept));
-    const MarksLock lock(repository);
+    const AnnotationsLock lock(repository);
     if (kind == CheckKind::verified && check.findings > 0) {
-        write_mark(repository, lock, backup_id, damaged_mark,
-                   {OrderedJson{{"when", to_text(check.when)}}});
+        write_annotation(repository, lock, backup_id, damaged_annotation,
+                         {OrderedJson{{"when", to_text(check.when)}}});
     }
-    write_mark(repository, lock, backup_id, words.mark, lines);
+    write_annotation(repository, lock, backup_id, words.annotation, lines);
 }
 
 std::vector<Json> read_findings(const Repository& repository, std::string_view backup_id,
                                 CheckKind kind) {
     try {
-        const auto lines = read_mark(repository, backup_id, words_of(kind).mark);
+        const auto lines = read_annotation(repository, backup_id, words_of(kind).annotation);
         check_of(lines.front(), kind);
         std::vector<Json> findings;
         for (auto line = lines.begin() + 1; line != lines.end(); ++line) {
@@ -176,49 +181,52 @@ std::vector<Json> read_findings(const Repository& repository, std::string_view b
     }
 }
 
-std::vector<std::string> list_marks(const Repository& repository, std::string_view backup_id) {
+std::vector<std::string> list_annotations(const Repository& repository,
+                                          std::string_view backup_id) {
     std::vector<std::string> names;
-    for (const std::string_view mark : {words_of(CheckKind::booted).mark, log_mark, protected_mark,
-                                        words_of(CheckKind::verified).mark}) {
-        if (has_mark(repository, backup_id, mark)) {
-            names.push_back(mark_name(backup_id, mark));
+    for (const std::string_view annotation :
+         {words_of(CheckKind::booted).annotation, log_annotation, protected_annotation,
+          words_of(CheckKind::verified).annotation}) {
+        if (has_annotation(repository, backup_id, annotation)) {
+            names.push_back(annotation_name(backup_id, annotation));
         }
     }
     return names;
 }
 
-MarkIndex::MarkIndex(const Repository& repository) : repository_(repository) {
+AnnotationIndex::AnnotationIndex(const Repository& repository) : repository_(repository) {
     // The directory exists from the first mark on.
-    if (repository.file_system().status(repository.marks())) {
-        names_ = repository.file_system().list(repository.marks());
+    if (repository.file_system().status(repository.annotations())) {
+        names_ = repository.file_system().list(repository.annotations());
     }
 }
 
-Marks MarkIndex::read(std::string_view backup_id) const {
+Annotations AnnotationIndex::read(std::string_view backup_id) const {
     const auto own = std::ranges::equal_range(names_, backup_id, {}, [&](std::string_view name) {
         return name.substr(0, backup_id.size());
     });
-    return read_those(repository_, backup_id, [&](std::string_view mark) {
-        return std::ranges::find(own, mark_name(backup_id, mark)) != own.end();
+    return read_those(repository_, backup_id, [&](std::string_view annotation) {
+        return std::ranges::find(own, annotation_name(backup_id, annotation)) != own.end();
     });
 }
 
-std::vector<std::string> MarkIndex::once_damaged() const {
-    const auto suffix = mark_name("", damaged_mark);
+std::vector<std::string> AnnotationIndex::once_damaged() const {
+    const auto suffix = annotation_name("", damaged_annotation);
     std::vector<std::string> ids;
     for (const std::string& name : names_) {
         if (name.ends_with(suffix)) {
-            ids.emplace_back(backup_of_mark(name));
+            ids.emplace_back(backup_of_annotation(name));
         }
     }
     return ids;
 }
 
-void MarkIndex::sweep(const std::vector<std::string_view>& backup_ids) const {
+void AnnotationIndex::sweep(const std::vector<std::string_view>& backup_ids) const {
     std::vector<std::string> stray;
     std::ranges::copy_if(names_, std::back_inserter(stray), [&](const std::string& name) {
-        const auto id = backup_of_mark(name);
-        return (name.ends_with(unfinished_mark) || !std::ranges::binary_search(backup_ids, id)) &&
+        const auto id = backup_of_annotation(name);
+        return (name.ends_with(unfinished_annotation) ||
+                !std::ranges::binary_search(backup_ids, id)) &&
                is_backup_id(id);
     });
     if (stray.empty()) {
@@ -226,9 +234,9 @@ void MarkIndex::sweep(const std::vector<std::string_view>& backup_ids) const {
     }
     try {
         // Who writes a mark just now has such a temporary file.
-        const MarksLock lock(repository_, std::chrono::milliseconds{0});
+        const AnnotationsLock lock(repository_, std::chrono::milliseconds{0});
         for (const std::string& name : stray) {
-            repository_.file_system().remove(repository_.marks() / name);
+            repository_.file_system().remove(repository_.annotations() / name);
         }
     } catch (const Error& error) {
         if (error.code() != ErrorCode::locked) {

@@ -1,12 +1,12 @@
-#include "sidecar/repository/mark_file.hpp"
+#include "sidecar/repository/annotation_file.hpp"
 
 #include <thread>
 
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view mark_format = "rabbitmq-hot-backup mark";
-constexpr unsigned mark_version = 1;
+constexpr std::string_view annotation_format = "rabbitmq-hot-backup mark";
+constexpr unsigned annotation_version = 1;
 
 // What cannot be removed, the next sweep removes.
 void remove_if_possible(FileSystem& file_system, const Path& path) {
@@ -16,12 +16,12 @@ void remove_if_possible(FileSystem& file_system, const Path& path) {
     }
 }
 
-std::string text_of(std::string_view backup_id, std::string_view mark,
+std::string text_of(std::string_view backup_id, std::string_view annotation,
                     const std::vector<OrderedJson>& lines) {
-    std::string text = to_line(OrderedJson{{"format", mark_format},
-                                           {"version", mark_version},
+    std::string text = to_line(OrderedJson{{"format", annotation_format},
+                                           {"version", annotation_version},
                                            {"backup", backup_id},
-                                           {"mark", mark}}) +
+                                           {"mark", annotation}}) +
                        '\n';
     for (const auto& line : lines) {
         text += to_line(line) + '\n';
@@ -31,7 +31,7 @@ std::string text_of(std::string_view backup_id, std::string_view mark,
 
 }  // namespace
 
-MarksLock::MarksLock(const Repository& repository, std::chrono::milliseconds patience)
+AnnotationsLock::AnnotationsLock(const Repository& repository, std::chrono::milliseconds patience)
     : file_(repository.file_system().open_for_lock(repository.directory() / "repository.json")) {
     const auto deadline = std::chrono::steady_clock::now() + patience;
     while (!file_->try_lock()) {
@@ -46,46 +46,50 @@ MarksLock::MarksLock(const Repository& repository, std::chrono::milliseconds pat
     }
 }
 
-std::string mark_name(std::string_view backup_id, std::string_view mark) {
-    return std::string(backup_id).append(".").append(mark);
+std::string annotation_name(std::string_view backup_id, std::string_view annotation) {
+    return std::string(backup_id).append(".").append(annotation);
 }
 
-Path mark_path(const Repository& repository, std::string_view backup_id, std::string_view mark) {
-    return repository.marks() / mark_name(backup_id, mark);
+Path annotation_path(const Repository& repository, std::string_view backup_id,
+                     std::string_view annotation) {
+    return repository.annotations() / annotation_name(backup_id, annotation);
 }
 
-void write_mark(const Repository& repository, const MarksLock& /*held*/, std::string_view backup_id,
-                std::string_view mark, const std::vector<OrderedJson>& lines) {
+void write_annotation(const Repository& repository, const AnnotationsLock& /*held*/,
+                      std::string_view backup_id, std::string_view annotation,
+                      const std::vector<OrderedJson>& lines) {
     FileSystem& file_system = repository.file_system();
     if (!repository.has_backup(backup_id)) {
         throw repository.no_such_backup(backup_id);
     }
-    file_system.make_directory(repository.marks());
-    file_system.inherit_owner(repository.marks());
+    file_system.make_directory(repository.annotations());
+    file_system.inherit_owner(repository.annotations());
     file_system.sync_directory(repository.directory());
 
     // On a network file system that does not share the flock, two writers still do not meet.
-    const Path temporary = mark_path(repository, backup_id, mark) +=
-        "." + random_uuid() + std::string(unfinished_mark);
+    const Path temporary = annotation_path(repository, backup_id, annotation) +=
+        "." + random_uuid() + std::string(unfinished_annotation);
     try {
         const auto file = file_system.create(temporary);
         file_system.inherit_owner(temporary);
-        file->append(text_of(backup_id, mark, lines));
+        file->append(text_of(backup_id, annotation, lines));
         file->sync();
-        file_system.rename(temporary, mark_path(repository, backup_id, mark));
+        file_system.rename(temporary, annotation_path(repository, backup_id, annotation));
     } catch (const Error&) {
         remove_if_possible(file_system, temporary);
         throw;
     }
-    file_system.sync_directory(repository.marks());
+    file_system.sync_directory(repository.annotations());
 }
 
-std::vector<Fields> read_mark(const Repository& repository, std::string_view backup_id,
-                              std::string_view mark) {
-    SealedTextReader text(repository.file_system(), mark_path(repository, backup_id, mark));
+std::vector<Fields> read_annotation(const Repository& repository, std::string_view backup_id,
+                                    std::string_view annotation) {
+    SealedTextReader text(repository.file_system(),
+                          annotation_path(repository, backup_id, annotation));
     try {
-        const Fields header = parse_object(read_format_line(text, mark_format, mark_version));
-        if (header.text("backup") != backup_id || header.text("mark") != mark) {
+        const Fields header =
+            parse_object(read_format_line(text, annotation_format, annotation_version));
+        if (header.text("backup") != backup_id || header.text("mark") != annotation) {
             throw BadField("it is the mark of another backup, or another mark");
         }
         std::vector<Fields> lines;

@@ -1,5 +1,5 @@
 // Marks: to the byte, damaged, and beside a deletion.
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -11,7 +11,7 @@
 #include <unistd.h>
 #include <catch2/catch.hpp>
 
-namespace marks_cases {
+namespace annotations_cases {
 
 using namespace hot_backup;
 using namespace repository_test;
@@ -48,7 +48,7 @@ TEST_CASE("marks are written to the byte, and read again", "[plain]") {
     MemoryFileSystem disk;
     const Repository repository = Repository::open_or_create(disk, "/r");
     write_sample(repository);
-    CHECK(read_marks(repository, id) == Marks{});
+    CHECK(read_annotations(repository, id) == Annotations{});
     mark_all(repository);
 
     CHECK(disk.list("/r/marks") == std::vector<std::string>{std::string(id) + ".booted",
@@ -66,10 +66,10 @@ TEST_CASE("marks are written to the byte, and read again", "[plain]") {
                          R"("findings":2,"program":"0.1.0","duration_us":52000000,)"
                          R"("bytes":41100000,"rabbitmq_version":"3.10.8"})"));
 
-    const Marks marks = read_marks(repository, id);
-    CHECK(marks.protection == Protection{sample_time(), "before the \"big\" upgrade"});
-    CHECK(marks.verified == intact);
-    CHECK(marks.booted == differing);
+    const Annotations annotations = read_annotations(repository, id);
+    CHECK(annotations.protection == Protection{sample_time(), "before the \"big\" upgrade"});
+    CHECK(annotations.verified == intact);
+    CHECK(annotations.booted == differing);
     CHECK(verify_backup(repository, id).whole());
 }
 
@@ -83,9 +83,9 @@ TEST_CASE("the last writer of a mark wins") {
     later.findings = 3;
     record_check(repository, id, CheckKind::verified, later);
     protect(repository, id, {sample_time(), ""});
-    CHECK(read_marks(repository, id).verified == later);
-    CHECK(read_marks(repository, id).protection == Protection{sample_time(), ""});
-    CHECK(MarkIndex(repository).once_damaged() == std::vector<std::string>{id});
+    CHECK(read_annotations(repository, id).verified == later);
+    CHECK(read_annotations(repository, id).protection == Protection{sample_time(), ""});
+    CHECK(AnnotationIndex(repository).once_damaged() == std::vector<std::string>{id});
     CHECK(disk.list("/r/marks").size() == 4);
 }
 
@@ -103,10 +103,10 @@ TEST_CASE("a check that cannot be read is none, and a protection protects all th
         for (const char* name : {"protected", "verified", "booted"}) {
             disk.put(path_of(name), content);
         }
-        const Marks marks = read_marks(repository, id);
-        CHECK(marks.protection == Protection{});
-        CHECK_FALSE(marks.verified);
-        CHECK_FALSE(marks.booted);
+        const Annotations annotations = read_annotations(repository, id);
+        CHECK(annotations.protection == Protection{});
+        CHECK_FALSE(annotations.verified);
+        CHECK_FALSE(annotations.booted);
         {
             const Lock lock(disk, "/r", "delete");
             CHECK(error_of([&] { delete_backup(repository, lock, id); }).code() == ErrorCode::kept);
@@ -127,10 +127,11 @@ TEST_CASE("every flipped bit of a mark is found") {
         for (std::size_t at = 0; at < content.size(); ++at) {
             CAPTURE(name, at);
             content[at] = static_cast<char>(content[at] ^ 0x01);
-            const Marks marks = read_marks(repository, id);
+            const Annotations annotations = read_annotations(repository, id);
             REQUIRE((name == std::string("protected")
-                         ? marks.protection == Protection{}
-                         : !(name == std::string("verified") ? marks.verified : marks.booted)));
+                         ? annotations.protection == Protection{}
+                         : !(name == std::string("verified") ? annotations.verified
+                                                             : annotations.booted)));
             content[at] = static_cast<char>(content[at] ^ 0x01);
         }
     }
@@ -145,8 +146,8 @@ TEST_CASE("the mark of one backup says nothing of another") {
     for (const std::string name : {"protected", "verified"}) {
         disk.put("/r/marks/" + other + "." + name, disk.content(path_of(name)));
     }
-    CHECK_FALSE(read_marks(repository, other).verified);
-    CHECK(read_marks(repository, other).protection == Protection{});
+    CHECK_FALSE(read_annotations(repository, other).verified);
+    CHECK(read_annotations(repository, other).protection == Protection{});
 }
 
 TEST_CASE("a protected backup is not deleted, in one clear error") {
@@ -208,8 +209,8 @@ TEST_CASE("a backup is protected while another one is made, and it stays so") {
     protect(repository, id, {sample_time(), "now"});
     record_check(repository, id, CheckKind::verified, intact);
     writer.publish(sample_summary());
-    CHECK(read_marks(repository, id).protection->reason == "now");
-    CHECK(read_marks(repository, id).verified == intact);
+    CHECK(read_annotations(repository, id).protection->reason == "now");
+    CHECK(read_annotations(repository, id).verified == intact);
 }
 
 TEST_CASE("whoever protects a backup at any moment of its deletion knows whether it is there") {
@@ -225,7 +226,8 @@ TEST_CASE("whoever protects a backup at any moment of its deletion knows whether
         FaultyFileSystem faulty(disk, {.at = at, .meanwhile = [&] {
                                            try {
                                                // Who holds it longer would be waited for.
-                                               MarksLock(before, std::chrono::milliseconds{0});
+                                               AnnotationsLock(before,
+                                                               std::chrono::milliseconds{0});
                                                protect(before, id, {sample_time(), ""});
                                                is_protected_now = true;
                                            } catch (const Error& error) {
@@ -275,7 +277,7 @@ TEST_CASE("a failure of any call leaves the mark that was there, or the new one"
             REQUIRE_FALSE(error.hint().empty());
         }
         struck = faulty.struck();
-        const auto verified = read_marks(before, id).verified;
+        const auto verified = read_annotations(before, id).verified;
         REQUIRE((verified == later || (!done && verified == intact)));
     }
 }
@@ -284,12 +286,14 @@ TEST_CASE("who holds the lock of the marks keeps others out, but no reader") {
     const harness::TempDir place;
     const Repository repository = Repository::open_or_create(posix_file_system(), place / "r");
     write_sample(repository);
-    const MarksLock lock(repository);
-    const Error error = error_of([&] { MarksLock(repository, std::chrono::milliseconds{20}); });
+    const AnnotationsLock lock(repository);
+    const Error error =
+        error_of([&] { AnnotationsLock(repository, std::chrono::milliseconds{20}); });
     CHECK(error.code() == ErrorCode::locked);
     CHECK(has(error.what(), (place / "r").string()));
     CHECK_FALSE(error.hint().empty());
-    CHECK(read_marks(Repository::open(posix_file_system(), place / "r"), id) == Marks{});
+    CHECK(read_annotations(Repository::open(posix_file_system(), place / "r"), id) ==
+          Annotations{});
     CHECK(verify_backup(repository, id).whole());
 }
 
@@ -318,7 +322,7 @@ TEST_CASE("what a check found is kept with it, the first thousand of it") {
     }
     const Check damaged{now(), 1005, 7, 8, "0.1.0", ""};
     record_check(repository, id, CheckKind::verified, damaged, findings);
-    CHECK(read_marks(repository, id).verified == damaged);
+    CHECK(read_annotations(repository, id).verified == damaged);
     const auto kept = read_findings(repository, id, CheckKind::verified);
     REQUIRE(kept.size() == 1000);
     CHECK(kept.back()["name"] == "999");
@@ -396,4 +400,4 @@ TEST_CASE("what root makes in the repository of somebody else is that one's") {
     CHECK(seen >= 9);
 }
 
-}  // namespace marks_cases
+}  // namespace annotations_cases

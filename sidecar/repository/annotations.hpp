@@ -4,10 +4,10 @@
 // Each mark is a small file of its own that is replaced as a whole; the last writer wins. Nobody
 // needs the Lock for it: a backup can be protected, and a verification can note what it found,
 // while another backup is made for an hour. What must not happen side by side, a protection and the
-// deletion of the same backup, is kept apart by a MarksLock, which nobody holds for long.
+// deletion of the same backup, is kept apart by a AnnotationsLock, which nobody holds for long.
 #pragma once
 
-#include "sidecar/repository/mark_file.hpp"
+#include "sidecar/repository/annotation_file.hpp"
 
 namespace hot_backup {
 
@@ -35,23 +35,23 @@ enum class CheckKind {
     booted,    // by a restore drill
 };
 
-struct Marks {
+struct Annotations {
     std::optional<Protection> protection;
     std::optional<Check> verified;
     std::optional<Check> booted;
-    bool operator==(const Marks&) const = default;
+    bool operator==(const Annotations&) const = default;
 };
 
 // What is known of a backup. A check that cannot be read, because it is damaged or a newer version
 // wrote it, is none; a protection that cannot be read protects.
-Marks read_marks(const Repository& repository, std::string_view backup_id);
+Annotations read_annotations(const Repository& repository, std::string_view backup_id);
 // For a deletion: throws the Error of the system when its mark may be there and cannot be opened.
 bool is_protected(const Repository& repository, std::string_view backup_id);
 // The Error for a deletion of a protected backup.
 Error protected_error(const Repository& repository, std::string_view backup_id);
 
 // Each is on stable storage when its function returns. Error not_found: there is no such backup.
-// Error locked: another process held the MarksLock for ten seconds.
+// Error locked: another process held the AnnotationsLock for ten seconds.
 void protect(const Repository& repository, std::string_view backup_id,
              const Protection& protection);
 // Returns whether it was protected.
@@ -65,15 +65,15 @@ std::vector<Json> read_findings(const Repository& repository, std::string_view b
                                 CheckKind kind);
 
 // The names of the marks that a backup has, such as "ID.protected".
-std::vector<std::string> list_marks(const Repository& repository, std::string_view backup_id);
+std::vector<std::string> list_annotations(const Repository& repository, std::string_view backup_id);
 
 // The marks that there were at one moment, by one listing: for work on all backups.
-class MarkIndex {
+class AnnotationIndex {
 public:
-    explicit MarkIndex(const Repository& repository);
+    explicit AnnotationIndex(const Repository& repository);
 
-    // As read_marks(), without asking for those that are not there. Safe in any thread.
-    Marks read(std::string_view backup_id) const;
+    // As read_annotations(), without asking for those that are not there. Safe in any thread.
+    Annotations read(std::string_view backup_id) const;
     // The backups that a verification has ever found damaged, oldest first.
     std::vector<std::string> once_damaged() const;
     // Removes marks of backups other than `backup_ids`, which are in order, and those that were

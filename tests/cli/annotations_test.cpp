@@ -1,5 +1,5 @@
 // protect, unprotect, and what verify leaves behind for list and show.
-#include "sidecar/repository/marks.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include <catch2/catch.hpp>
 
-namespace marks_cases {
+namespace annotations_cases {
 
 using namespace hot_backup;
 using namespace cli_test;
@@ -187,4 +187,4 @@ TEST_CASE("a mark that cannot be written is a warning of verify, a mark of booti
                         "3.10.8"));
 }
 
-}  // namespace marks_cases
+}  // namespace annotations_cases

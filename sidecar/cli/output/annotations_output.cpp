@@ -1,4 +1,4 @@
-#include "sidecar/cli/output/marks_output.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
 
 #include "sidecar/base/version.hpp"
 #include "sidecar/repository/backup_log.hpp"
@@ -38,25 +38,25 @@ std::string age_of(const Check& check, Timestamp now) {
 
 }  // namespace
 
-void add_marks(OrderedJson& json, const Marks& marks) {
-    json["protected"] = marks.protection.has_value();
+void add_annotations(OrderedJson& json, const Annotations& annotations) {
+    json["protected"] = annotations.protection.has_value();
     json["protection"] = nullptr;
-    if (const auto& protection = marks.protection) {
+    if (const auto& protection = annotations.protection) {
         json["protection"] = {{"when", nullptr}, {"reason", protection->reason}};
         if (protection->when) {
             json["protection"]["when"] = to_text(*protection->when);
         }
     }
-    json["verified"] = to_json(marks.verified, CheckKind::verified);
-    json["booted"] = to_json(marks.booted, CheckKind::booted);
+    json["verified"] = to_json(annotations.verified, CheckKind::verified);
+    json["booted"] = to_json(annotations.booted, CheckKind::booted);
 }
 
-std::string describe_checks(const Marks& marks, Timestamp now) {
+std::string describe_checks(const Annotations& annotations, Timestamp now) {
     std::string text;
-    if (const auto& check = marks.verified) {
+    if (const auto& check = annotations.verified) {
         text += (check->findings == 0 ? "intact" : "DAMAGED") + age_of(*check, now);
     }
-    if (const auto& check = marks.booted) {
+    if (const auto& check = annotations.booted) {
         text += text.empty() ? "" : ", ";
         text += (check->findings == 0 ? "booted" : "DIFFERS") + age_of(*check, now);
     }
