@@ -1,14 +1,14 @@
 #include "sidecar/backup/backup.hpp"
 
 #include "sidecar/backup/configuration_files.hpp"
-#include "sidecar/backup/foundation.hpp"
+#include "sidecar/backup/creation_log.hpp"
 #include "sidecar/backup/image.hpp"
-#include "sidecar/backup/making_log.hpp"
 #include "sidecar/backup/node_files.hpp"
-#include "sidecar/backup/own_repository.hpp"
+#include "sidecar/backup/parent_backup.hpp"
 #include "sidecar/backup/part.hpp"
+#include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/base/version.hpp"
-#include "sidecar/broker/self_check.hpp"
+#include "sidecar/broker/compatibility_check.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -56,7 +56,7 @@ private:
 // Tells the log once what is waited for, and the plugin all the while that it goes on.
 std::unique_ptr<Lock> take_lock(Broker& broker, const Repository& repository,
                                 const BackupRequest& request, ProgressMeter& progress,
-                                MakingLog& log) {
+                                CreationLog& log) {
     std::optional<Clock::time_point> begin;
     auto lock = wait_for_lock(
         repository.file_system(), repository.directory(), "create", request.lock_patience,
@@ -176,12 +176,12 @@ struct Work {
     Broker& broker;
     const Plan& plan;
     BackupWriter& writer;
-    const SelfCheck& self_check;
+    const CompatibilityCheck& compatibility_check;
     const SpaceGuard& space;
     ProgressMeter& progress;
     std::vector<std::string>& warnings;
-    MakingLog& log;
-    const Foundation& foundation;
+    CreationLog& log;
+    const ParentBackup& parent_backup;
     const std::vector<KnownBackup>& known;
     Part* part;  // null: it is no cluster's
     const std::optional<OriginalNode>& original;
@@ -202,7 +202,7 @@ void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& sum
     }
     const auto counts = work.broker.stream_checkpoint([&](std::string_view payload) {
         index_payload(index, payload, find_strays);
-        work.self_check.check_records(payload);
+        work.compatibility_check.check_records(payload);
         snapshot.append(chunk_header(payload));
         snapshot.append(payload);
         work.progress("metadata", snapshot.size());
@@ -233,8 +233,8 @@ void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& sum
 std::unique_ptr<LiveCopy> begin_copy(const Work& work) {
     CopyOptions options;
     options.rate_limit = work.plan.rate_limit;
-    options.look_up = [&] { work.broker.look_up(); };
-    options.earlier = work.foundation.files(work.known);
+    options.poll = [&] { work.broker.poll(); };
+    options.earlier = work.parent_backup.files(work.known);
     return std::make_unique<LiveCopy>(
         work.plan.roots, single_files_of(work.plan.node),
         [&](std::string_view bytes) { return work.writer.store(bytes); }, options);
@@ -276,7 +276,7 @@ void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
     for (auto& entry : entries.get()) {
         work.writer.add_entry(std::move(entry));
     }
-    work.log.built(copy.unchanged_files(), work.foundation.backup() != nullptr);
+    work.log.built(copy.unchanged_files(), work.parent_backup.backup() != nullptr);
     for (const auto& path : copy.changed_unseen()) {
         work.warnings.push_back(
             path +
@@ -294,7 +294,7 @@ void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
 Summary write_and_publish(const Work& work) {
     work.log.begun(work.plan.node.identity, work.plan.max_pause, work.plan.rate_limit);
     auto copy = begin_copy(work);
-    work.writer.build_upon(work.foundation.backup());
+    work.writer.build_upon(work.parent_backup.backup());
     write_configuration(work.writer, work.plan.node.configuration, work.plan.named_files,
                         work.warnings);
     work.log.configuration(work.plan.node.configuration.size());
@@ -310,7 +310,7 @@ Summary write_and_publish(const Work& work) {
         summary.data_dir = work.original->data_dir;
         summary.instant = work.original->instant;
     }
-    if (auto warning = work.self_check.warning(); !warning.empty()) {
+    if (auto warning = work.compatibility_check.warning(); !warning.empty()) {
         work.warnings.push_back(std::move(warning));
     }
     work.progress("publishing", 0);
@@ -378,10 +378,10 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         }
         // What is wrong with the request is said before anything is made or waited for.
         auto plan = make_plan(broker, request, job);
-        const SelfCheck self_check(plan.node);
-        const auto repository = open_own_repository(file_system, request, plan.node);
+        const CompatibilityCheck compatibility_check(plan.node);
+        const auto repository = open_pinned_repository(file_system, request, plan.node);
         ProgressMeter progress(broker, job.number, listener);
-        MakingLog log;
+        CreationLog log;
         const auto lock = take_lock(broker, repository, request, progress, log);
         if (log.has_waited()) {
             plan = make_plan(broker, request, job);
@@ -395,17 +395,17 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         }
         const auto started = now();
         BackupWriter writer(repository, *lock, started, options);
-        const Foundation foundation(repository, writer.swept(), plan.node.identity.node, started,
-                                    request.full);
+        const ParentBackup parent_backup(repository, writer.swept(), plan.node.identity.node,
+                                         started, request.full);
 
         BackupResult result;
         result.id = writer.id();
         if (request.original) {
             result.warnings = request.original->warnings;
         }
-        result.summary = write_and_publish({broker, plan, writer, self_check, space, progress,
-                                            result.warnings, log, foundation, job.known,
-                                            part ? &*part : nullptr, request.original});
+        result.summary = write_and_publish({broker, plan, writer, compatibility_check, space,
+                                            progress, result.warnings, log, parent_backup,
+                                            job.known, part ? &*part : nullptr, request.original});
         if (part) {
             progress("waiting for the other nodes", 0);
             // Whether it becomes a backup is no longer decided here.
@@ -415,9 +415,9 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
 
         // The backup exists from here on: a plugin that cannot be told any more does not undo it.
         broker.on_interrupt({});
-        remember_repository(broker, repository, plan.node, result.warnings);
-        if (foundation.damaged()) {
-            heal_earlier(broker, repository, *lock, *foundation.damaged(), result);
+        pin_repository(broker, repository, plan.node, result.warnings);
+        if (parent_backup.damaged()) {
+            heal_earlier(broker, repository, *lock, *parent_backup.damaged(), result);
         }
         try {
             broker.end_job(job.number, {result.id, writer.published().digest.hex(),

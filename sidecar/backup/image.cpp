@@ -78,7 +78,7 @@ bool has_changed(const MetadataLog& log) {
 class Taker {
 public:
     Taker(Broker& broker, LiveCopy& copy, std::chrono::milliseconds max_pause,
-          const ImageCalls& calls, MakingLog& log)
+          const ImageCalls& calls, CreationLog& log)
         : broker_(broker), copy_(copy), max_pause_(max_pause), calls_(calls), log_(log) {
         image_.cut.attempts = 0;
     }
@@ -174,7 +174,7 @@ private:
     }
 
     Pass pass(Pace pace) {
-        const auto begin = MakingLog::Clock::now();
+        const auto begin = CreationLog::Clock::now();
         const auto phase = "copy " + std::to_string(++image_.cut.passes);
         const auto passed =
             copy_.pass([&](const PassProgress& progress) { report(phase, progress); }, pace);
@@ -185,7 +185,7 @@ private:
     // Only what moves is told: the plugin takes silence for a disk that stands still, and ends the
     // session when that lasts.
     void report(const std::string& phase, const PassProgress& progress) {
-        broker_.look_up();
+        broker_.poll();
         if (phase != phase_ || progress.done != done_) {
             phase_ = phase;
             done_ = progress.done;
@@ -369,7 +369,7 @@ private:
     LiveCopy& copy_;
     std::chrono::milliseconds max_pause_;
     const ImageCalls& calls_;
-    MakingLog& log_;
+    CreationLog& log_;
     Image image_;
     Cut cut_;
     bool committed_ = false;  // the log has what the checkpoint has not
@@ -397,7 +397,7 @@ private:
 }  // namespace
 
 Image take_image(Broker& broker, LiveCopy& copy, std::chrono::milliseconds max_pause,
-                 const ImageCalls& calls, MakingLog& log) {
+                 const ImageCalls& calls, CreationLog& log) {
     const WatchWhileWaiting watching(broker, copy);
     return Taker(broker, copy, max_pause, calls, log).take();
 }

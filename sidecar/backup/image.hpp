@@ -3,7 +3,7 @@
 // Why it is exact, and what each failure leaves, is in docs/consistency.md.
 #pragma once
 
-#include "sidecar/backup/making_log.hpp"
+#include "sidecar/backup/creation_log.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/capture/live_copy.hpp"
 
@@ -44,6 +44,6 @@ struct Image {
 // be had. Afterwards copy.take_entries() has the files. Throws Error: then there is no image, and
 // the message says what kept it from becoming one. `log` is told what happens.
 Image take_image(Broker& broker, LiveCopy& copy, std::chrono::milliseconds max_pause,
-                 const ImageCalls& calls, MakingLog& log);
+                 const ImageCalls& calls, CreationLog& log);
 
 }  // namespace hot_backup

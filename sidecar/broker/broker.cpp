@@ -282,7 +282,7 @@ NodeDescription Broker::describe(const std::string& repository) {
     return description;
 }
 
-void Broker::remember_repository(const std::string& path, const std::string& id) {
+void Broker::pin_repository(const std::string& path, const std::string& id) {
     connection_.call("remember_repository",
                      make_map({{"path", erlang::binary(path)}, {"id", erlang::binary(id)}}), quick);
 }
@@ -390,7 +390,7 @@ void Broker::keep_alive() noexcept {
     }
 }
 
-void Broker::look_up() {
+void Broker::poll() {
     connection_.poll();
     if (interrupt_) {
         interrupt_();

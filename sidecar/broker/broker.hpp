@@ -181,14 +181,14 @@ public:
     // `repository` is an absolute path.
     NodeDescription describe(const std::string& repository);
     // From now on the node has this one at this path.
-    void remember_repository(const std::string& path, const std::string& id);
+    void pin_repository(const std::string& path, const std::string& id);
 
     // Reads what has arrived. To be called now and then while nothing is asked of the plugin: a
     // node drops the connection of a C node that leaves its ticks unanswered for a minute.
     // A lost connection is no error here.
     void keep_alive() noexcept;
     // The same where the plugin is still needed: a lost connection and an interrupt are errors.
-    void look_up();
+    void poll();
     // Does that for so long.
     void wait(std::chrono::milliseconds time);
 

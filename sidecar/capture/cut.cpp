@@ -1,6 +1,6 @@
 #include "sidecar/capture/cut.hpp"
 
-#include "sidecar/capture/earlier_copy.hpp"
+#include "sidecar/capture/parent_copy.hpp"
 
 #include <unistd.h>
 #include <algorithm>

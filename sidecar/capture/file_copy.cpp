@@ -1,6 +1,6 @@
 #include "sidecar/capture/file_copy.hpp"
 
-#include "sidecar/capture/earlier_copy.hpp"
+#include "sidecar/capture/parent_copy.hpp"
 #include "sidecar/rabbitmq/raft_log.hpp"
 
 #include <algorithm>

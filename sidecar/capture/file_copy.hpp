@@ -21,7 +21,7 @@ inline constexpr std::uint64_t head_size = 64;
 
 // What the image holds of a file. Never changed once it is made, so threads may share it.
 struct FileCopy {
-    // Of an earlier backup: earlier_copy.hpp. It has neither head nor anchor, and only if it is
+    // Of an earlier backup: parent_copy.hpp. It has neither head nor anchor, and only if it is
     // `up_to_date` the file is known to have these bytes.
     bool earlier = false;
     bool up_to_date = true;

@@ -79,8 +79,8 @@ struct CopyOptions {
     // Called at this interval on the conducting thread while directories are walked through: that
     // takes minutes where there are many and the disk is slow. What it throws ends the walk. Of the
     // LiveCopy it may call watch() only. Never called by cut().
-    std::function<void()> look_up;
-    std::chrono::milliseconds look_up_interval{100};
+    std::function<void()> poll;
+    std::chrono::milliseconds poll_interval{100};
     EarlierFiles earlier;  // without `find`: there is nothing to build upon
     // How long before it is read a file must have been left alone, for its state to say later that
     // it has not changed. A file system may count whole seconds.

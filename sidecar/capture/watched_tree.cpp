@@ -44,8 +44,8 @@ WatchedTree::WatchedTree(const std::vector<CaptureRoot>& roots, const CopyOption
     : earlier_(options.earlier),
       inotify_(options.use_inotify),
       watch_limit_(options.watch_limit),
-      look_up_(options.look_up),
-      look_up_interval_(options.look_up_interval) {
+      poll_(options.poll),
+      poll_interval_(options.poll_interval) {
     for (const CaptureRoot& root : roots) {
         if (auto resolved = resolve(root.path.string())) {
             roots_named_.push_back({root.name, root.path.string(), std::move(*resolved)});
@@ -315,7 +315,7 @@ bool WatchedTree::take_over(const SeenFile& seen) {
     if (earlier == nullptr || earlier->kind != "data") {
         return false;
     }
-    const auto copy = earlier_copy(*earlier, seen.now);
+    const auto copy = parent_copy(*earlier, seen.now);
     if (copy->up_to_date && earlier_.is_doubted && earlier_.is_doubted(seen.image_path)) {
         copy->up_to_date = copy->extendable = false;
         copy->doubted = true;

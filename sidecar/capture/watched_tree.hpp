@@ -14,8 +14,8 @@
 #pragma once
 
 #include "sidecar/capture/dirty_files.hpp"
-#include "sidecar/capture/earlier_copy.hpp"
 #include "sidecar/capture/inotify.hpp"
+#include "sidecar/capture/parent_copy.hpp"
 
 #include <map>
 #include <set>
@@ -175,10 +175,10 @@ private:
     std::uint64_t unchanged_files_ = 0;
     Inotify inotify_;
     const std::uint64_t watch_limit_;
-    const std::function<void()> look_up_;
-    const std::chrono::milliseconds look_up_interval_;
+    const std::function<void()> poll_;
+    const std::chrono::milliseconds poll_interval_;
     LiveCopy::Clock::time_point next_keep_;
-    LiveCopy::Clock::time_point next_look_up_;
+    LiveCopy::Clock::time_point next_poll_;
     bool walking_ = false;
     std::vector<Root> roots_named_;
     std::vector<std::unique_ptr<Directory>> roots_;

@@ -39,11 +39,11 @@ void WatchedTree::step() {
     const auto now = LiveCopy::Clock::now();
     if (now >= next_keep_) {
         inotify_.keep();
-        next_keep_ = now + std::min(keep_interval, look_up_interval_);
+        next_keep_ = now + std::min(keep_interval, poll_interval_);
     }
-    if (look_up_ && now >= next_look_up_) {
-        look_up_();
-        next_look_up_ = LiveCopy::Clock::now() + look_up_interval_;
+    if (poll_ && now >= next_poll_) {
+        poll_();
+        next_poll_ = LiveCopy::Clock::now() + poll_interval_;
     }
 }
 

@@ -17,8 +17,8 @@
 
 #include "erlang_port/term.hpp"
 #include "sidecar/definitions/item.hpp"
+#include "sidecar/definitions/live_record_counter.hpp"
 #include "sidecar/definitions/snapshot_source.hpp"
-#include "sidecar/definitions/standing_counter.hpp"
 
 #include <array>
 #include <cstdint>
@@ -58,7 +58,7 @@ private:
     };
 
     std::vector<Chunk> chunks_;
-    StandingCounter counter_;
+    LiveRecordCounter counter_;
     std::uint64_t items_ = 0;
     std::unordered_map<std::string, std::uint64_t> last_deletions_;  // identity -> item position
     std::uint64_t offset_ = 0;                                       // in the file

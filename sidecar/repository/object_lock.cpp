@@ -46,21 +46,21 @@ std::set<Path> retained_with(const Repository& repository, const std::string& ma
 }
 
 void retain_all(FileSystem& file_system, std::span<const Path> files,
-                std::chrono::sys_seconds until, const std::function<void()>& look_up) {
+                std::chrono::sys_seconds until, const std::function<void()>& poll) {
     constexpr std::size_t between_looks = 200;
     while (!files.empty()) {
         const auto count = std::min(files.size(), between_looks);
         for_each_index(count, file_system.reads_at_once(),
                        [&](std::size_t index) { file_system.retain(files[index], until); });
         files = files.subspan(count);
-        look_up();
+        poll();
     }
 }
 
 }  // namespace
 
 void publish_manifest(const Repository& repository, const std::string& manifest_id,
-                      const std::string& earlier, const std::function<void()>& look_up) {
+                      const std::string& earlier, const std::function<void()>& poll) {
     auto& file_system = repository.file_system();
     const Path path = repository.manifest_path(manifest_id);
     const Path temporary = Path(path) += temporary_suffix;
@@ -73,7 +73,7 @@ void publish_manifest(const Repository& repository, const std::string& manifest_
     std::ranges::set_difference(files_needed_by(repository, {file_system, temporary, manifest_id}),
                                 retained_with(repository, earlier, until),
                                 std::back_inserter(files));
-    retain_all(file_system, files, until, look_up);
+    retain_all(file_system, files, until, poll);
     file_system.retain(temporary, until);
     file_system.rename(temporary, path);
 }

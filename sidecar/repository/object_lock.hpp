@@ -11,9 +11,9 @@ namespace hot_backup {
 
 // Gives the manifest its name, which it has with `.tmp` now. Where the operator wants object lock,
 // the backup has it afterwards; where the store refuses that, it is not published. `earlier`: a
-// backup that it shares packs with, or empty. `look_up` is called between requests.
+// backup that it shares packs with, or empty. `poll` is called between requests.
 void publish_manifest(const Repository& repository, const std::string& manifest_id,
-                      const std::string& earlier, const std::function<void()>& look_up);
+                      const std::string& earlier, const std::function<void()>& poll);
 
 // For a manifest of a cluster's backup that is about to get its name.
 void retain_cluster(const Repository& repository, const Path& temporary);

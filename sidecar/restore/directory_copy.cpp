@@ -3,7 +3,7 @@
 #include "sidecar/rabbitmq/file_rules.hpp"
 #include "sidecar/restore/node_repairs.hpp"
 #include "sidecar/restore/target.hpp"
-#include "sidecar/storage/untouched.hpp"
+#include "sidecar/storage/noatime_read.hpp"
 
 #include <fcntl.h>
 #include <linux/fs.h>
@@ -35,7 +35,7 @@ public:
 
     RestoredNode run() {
         make_directory(target_);
-        walk_untouched(original_.path, [this](const std::string& path, const struct stat& status) {
+        walk_noatime(original_.path, [this](const std::string& path, const struct stat& status) {
             check_interrupt();
             add(path, status);
         });
@@ -102,7 +102,7 @@ private:
     }
 
     void copy_file(const Path& from, const Path& to) {
-        const Descriptor source = open_untouched(from);
+        const Descriptor source = open_noatime(from);
         const Descriptor copy = open_target(to, O_WRONLY | O_CREAT);
         struct stat before {};
         struct stat there {};

@@ -3,7 +3,7 @@
 #include "sidecar/rabbitmq/erlang_text.hpp"
 #include "sidecar/restore/running_node.hpp"
 #include "sidecar/restore/target.hpp"
-#include "sidecar/storage/untouched.hpp"
+#include "sidecar/storage/noatime_read.hpp"
 
 #include <algorithm>
 #include <array>
@@ -57,7 +57,7 @@ std::vector<Path> node_directories_around(const Path& place) {
         if (!fs::is_directory(parent, error)) {
             continue;
         }
-        for (const auto& name : names_untouched(parent)) {
+        for (const auto& name : list_noatime(parent)) {
             if (is_node_directory(parent / name)) {
                 found.push_back(parent / name);
             }
@@ -104,7 +104,7 @@ std::set<std::string> named_by_raft(const Path& directory) {
     for (const char* system : {"coordination", "quorum"}) {
         std::error_code error;
         if (fs::is_directory(directory / system, error)) {
-            for (const auto& name : names_untouched(directory / system)) {
+            for (const auto& name : list_noatime(directory / system)) {
                 if (is_node_name(name)) {
                     names.insert(name);
                 }
@@ -156,7 +156,7 @@ std::optional<Path> feature_flags_of(const Path& directory) {
 // As atoms, without quotes.
 std::set<std::string> enabled_flags(const Path& file) {
     std::set<std::string> names;
-    const std::string text = read_untouched(file);
+    const std::string text = read_noatime(file);
     for (const auto& part : parts_of_erlang_text(text)) {
         std::string name(part.text);
         std::erase(name, '\'');
@@ -184,7 +184,7 @@ NodeDirectory find_node_directory(const Path& place, const std::optional<std::st
             found.series = latest->series;
         }
     }
-    walk_untouched(found.path, [&](const std::string&, const struct stat& status) {
+    walk_noatime(found.path, [&](const std::string&, const struct stat& status) {
         if (S_ISREG(status.st_mode)) {
             found.bytes += static_cast<std::uint64_t>(status.st_size);
             const Timestamp written{std::chrono::seconds(status.st_mtim.tv_sec) +

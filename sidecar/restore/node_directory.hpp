@@ -1,5 +1,5 @@
 // What is known of a node that does not run by what it has left: its data directory, and what lies
-// where RabbitMQ has it around that. Nothing is changed (untouched.hpp).
+// where RabbitMQ has it around that. Nothing is changed (noatime_read.hpp).
 #pragma once
 
 #include "sidecar/base/rabbitmq_version.hpp"

@@ -1,6 +1,6 @@
 #include "sidecar/restore/running_node.hpp"
 
-#include "sidecar/storage/untouched.hpp"
+#include "sidecar/storage/noatime_read.hpp"
 
 #include <sys/stat.h>
 
@@ -88,7 +88,7 @@ std::optional<pid_t> node_that_uses(const Path& directory) {
         return open.user_by_name();
     }
     std::optional<pid_t> owner;
-    walk_untouched(
+    walk_noatime(
         directory,
         [&](const std::string&, const struct stat& status) {
             if (!owner) {

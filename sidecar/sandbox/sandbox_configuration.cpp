@@ -1,7 +1,7 @@
 #include "sidecar/sandbox/sandbox_configuration.hpp"
 
 #include "sidecar/base/rabbitmq_version.hpp"
-#include "sidecar/broker/self_check.hpp"
+#include "sidecar/broker/compatibility_check.hpp"
 #include "sidecar/rabbitmq/erlang_text.hpp"
 
 #include <algorithm>

@@ -9,7 +9,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::uint64_t look_up_each = 1000;
+constexpr std::uint64_t poll_each = 1000;
 
 std::optional<std::uint64_t> parse_number(std::string_view text) {
     std::uint64_t number = 0;
@@ -88,8 +88,8 @@ bool has_text(const Message& message, const std::string& text) {
 }
 
 ChosenMessages::ChosenMessages(QueueReader& reader, const MessageChoice& choice,
-                               std::function<void()> look_up)
-    : reader_(reader), choice_(choice), look_up_(std::move(look_up)) {}
+                               std::function<void()> poll)
+    : reader_(reader), choice_(choice), poll_(std::move(poll)) {}
 
 std::optional<Message> ChosenMessages::next() {
     const auto& numbers = choice_.numbers;
@@ -109,8 +109,8 @@ std::optional<Message> ChosenMessages::next() {
             (choice_.text.empty() || has_text(*message, choice_.text))) {
             return message;
         }
-        if (number_ % look_up_each == 0) {
-            look_up_();
+        if (number_ % poll_each == 0) {
+            poll_();
         }
     }
 }

@@ -36,8 +36,8 @@ bool has_text(const Message& message, const std::string& text);
 // Reads a queue and gives what was chosen of it.
 class ChosenMessages {
 public:
-    // `look_up` is called now and then while messages are passed over. All outlive the object.
-    ChosenMessages(QueueReader& reader, const MessageChoice& choice, std::function<void()> look_up);
+    // `poll` is called now and then while messages are passed over. All outlive the object.
+    ChosenMessages(QueueReader& reader, const MessageChoice& choice, std::function<void()> poll);
 
     // The next one; nothing when there are no more. Errors as of QueueReader::next().
     std::optional<Message> next();
@@ -47,7 +47,7 @@ public:
 private:
     QueueReader& reader_;
     const MessageChoice& choice_;
-    std::function<void()> look_up_;
+    std::function<void()> poll_;
     std::uint64_t number_ = 0;
     std::size_t range_ = 0;  // the first one that does not end before the message
 };

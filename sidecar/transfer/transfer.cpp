@@ -20,7 +20,7 @@ namespace hot_backup {
 namespace {
 
 // How many messages are skipped between two looks at the target and at interrupts.
-constexpr std::uint64_t look_up_every = 1000;
+constexpr std::uint64_t poll_every = 1000;
 constexpr std::chrono::seconds withdrawing_time{30};
 
 std::set<std::string> vhosts_to_read(const TransferPlan& plan) {
@@ -109,7 +109,7 @@ public:
 
     // What happened is over for this queue: whether it concerns the others, too, is seen now.
     void give_up(const PlannedQueue& queue) {
-        look_up();
+        poll();
         if (queue.to_declare && entry_.confirmed == 0) {
             withdraw(queue.move.to);
         }
@@ -150,9 +150,9 @@ private:
         address_.port = contents.node->amqp_port;
         QueueReader reader(address_, queue.move.from,
                            kind_ == Destination::queue ? queue.type : "classic", contents.messages,
-                           [this] { look_up(); });
+                           [this] { poll(); });
 
-        ChosenMessages messages(reader, choice_, [this] { look_up(); });
+        ChosenMessages messages(reader, choice_, [this] { poll(); });
         here_ = before_ = {};
         sent_.clear();
         skip(messages, kind_ == Destination::queue ? queue.move.from : to, delivery.position());
@@ -222,8 +222,8 @@ private:
                 throw_other_messages(queue);
             }
             here_.sum.add(summer_.of(*message));
-            if (++here_.position % look_up_every == 0) {
-                look_up();
+            if (++here_.position % poll_every == 0) {
+                poll();
             }
         }
         check_sum(queue);
@@ -264,14 +264,14 @@ private:
     void throttle(std::size_t bytes) {
         for (std::size_t left = bytes; left > 0; left -= limiter_.take(left)) {
             if (left < bytes) {
-                look_up();
+                poll();
             }
         }
     }
 
-    void look_up() {
+    void poll() {
         keep_alive(source_);
-        target_.look_up();
+        target_.poll();
         keeper_.keep();
     }
 

@@ -3,7 +3,7 @@
 #include "sidecar/backup/backup.hpp"
 #include "sidecar/repository/maintenance/repository_sweep.hpp"
 
-#include "sidecar/backup/foundation.hpp"
+#include "sidecar/backup/parent_backup.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/maintenance/verify.hpp"
@@ -211,13 +211,13 @@ TEST_CASE("each file has one turn a day, however often backups are made") {
                  from += interval) {
                 const Timestamp to =
                     std::min<Timestamp>(from + interval, begin + std::chrono::hours(24 * 4));
-                turns += Turns(from, to).includes(path) ? 1 : 0;
+                turns += ScrubSchedule(from, to).includes(path) ? 1 : 0;
             }
             CHECK(turns == 4);
         }
     }
-    CHECK(Turns(begin, begin + std::chrono::hours(24)).includes("any"));
-    CHECK_FALSE(Turns(begin, begin - std::chrono::hours(1)).includes("any"));
+    CHECK(ScrubSchedule(begin, begin + std::chrono::hours(24)).includes("any"));
+    CHECK_FALSE(ScrubSchedule(begin, begin - std::chrono::hours(1)).includes("any"));
 }
 
 TEST_CASE("what is hardly used, or very old, is stored anew") {
@@ -241,15 +241,15 @@ TEST_CASE("what is hardly used, or very old, is stored anew") {
         return writer.publish(summary, started), writer.id();
     };
     const auto is_used = [&](Timestamp started, const std::string& path) {
-        const Foundation foundation(repository, sweep(repository, lock), "rabbit@a", started);
-        return foundation.backup()->find(path)->extents.at(0).digest != Digest{};
+        const ParentBackup parent_backup(repository, sweep(repository, lock), "rabbit@a", started);
+        return parent_backup.backup()->find(path)->extents.at(0).digest != Digest{};
     };
     const Timestamp begin = now();
     const auto hour = std::chrono::hours(1);
     make(begin, "data/little", 20'000, {});
     CHECK(is_used(begin + std::chrono::minutes(59), "data/little"));
     CHECK_FALSE(is_used(begin + 2 * hour, "data/little"));
-    CHECK_FALSE(Foundation(repository, sweep(repository, lock), "rabbit@b", begin).backup());
+    CHECK_FALSE(ParentBackup(repository, sweep(repository, lock), "rabbit@b", begin).backup());
 
     const auto old = make(begin + hour, "data/much", 5'000, {});
     CHECK(is_used(begin + 100 * hour, "data/much"));
@@ -261,7 +261,7 @@ TEST_CASE("what is hardly used, or very old, is stored anew") {
 
     record_check(repository, repository.list().back(), CheckKind::verified,
                  {.when = begin, .findings = 1, .program = "0", .rabbitmq_version = ""}, {});
-    CHECK_FALSE(Foundation(repository, sweep(repository, lock), "rabbit@a", begin).backup());
+    CHECK_FALSE(ParentBackup(repository, sweep(repository, lock), "rabbit@a", begin).backup());
 }
 
 TEST_CASE("what was found damaged is not built upon, and gets its bytes back from the node") {
@@ -336,7 +336,7 @@ TEST_CASE("a connection that closes at any message leaves no backup") {
     const auto whole = std::make_shared<Record>();
     MemoryFileSystem unharmed;
     back_up_with(well_behaved(), unharmed, whole);
-    // The last messages are remember_repository and job_end: the backup is published by then.
+    // The last messages are pin_repository and job_end: the backup is published by then.
     for (std::uint64_t at = 1; at < whole->received - 1; ++at) {
         INFO("message " << at);
         MemoryFileSystem files;

@@ -4,7 +4,7 @@
 #include "tests/capture/live_copy_fixture.hpp"
 #include "tests/capture/raft_entries.hpp"
 
-#include "sidecar/capture/earlier_copy.hpp"
+#include "sidecar/capture/parent_copy.hpp"
 
 #include <catch2/catch.hpp>
 

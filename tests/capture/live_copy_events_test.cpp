@@ -119,8 +119,8 @@ TEST_CASE("who looks up has a turn in every walk, and may end it, but not in a c
     LiveCopy* watched = nullptr;
     CopyOptions options = Copy::small_blocks();
     options.watch_limit = GENERATE(2U, 1000U);
-    options.look_up_interval = 0ms;
-    options.look_up = [&] {
+    options.poll_interval = 0ms;
+    options.poll = [&] {
         ++calls;
         if (interrupt) {
             throw Interrupted();
@@ -168,8 +168,8 @@ TEST_CASE("in a walk, events do not run over") {
     const auto queue = std::stoull(harness::read_file("/proc/sys/fs/inotify/max_queued_events"));
     int floods = 6;
     CopyOptions options = Copy::small_blocks();
-    options.look_up_interval = 0ms;
-    options.look_up = [&] {
+    options.poll_interval = 0ms;
+    options.poll = [&] {
         if (floods > 0) {
             --floods;
             for (std::uint64_t events = 0; events < queue / 3; events += 2) {

@@ -43,7 +43,7 @@ public:
     Play play() {
         CopyOptions options = options_of(circumstances_);
         if (circumstances_.built_upon) {
-            make_earlier_copy(options);
+            make_parent_copy(options);
             options.earlier = earlier_.files(true);
         }
         LiveCopy copy(
@@ -64,7 +64,7 @@ public:
     }
 
 private:
-    void make_earlier_copy(const CopyOptions& options) {
+    void make_parent_copy(const CopyOptions& options) {
         Chain::wait_until_settled(data_);
         LiveCopy copy(roots_, {}, store_.store_block(), options);
         copy.pass(quiet);

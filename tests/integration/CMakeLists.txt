@@ -11,7 +11,7 @@ function(add_integration_test name)
 endfunction()
 
 add_integration_test(backup
-    backup_test.cpp broker_definitions.cpp own_repository_test.cpp port_backup_test.cpp)
+    backup_test.cpp broker_definitions.cpp repository_pin_test.cpp port_backup_test.cpp)
 add_hot_backup_test(integration.metadata_store
     LABEL integration
     TIMEOUT 900

@@ -1,5 +1,5 @@
 // `create --from-directory`: a backup of a node that does not run any more, by its files.
-#include "sidecar/storage/untouched.hpp"
+#include "sidecar/storage/noatime_read.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/wait.hpp"
@@ -78,17 +78,16 @@ std::vector<std::string> everything_of(const fs::path& directory) {
         const auto time = [](const timespec& when) {
             return std::to_string(when.tv_sec) + "." + std::to_string(when.tv_nsec) + " ";
         };
-        found.push_back(path + " " + std::to_string(status.st_ino) + " " +
-                        std::to_string(status.st_mode) + " " + std::to_string(status.st_uid) + " " +
-                        std::to_string(status.st_size) + " " + time(status.st_atim) +
-                        time(status.st_mtim) + time(status.st_ctim) +
-                        (S_ISREG(status.st_mode) ? hot_backup::read_untouched(directory / path)
-                                                 : std::string()));
+        found.push_back(
+            path + " " + std::to_string(status.st_ino) + " " + std::to_string(status.st_mode) +
+            " " + std::to_string(status.st_uid) + " " + std::to_string(status.st_size) + " " +
+            time(status.st_atim) + time(status.st_mtim) + time(status.st_ctim) +
+            (S_ISREG(status.st_mode) ? hot_backup::read_noatime(directory / path) : std::string()));
     };
     struct stat top {};
     REQUIRE(::lstat(directory.c_str(), &top) == 0);
     add("", top);
-    hot_backup::walk_untouched(directory, add);
+    hot_backup::walk_noatime(directory, add);
     return found;
 }
 

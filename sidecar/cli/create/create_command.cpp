@@ -7,7 +7,7 @@
 #include "sidecar/cli/create/create_cluster_command.hpp"
 #include "sidecar/cli/create/create_from_directory.hpp"
 #include "sidecar/cli/create/created_backup.hpp"
-#include "sidecar/cli/create/ordered_backup.hpp"
+#include "sidecar/cli/create/delegated_backup.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -48,7 +48,7 @@ ExitCode create_command(const Arguments& arguments, Output& output) {
                                           std::uint64_t total) {
         output.progress(phase, done, total);
     };
-    const auto result = node.tls ? order_backup(node, arguments, repository, listener)
+    const auto result = node.tls ? delegate_backup(node, arguments, repository, listener)
                                  : back_up(broker, storage_of(repository),
                                            {.repository = repository,
                                             .max_pause = arguments.max_pause,

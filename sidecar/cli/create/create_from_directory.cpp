@@ -6,7 +6,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/sandbox/revived_node.hpp"
-#include "sidecar/storage/untouched.hpp"
+#include "sidecar/storage/noatime_read.hpp"
 
 #include <algorithm>
 #include <array>
@@ -57,7 +57,7 @@ ConfigurationFile read_configuration_file(const std::string& role, const Path& p
     file.role = role;
     file.path = path;
     try {
-        file.content = read_untouched(path);
+        file.content = read_noatime(path);
     } catch (const Error& error) {
         file.error = error.what();
     }
@@ -82,7 +82,7 @@ std::vector<ConfigurationFile> read_configuration(const Path& directory) {
     }
     std::error_code error;
     if (std::filesystem::is_directory(directory / "conf.d", error)) {
-        for (const auto& name : names_untouched(directory / "conf.d")) {
+        for (const auto& name : list_noatime(directory / "conf.d")) {
             add("conf.d/" + name);
         }
     }

@@ -1,7 +1,7 @@
 #include "sidecar/cli/restore/proven_renaming.hpp"
 
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/broker/self_check.hpp"
+#include "sidecar/broker/compatibility_check.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/restore/target.hpp"
 #include "sidecar/sandbox/renaming.hpp"

@@ -74,7 +74,7 @@ private:
 
     // Nobody waits for a message until others have come.
     void idle() {
-        target_.look_up();
+        target_.poll();
         delivery_.flush();
     }
 

@@ -25,12 +25,12 @@ std::string contents_of(const PlannedQueue& queue) {
 }
 
 // What is typed up to the end of the line. Empty at the end of the input.
-std::string read_answer(const std::function<void()>& look_up) {
+std::string read_answer(const std::function<void()>& poll) {
     std::string answer;
     while (true) {
         pollfd input{STDIN_FILENO, POLLIN, 0};
         const bool ready = ::poll(&input, 1, half_a_second) > 0;
-        look_up();
+        poll();
         if (!ready) {
             continue;
         }
@@ -53,7 +53,7 @@ std::vector<PlannedQueue> find_occupied(const TransferPlan& plan, const Journal&
 }
 
 void ask_about_occupied(const std::vector<PlannedQueue>& queues, Output& output,
-                        const std::function<void()>& look_up) {
+                        const std::function<void()>& poll) {
     if (queues.empty()) {
         return;
     }
@@ -70,7 +70,7 @@ void ask_about_occupied(const std::vector<PlannedQueue>& queues, Output& output,
     }
     std::fputs("Restore all the same? Messages that are still there will be there twice. [y/N] ",
                stderr);
-    const auto answer = read_answer(look_up);
+    const auto answer = read_answer(poll);
     constexpr std::array agreements{"y", "Y", "yes", "Yes", "YES"};
     if (std::ranges::find(agreements, answer) == agreements.end()) {
         throw Error(ErrorCode::failed, "nothing was restored, as you wished",

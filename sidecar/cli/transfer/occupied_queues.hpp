@@ -14,9 +14,9 @@ namespace hot_backup {
 std::vector<PlannedQueue> find_occupied(const TransferPlan& plan, const Journal& journal);
 
 // Names them. On a terminal it asks whether to go on all the same; Error failed: the answer is no.
-// `look_up` is called twice a second while it waits.
+// `poll` is called twice a second while it waits.
 void ask_about_occupied(const std::vector<PlannedQueue>& queues, Output& output,
-                        const std::function<void()>& look_up);
+                        const std::function<void()>& poll);
 
 // Error failed, if there are any: --if-empty.
 void refuse_occupied(const std::vector<PlannedQueue>& queues);

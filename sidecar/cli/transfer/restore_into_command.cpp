@@ -147,7 +147,7 @@ private:
         try {
             if (!wanted_.if_empty) {
                 ask_about_occupied(find_occupied(plan_, journal), output_,
-                                   [this] { target_.look_up(); });
+                                   [this] { target_.poll(); });
             }
             bring_messages(options, journal);
         } catch (...) {
@@ -167,7 +167,7 @@ private:
         check_empty(journal);
         auto callbacks = boot_callbacks(backup_, output_);
         // The target drops a connection that leaves its ticks unanswered.
-        callbacks.interrupt = [this] { target_.look_up(); };
+        callbacks.interrupt = [this] { target_.poll(); };
         BootedBackup booted(backup_, options, callbacks);
         booted.keep_log_of([&] {
             SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);

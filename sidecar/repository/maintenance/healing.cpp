@@ -102,7 +102,7 @@ bool has_first_length(const Repository& repository, const PackReader& pack) {
 // Returns how many of the wounds, which are by offset, were healed.
 std::uint64_t heal_pack(const Repository& repository, const Lock& lock, const std::string& name,
                         const std::map<std::uint64_t, Wound>& wounds, const Files& good,
-                        const std::function<void()>& look_up) {
+                        const std::function<void()>& poll) {
     if (!repository.file_system().status(repository.pack_path(name))) {
         return 0;
     }
@@ -111,7 +111,7 @@ std::uint64_t heal_pack(const Repository& repository, const Lock& lock, const st
     const auto write = [&](std::uint64_t place, std::string_view bytes) {
         if (!mended) {
             lock.throw_unless_held();
-            mended.emplace(repository, name, look_up);
+            mended.emplace(repository, name, poll);
         }
         mended->write(place, bytes);
     };
@@ -123,7 +123,7 @@ std::uint64_t heal_pack(const Repository& repository, const Lock& lock, const st
     }
     std::uint64_t healed = 0;
     for (const auto& [offset, wound] : wounds) {
-        look_up();
+        poll();
         const auto place = pack.place_of(offset, wound.extent.stored_size());
         if (const auto bytes = place ? right_bytes(repository, wound, good) : std::nullopt) {
             write(*place, *bytes);
@@ -191,13 +191,13 @@ std::optional<DamagedBackup> find_damaged(const Repository& repository,
 }
 
 Healing heal(const Repository& repository, const Lock& lock, const DamagedBackup& damaged,
-             const std::string& fresh, const std::function<void()>& look_up) {
+             const std::string& fresh, const std::function<void()>& poll) {
     const auto paths = damaged_paths(repository, damaged.backup, damaged.checked);
     std::map<std::string, std::map<std::uint64_t, Wound>> wounds;  // by pack and offset
     for (const auto& [path, extents] : read_files(repository, damaged.backup, paths)) {
         std::uint64_t position = 0;
         for (const Extent& extent : extents) {
-            look_up();
+            poll();
             if (!read_content(repository, extent)) {
                 wounds[extent.pack].emplace(extent.offset, Wound{extent, path, position});
             }
@@ -207,7 +207,7 @@ Healing heal(const Repository& repository, const Lock& lock, const DamagedBackup
     const auto good = read_files(repository, fresh, paths);
     Healing healing;
     for (const auto& [pack, of_pack] : wounds) {
-        const auto healed = heal_pack(repository, lock, pack, of_pack, good, look_up);
+        const auto healed = heal_pack(repository, lock, pack, of_pack, good, poll);
         healing.healed += healed;
         healing.left += of_pack.size() - healed;
     }

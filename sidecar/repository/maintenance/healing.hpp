@@ -29,9 +29,9 @@ struct Healing {
 };
 
 // Goes through the files that the last verification named, and takes from `fresh`, a later backup
-// of the same node that shares nothing with the damaged one. `look_up` is called all the while.
+// of the same node that shares nothing with the damaged one. `poll` is called all the while.
 // Throws Error when the repository cannot be written to; packs that were healed until then are.
 Healing heal(const Repository& repository, const Lock& lock, const DamagedBackup& damaged,
-             const std::string& fresh, const std::function<void()>& look_up);
+             const std::string& fresh, const std::function<void()>& poll);
 
 }  // namespace hot_backup

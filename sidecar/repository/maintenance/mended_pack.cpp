@@ -8,10 +8,10 @@
 namespace hot_backup {
 
 MendedPack::MendedPack(const Repository& repository, const std::string& name,
-                       std::function<void()> look_up)
+                       std::function<void()> poll)
     : file_system_(repository.file_system()),
       path_(repository.pack_path(name)),
-      look_up_(std::move(look_up)) {
+      poll_(std::move(poll)) {
     if (file_system_.has_holes()) {
         file_ = file_system_.open_or_create(path_);
         return;
@@ -44,7 +44,7 @@ void MendedPack::copy_up_to(std::uint64_t end) {
             std::ranges::fill(block, '\0');
         }
         file_->append(block);
-        look_up_();
+        poll_();
     }
 }
 

@@ -10,9 +10,8 @@ namespace hot_backup {
 
 class MendedPack {
 public:
-    // `look_up` is called while the rest of the pack is copied.
-    MendedPack(const Repository& repository, const std::string& name,
-               std::function<void()> look_up);
+    // `poll` is called while the rest of the pack is copied.
+    MendedPack(const Repository& repository, const std::string& name, std::function<void()> poll);
 
     // `place` is in the file, and behind what was written before.
     void write(std::uint64_t place, std::string_view bytes);
@@ -23,7 +22,7 @@ private:
 
     FileSystem& file_system_;
     const Path path_;
-    const std::function<void()> look_up_;
+    const std::function<void()> poll_;
     std::unique_ptr<OpenFile> file_;
     std::unique_ptr<OpenFile> original_;  // where file_ is a copy
     std::uint64_t copied_ = 0;

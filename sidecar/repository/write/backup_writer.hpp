@@ -23,7 +23,7 @@
 
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/maintenance/repository_sweep.hpp"
-#include "sidecar/repository/write/next_lists.hpp"
+#include "sidecar/repository/write/file_list_writer.hpp"
 
 #include <functional>
 #include <mutex>
@@ -96,7 +96,7 @@ public:
     const Swept& swept() const noexcept { return swept_; }
     // Its lists, and of files that are streamed its extents, are named again where they are the
     // same. Before the first file. Null: all is stored.
-    void build_upon(std::shared_ptr<const EarlierBackup> earlier) { earlier_ = std::move(earlier); }
+    void build_upon(std::shared_ptr<const ParentFiles> earlier) { earlier_ = std::move(earlier); }
 
     // Begins a file. The one before is closed. Error failed when the path is no path of a backup or
     // is taken.
@@ -153,7 +153,7 @@ private:
     const Lock& lock_;
     Timestamp started_;
     Options options_;
-    std::shared_ptr<const EarlierBackup> earlier_;
+    std::shared_ptr<const ParentFiles> earlier_;
     Swept swept_;
     std::string id_;
     PackWriter packs_;

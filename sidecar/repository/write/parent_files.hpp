@@ -21,11 +21,11 @@ std::optional<std::string> newest_of_node(const Repository& repository,
                                           const std::vector<std::string>& manifests,
                                           std::string_view node);
 
-class EarlierBackup {
+class ParentFiles {
 public:
     // Reads all of it; errors as of ManifestReader. Needs the lock, so that the backup stays.
     // Memory: some 700 bytes a file.
-    explicit EarlierBackup(ManifestReader manifest);
+    explicit ParentFiles(ManifestReader manifest);
     // Extents that are not to be used any more get the digest of nothing, Digest{}, which no
     // content has. To be called before the backup is shared.
     void leave(const std::function<bool(const FileEntry&, const Extent&)>& is_left);

@@ -1,4 +1,4 @@
-#include "sidecar/broker/self_check.hpp"
+#include "sidecar/broker/compatibility_check.hpp"
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
@@ -76,14 +76,14 @@ bool is_among_tried(const std::string& rabbitmq_version) {
            *version < RabbitmqVersion{last.major, last.minor + 1, 0};
 }
 
-SelfCheck::SelfCheck(const NodeDescription& node)
+CompatibilityCheck::CompatibilityCheck(const NodeDescription& node)
     : rabbitmq_version_(node.identity.rabbitmq_version), tried_(is_tried(rabbitmq_version_)) {
     if (!tried_) {
         check_layout(node);
     }
 }
 
-void SelfCheck::check_layout(const NodeDescription& node) const {
+void CompatibilityCheck::check_layout(const NodeDescription& node) const {
     const std::filesystem::path directory = node.data_dir;
     std::vector<std::filesystem::path> all{directory / "msg_stores" / "vhosts"};
     if (node.identity.metadata_store == "khepri") {
@@ -99,7 +99,7 @@ void SelfCheck::check_layout(const NodeDescription& node) const {
     }
 }
 
-void SelfCheck::check_records(std::string_view payload) const {
+void CompatibilityCheck::check_records(std::string_view payload) const {
     if (tried_) {
         return;
     }
@@ -118,7 +118,7 @@ void SelfCheck::check_records(std::string_view payload) const {
     }
 }
 
-std::string SelfCheck::warning() const {
+std::string CompatibilityCheck::warning() const {
     return is_among_tried(rabbitmq_version_)
                ? ""
                : "RabbitMQ " + rabbitmq_version_ +
@@ -126,7 +126,7 @@ std::string SelfCheck::warning() const {
                      "it relies on found nothing unusual. Prove the backup with verify --boot";
 }
 
-void SelfCheck::refuse(const std::string& why) const {
+void CompatibilityCheck::refuse(const std::string& why) const {
     throw Error(
         ErrorCode::failed,
         "RabbitMQ " + rabbitmq_version_ +

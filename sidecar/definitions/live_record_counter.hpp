@@ -26,7 +26,7 @@ struct SnapshotCounts {
     }
 };
 
-class StandingCounter {
+class LiveRecordCounter {
 public:
     // An item of kind record or deletion; others do not count.
     void add(const Item& item);

@@ -1,4 +1,4 @@
-#include "sidecar/backup/own_repository.hpp"
+#include "sidecar/backup/repository_pin.hpp"
 
 namespace hot_backup {
 namespace {
@@ -19,8 +19,8 @@ std::string why_gone(FileSystem& file_system, const Path& directory, const std::
 
 }  // namespace
 
-Repository open_own_repository(FileSystem& file_system, const BackupRequest& request,
-                               const NodeDescription& node) {
+Repository open_pinned_repository(FileSystem& file_system, const BackupRequest& request,
+                                  const NodeDescription& node) {
     if (!node.repository_id.empty() && !request.new_repository) {
         const auto why = why_gone(file_system, request.repository, node.repository_id);
         if (!why.empty()) {
@@ -36,13 +36,13 @@ Repository open_own_repository(FileSystem& file_system, const BackupRequest& req
     return Repository::open_or_create(file_system, request.repository);
 }
 
-void remember_repository(Broker& broker, const Repository& repository, const NodeDescription& node,
-                         std::vector<std::string>& warnings) {
+void pin_repository(Broker& broker, const Repository& repository, const NodeDescription& node,
+                    std::vector<std::string>& warnings) {
     if (repository.id() == node.repository_id) {
         return;
     }
     try {
-        broker.remember_repository(repository.directory().string(), repository.id());
+        broker.pin_repository(repository.directory().string(), repository.id());
     } catch (const Error& error) {
         warnings.push_back(
             "the node cannot remember this repository, so it will not notice when its disk is not "

@@ -11,7 +11,7 @@
 
 namespace hot_backup {
 
-class MakingLog {
+class CreationLog {
 public:
     using Clock = std::chrono::steady_clock;
 

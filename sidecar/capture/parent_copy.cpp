@@ -1,4 +1,4 @@
-#include "sidecar/capture/earlier_copy.hpp"
+#include "sidecar/capture/parent_copy.hpp"
 
 #include <linux/magic.h>
 #include <sys/vfs.h>
@@ -144,7 +144,7 @@ bool LocalFileSystems::has(const NodeFileStatus& status, const std::string& path
                std::ranges::find(known_file_systems, type) != known_file_systems.end();
 }
 
-std::shared_ptr<FileCopy> earlier_copy(const FileEntry& earlier, const FileNow& now) {
+std::shared_ptr<FileCopy> parent_copy(const FileEntry& earlier, const FileNow& now) {
     auto copy = std::make_shared<FileCopy>();
     copy->earlier = true;
     copy->up_to_date = false;

@@ -5,7 +5,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace own_repository_cases {
+namespace repository_pin_cases {
 
 using namespace harness;
 using namespace integration;
@@ -51,4 +51,4 @@ TEST_CASE("a repository whose disk is not mounted is missed, whoever asks for th
     CHECK(check_listed_is_whole(repository) == 2);
 }
 
-}  // namespace own_repository_cases
+}  // namespace repository_pin_cases

@@ -13,7 +13,7 @@ namespace hot_backup {
 
 // Has the node back itself up into `repository`, a directory of its machine, and waits for the end.
 // Error as of back_up(). Interrupted, the backup is cancelled.
-BackupResult order_backup(const erlang::NodeOptions& node, const Arguments& arguments,
-                          const std::string& repository, const ProgressListener& listener);
+BackupResult delegate_backup(const erlang::NodeOptions& node, const Arguments& arguments,
+                             const std::string& repository, const ProgressListener& listener);
 
 }  // namespace hot_backup

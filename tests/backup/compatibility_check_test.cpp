@@ -1,5 +1,5 @@
 // Releases of RabbitMQ that this program was never tried with.
-#include "sidecar/broker/self_check.hpp"
+#include "sidecar/broker/compatibility_check.hpp"
 
 #include "sidecar/backup/backup.hpp"
 #include "tests/backup/plugin_double.hpp"
@@ -8,7 +8,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace self_check_cases {
+namespace compatibility_check_cases {
 
 using namespace hot_backup;
 using namespace engine_test;
@@ -129,4 +129,4 @@ TEST_CASE("a RAM node is like the others without a log of Mnesia's") {
     CHECK(attempt.backups == 1);
 }
 
-}  // namespace self_check_cases
+}  // namespace compatibility_check_cases

@@ -16,11 +16,11 @@ namespace hot_backup {
 // Whether the release is tested, or has tested ones before and after it.
 bool is_among_tried(const std::string& rabbitmq_version);
 
-class SelfCheck {
+class CompatibilityCheck {
 public:
     // Of a release that the tests run on (docs/versions.md) nothing is checked. Error failed: the
     // data directory lacks what a node has there.
-    explicit SelfCheck(const NodeDescription& node);
+    explicit CompatibilityCheck(const NodeDescription& node);
 
     // Error failed: a record of the stream of metadata has a shape that is not known. `payload` is
     // a list of items (docs/format.md).

@@ -1,10 +1,10 @@
-#include "sidecar/repository/write/earlier_backup.hpp"
+#include "sidecar/repository/write/parent_files.hpp"
 
 #include <algorithm>
 
 namespace hot_backup {
 
-EarlierBackup::EarlierBackup(ManifestReader manifest)
+ParentFiles::ParentFiles(ManifestReader manifest)
     : id_(manifest.backup_id()), lists_(manifest.lists()) {
     // With room for those that are gone.
     listed_.reserve(manifest.summary().files * 5 / 4);
@@ -28,7 +28,7 @@ std::optional<std::string> newest_of_node(const Repository& repository,
     return std::nullopt;
 }
 
-void EarlierBackup::leave(const std::function<bool(const FileEntry&, const Extent&)>& is_left) {
+void ParentFiles::leave(const std::function<bool(const FileEntry&, const Extent&)>& is_left) {
     for (ListedFile& listed : listed_) {
         for (Extent& extent : listed.entry.extents) {
             if (is_left(listed.entry, extent)) {
@@ -38,7 +38,7 @@ void EarlierBackup::leave(const std::function<bool(const FileEntry&, const Exten
     }
 }
 
-const FileEntry* EarlierBackup::find(std::string_view path) const {
+const FileEntry* ParentFiles::find(std::string_view path) const {
     const auto found = std::ranges::lower_bound(listed_, path, {}, [](const ListedFile& file) {
         return std::string_view(file.entry.path);
     });

@@ -2,7 +2,7 @@
 // one's short lists as keeps the number of lists small.
 #pragma once
 
-#include "sidecar/repository/write/earlier_backup.hpp"
+#include "sidecar/repository/write/parent_files.hpp"
 
 #include <functional>
 #include <set>
@@ -27,7 +27,7 @@ struct NextList {
 };
 // `earlier`: null when there is none. A first list of another day is written anew, so that damage
 // to one harms the backups of a day at the most.
-NextList write_next_list(const FileSet& files, const EarlierBackup* earlier,
+NextList write_next_list(const FileSet& files, const ParentFiles* earlier,
                          std::string_view backup_id,
                          const std::function<void(std::string_view lines)>& write);
 

@@ -1,4 +1,4 @@
-#include "sidecar/repository/write/next_lists.hpp"
+#include "sidecar/repository/write/file_list_writer.hpp"
 
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/format/identifier.hpp"
@@ -56,7 +56,7 @@ std::size_t lists_to_keep(const std::vector<FileList>& lists, std::uint64_t chan
 
 }  // namespace
 
-NextList write_next_list(const FileSet& files, const EarlierBackup* earlier,
+NextList write_next_list(const FileSet& files, const ParentFiles* earlier,
                          std::string_view backup_id,
                          const std::function<void(std::string_view lines)>& write) {
     static const std::vector<ListedFile> none;

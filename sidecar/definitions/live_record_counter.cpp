@@ -1,4 +1,4 @@
-#include "sidecar/definitions/standing_counter.hpp"
+#include "sidecar/definitions/live_record_counter.hpp"
 
 #include "sidecar/base/error.hpp"
 
@@ -30,7 +30,7 @@ std::uint64_t count_lasting(const Item& item) {
 
 }  // namespace
 
-void StandingCounter::add(const Item& item) {
+void LiveRecordCounter::add(const Item& item) {
     if (item.kind != Item::Kind::record && item.kind != Item::Kind::deletion) {
         return;
     }
@@ -58,13 +58,13 @@ void StandingCounter::add(const Item& item) {
     sorted_ = false;
 }
 
-void StandingCounter::begin_table(std::string_view table) {
+void LiveRecordCounter::begin_table(std::string_view table) {
     table_ = table;
     keys_.clear();
     corrected_.clear();
 }
 
-std::uint64_t StandingCounter::take_back(const Item& item) {
+std::uint64_t LiveRecordCounter::take_back(const Item& item) {
     const auto [corrected, first_time] = corrected_.try_emplace(std::string(item.identity), 0);
     if (!first_time) {
         return std::exchange(corrected->second, 0);

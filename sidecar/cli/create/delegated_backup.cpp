@@ -1,4 +1,4 @@
-#include "sidecar/cli/create/ordered_backup.hpp"
+#include "sidecar/cli/create/delegated_backup.hpp"
 
 #include "erlang_port/plugin_error.hpp"
 #include "sidecar/base/interrupt.hpp"
@@ -102,8 +102,8 @@ void cancel(erlang::NodeOptions node, const erlang::Term& job) noexcept {
 
 }  // namespace
 
-BackupResult order_backup(const erlang::NodeOptions& node, const Arguments& arguments,
-                          const std::string& repository, const ProgressListener& listener) {
+BackupResult delegate_backup(const erlang::NodeOptions& node, const Arguments& arguments,
+                             const std::string& repository, const ProgressListener& listener) {
     erlang::NodeConnection connection(node);
     const auto job = ask(connection, "start_backup", wishes(arguments, repository), start_timeout);
     try {

@@ -1,4 +1,4 @@
-#include "sidecar/backup/foundation.hpp"
+#include "sidecar/backup/parent_backup.hpp"
 
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/repository_sweep.hpp"
@@ -20,7 +20,7 @@ constexpr hours youngest_pack{1};
 constexpr std::uint64_t least_use = 10;  // one in so many bytes
 
 // How much of each pack the backup needs.
-std::unordered_map<std::string, std::uint64_t> uses_of(const EarlierBackup& backup) {
+std::unordered_map<std::string, std::uint64_t> uses_of(const ParentFiles& backup) {
     std::unordered_map<std::string, std::uint64_t> uses;
     for (const ListedFile& file : backup.listed()) {
         for (const Extent& extent : file.entry.extents) {
@@ -32,7 +32,7 @@ std::unordered_map<std::string, std::uint64_t> uses_of(const EarlierBackup& back
 
 // The packs that are not worth to be kept for what the backup needs of them.
 std::unordered_map<std::string, bool> find_left_packs(const Repository& repository,
-                                                      const EarlierBackup& backup,
+                                                      const ParentFiles& backup,
                                                       Timestamp started) {
     std::unordered_map<std::string, bool> left;
     for (const auto& [pack, used] : uses_of(backup)) {
@@ -45,12 +45,12 @@ std::unordered_map<std::string, bool> find_left_packs(const Repository& reposito
 }
 
 // Null when it cannot be read.
-std::shared_ptr<const EarlierBackup> read_what_is_of_use(const Repository& repository,
-                                                         ManifestReader manifest, Timestamp started,
-                                                         Turns turns) {
-    std::shared_ptr<EarlierBackup> backup;
+std::shared_ptr<const ParentFiles> read_what_is_of_use(const Repository& repository,
+                                                       ManifestReader manifest, Timestamp started,
+                                                       ScrubSchedule scrub) {
+    std::shared_ptr<ParentFiles> backup;
     try {
-        backup = std::make_shared<EarlierBackup>(std::move(manifest));
+        backup = std::make_shared<ParentFiles>(std::move(manifest));
     } catch (const Error&) {
         return nullptr;
     }
@@ -60,14 +60,14 @@ std::shared_ptr<const EarlierBackup> read_what_is_of_use(const Repository& repos
         return found != left.end() &&
                (found->second ||
                 (started - time_of_backup(backup_of_pack(found->first)) > oldest_extent &&
-                 turns.includes(file.path)));
+                 scrub.includes(file.path)));
     });
     return backup;
 }
 
 }  // namespace
 
-bool Turns::includes(std::string_view path) const {
+bool ScrubSchedule::includes(std::string_view path) const {
     const auto digest = checksum(path).bytes;
     std::uint64_t number = 0;
     for (std::size_t index = 0; index < sizeof number; ++index) {
@@ -80,9 +80,9 @@ bool Turns::includes(std::string_view path) const {
     return passed >= whole || (since > std::chrono::microseconds{0} && since <= passed);
 }
 
-Foundation::Foundation(const Repository& repository, const Swept& swept, std::string_view node,
-                       Timestamp started, bool full)
-    : turns_(started, started) {
+ParentBackup::ParentBackup(const Repository& repository, const Swept& swept, std::string_view node,
+                           Timestamp started, bool full)
+    : scrub_(started, started) {
     const auto newest = newest_of_node(repository, swept.manifests, node);
     if (!newest) {
         return;
@@ -91,13 +91,13 @@ Foundation::Foundation(const Repository& repository, const Swept& swept, std::st
     if (damaged_ || full) {
         return;
     }
-    turns_ = Turns(time_of_backup(*newest), started);
+    scrub_ = ScrubSchedule(time_of_backup(*newest), started);
     try {
         // Shared: where no thread can be had, std::async takes its arguments a second time.
         const auto manifest = std::make_shared<ManifestReader>(repository.read_manifest(*newest));
         identity_ = {*newest, manifest->digest().hex()};
-        const auto read = [&repository, manifest, started, turns = turns_] {
-            return read_what_is_of_use(repository, std::move(*manifest), started, turns);
+        const auto read = [&repository, manifest, started, scrub = scrub_] {
+            return read_what_is_of_use(repository, std::move(*manifest), started, scrub);
         };
         backup_ = std::async(read);
     } catch (const Error&) {
@@ -105,11 +105,11 @@ Foundation::Foundation(const Repository& repository, const Swept& swept, std::st
     }
 }
 
-std::shared_ptr<const EarlierBackup> Foundation::backup() const {
+std::shared_ptr<const ParentFiles> ParentBackup::backup() const {
     return backup_.valid() ? backup_.get() : nullptr;
 }
 
-EarlierFiles Foundation::files(const std::vector<KnownBackup>& known) const {
+EarlierFiles ParentBackup::files(const std::vector<KnownBackup>& known) const {
     if (!backup_.valid()) {
         return {};
     }
@@ -117,7 +117,7 @@ EarlierFiles Foundation::files(const std::vector<KnownBackup>& known) const {
                 return backup.get() ? backup.get()->find(path) : nullptr;
             },
             std::ranges::find(known, identity_) != known.end(),
-            [turns = turns_](std::string_view path) { return turns.includes(path); },
+            [scrub = scrub_](std::string_view path) { return scrub.includes(path); },
             [backup = backup_] {
                 return backup.wait_for(std::chrono::milliseconds(10)) !=
                        std::future_status::timeout;

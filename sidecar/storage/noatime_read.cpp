@@ -1,4 +1,4 @@
-#include "sidecar/storage/untouched.hpp"
+#include "sidecar/storage/noatime_read.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -26,7 +26,7 @@ int open_at(const Path& path, int flags) {
 
 std::vector<std::string> names_in(const Path& directory, Unreadable unreadable) {
     try {
-        return names_untouched(directory);
+        return list_noatime(directory);
     } catch (const Error&) {
         if (unreadable == Unreadable::error) {
             throw;
@@ -56,7 +56,7 @@ void walk(const Path& top, const std::string& below,
 
 }  // namespace
 
-Descriptor open_untouched(const Path& path) {
+Descriptor open_noatime(const Path& path) {
     Descriptor file(open_at(path, O_NOATIME));
     if (!file && errno == EPERM) {
         file = Descriptor(open_at(path, 0));
@@ -67,8 +67,8 @@ Descriptor open_untouched(const Path& path) {
     return file;
 }
 
-std::string read_untouched(const Path& path) {
-    const Descriptor file = open_untouched(path);
+std::string read_noatime(const Path& path) {
+    const Descriptor file = open_noatime(path);
     std::string content;
     std::string block(std::size_t{64} << 10, '\0');
     for (;;) {
@@ -83,8 +83,8 @@ std::string read_untouched(const Path& path) {
     }
 }
 
-std::vector<std::string> names_untouched(const Path& directory) {
-    const Descriptor opened = open_untouched(directory);
+std::vector<std::string> list_noatime(const Path& directory) {
+    const Descriptor opened = open_noatime(directory);
     const int number = ::dup(opened.number());
     const std::unique_ptr<DIR, int (*)(DIR*)> entries(::fdopendir(number), ::closedir);
     if (!entries) {
@@ -103,7 +103,7 @@ std::vector<std::string> names_untouched(const Path& directory) {
     return names;
 }
 
-void walk_untouched(
+void walk_noatime(
     const Path& directory,
     const std::function<void(const std::string& path, const struct stat& status)>& visit,
     Unreadable unreadable) {

@@ -29,7 +29,7 @@ struct FileNow {
     bool trusted = false;  // states mean something: the backup, the file system, the kind of file
 };
 // The copy that a file begins with; `up_to_date` if the file is not to be read.
-std::shared_ptr<FileCopy> earlier_copy(const FileEntry& earlier, const FileNow& now);
+std::shared_ptr<FileCopy> parent_copy(const FileEntry& earlier, const FileNow& now);
 
 // By what the file is to be known again. Without its times where it was written to so shortly
 // before it was read that the next write may have left them as they were: `settled`.

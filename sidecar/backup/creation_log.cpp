@@ -1,4 +1,4 @@
-#include "sidecar/backup/making_log.hpp"
+#include "sidecar/backup/creation_log.hpp"
 
 #include "sidecar/base/version.hpp"
 
@@ -14,8 +14,8 @@ std::string decimal(double number, const char* unit) {
     return text.data();
 }
 
-std::string seconds_text(MakingLog::Clock::time_point since) {
-    return decimal(std::chrono::duration<double>(MakingLog::Clock::now() - since).count(), "s");
+std::string seconds_text(CreationLog::Clock::time_point since) {
+    return decimal(std::chrono::duration<double>(CreationLog::Clock::now() - since).count(), "s");
 }
 
 std::string milliseconds_text(std::uint64_t microseconds) {
@@ -29,8 +29,8 @@ std::string bytes_text(std::uint64_t bytes) {
 
 }  // namespace
 
-void MakingLog::begun(const NodeIdentity& node, std::chrono::milliseconds max_pause,
-                      std::uint64_t rate_limit) {
+void CreationLog::begun(const NodeIdentity& node, std::chrono::milliseconds max_pause,
+                        std::uint64_t rate_limit) {
     log_.add("begin", "program " + std::string(program_version) + " backs up " + node.node +
                           ", RabbitMQ " + node.rabbitmq_version + ", Erlang " +
                           node.erlang_version + "; pause of at most " +
@@ -38,12 +38,12 @@ void MakingLog::begun(const NodeIdentity& node, std::chrono::milliseconds max_pa
                           (rate_limit > 0 ? bytes_text(rate_limit) + "/s" : "no rate limit"));
 }
 
-void MakingLog::waited(Clock::time_point since) {
+void CreationLog::waited(Clock::time_point since) {
     has_waited_ = true;
     log_.add("wait", "the repository was free after " + seconds_text(since));
 }
 
-void MakingLog::passed(std::uint64_t number, const Pass& pass, Clock::time_point since) {
+void CreationLog::passed(std::uint64_t number, const Pass& pass, Clock::time_point since) {
     const auto& left = pass.remainder;
     log_.add("pass", "pass " + std::to_string(number) + ": " + std::to_string(pass.files) +
                          " files, " + bytes_text(pass.bytes) + " in " + seconds_text(since) +
@@ -52,18 +52,18 @@ void MakingLog::passed(std::uint64_t number, const Pass& pass, Clock::time_point
                          bytes_text(left.tail_bytes) + " after it");
 }
 
-void MakingLog::counted(const MessageTotals& totals) {
+void CreationLog::counted(const MessageTotals& totals) {
     log_.add("count", "the node counted " + std::to_string(totals.ready) + " messages ready and " +
                           std::to_string(totals.unacknowledged) + " unacknowledged in " +
                           std::to_string(totals.queues) + " queues");
 }
 
-void MakingLog::checkpoint(const Checkpoint& checkpoint) {
+void CreationLog::checkpoint(const Checkpoint& checkpoint) {
     log_.add("checkpoint", "of " + checkpoint.store + ", activated in " +
                                milliseconds_text(checkpoint.activation_us));
 }
 
-void MakingLog::stopped(const CutSummary& cut) {
+void CreationLog::stopped(const CutSummary& cut) {
     log_.add("stop", "the node stood still for " + milliseconds_text(cut.pause_us) + " (" +
                          milliseconds_text(cut.acquisition_us) + " to stop everything, " +
                          milliseconds_text(cut.hold_us) + " held), attempt " +
@@ -72,7 +72,7 @@ void MakingLog::stopped(const CutSummary& cut) {
                          bytes_text(cut.tail_bytes) + " right after it");
 }
 
-void MakingLog::metadata(const MetadataSummary& metadata, std::uint64_t bytes) {
+void CreationLog::metadata(const MetadataSummary& metadata, std::uint64_t bytes) {
     log_.add("metadata", std::to_string(metadata.items) + " items, " + bytes_text(bytes));
 }
 

@@ -14,15 +14,15 @@
 namespace hot_backup {
 
 // For reading; a symbolic link is not followed. Error failed, with what to do.
-Descriptor open_untouched(const Path& path);
-std::string read_untouched(const Path& path);
+Descriptor open_noatime(const Path& path);
+std::string read_noatime(const Path& path);
 // The names in a directory, in byte order.
-std::vector<std::string> names_untouched(const Path& directory);
+std::vector<std::string> list_noatime(const Path& directory);
 
 // Visits all that is below `directory`, what holds others before them, by its path within. What
 // cannot be read is an error, or passed over.
 enum class Unreadable { error, passed_over };
-void walk_untouched(
+void walk_noatime(
     const Path& directory,
     const std::function<void(const std::string& path, const struct stat& status)>& visit,
     Unreadable unreadable = Unreadable::error);

@@ -16,11 +16,11 @@ namespace hot_backup {
 
 // Opens it, or makes one where the node does not know of any. Error not_found: the one that it
 // knows is gone, and the request does not want another one.
-Repository open_own_repository(FileSystem& file_system, const BackupRequest& request,
-                               const NodeDescription& node);
+Repository open_pinned_repository(FileSystem& file_system, const BackupRequest& request,
+                                  const NodeDescription& node);
 
 // Has the node remember it, now that a backup is in it. A node that cannot is a warning.
-void remember_repository(Broker& broker, const Repository& repository, const NodeDescription& node,
-                         std::vector<std::string>& warnings);
+void pin_repository(Broker& broker, const Repository& repository, const NodeDescription& node,
+                    std::vector<std::string>& warnings);
 
 }  // namespace hot_backup
