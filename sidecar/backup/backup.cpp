@@ -12,7 +12,7 @@
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/healing.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
 
 #include <chrono>
@@ -323,17 +323,17 @@ Summary write_and_publish(const Work& work) {
 }
 
 // What was found damaged in an earlier backup gets its bytes back. The new one is good without.
-void heal_earlier(Broker& broker, const Repository& repository, const Lock& lock,
-                  const DamagedBackup& damaged, BackupResult& result) {
+void repair_parent(Broker& broker, const Repository& repository, const Lock& lock,
+                   const DamagedBackup& damaged, BackupResult& result) {
     try {
-        const auto healing =
-            heal(repository, lock, damaged, result.id, [&] { broker.keep_alive(); });
-        if (healing.healed > 0) {
-            result.warnings.push_back("damage in backup " + damaged.checked +
-                                      " was healed (extents: " + std::to_string(healing.healed) +
-                                      ", left: " + std::to_string(healing.left) +
-                                      "): check it with `rabbitmq-hot-backup verify " +
-                                      damaged.checked + "`");
+        const auto repaired =
+            repair(repository, lock, damaged, result.id, [&] { broker.keep_alive(); });
+        if (repaired.repaired_extents > 0) {
+            result.warnings.push_back(
+                "damage in backup " + damaged.checked +
+                " was healed (extents: " + std::to_string(repaired.repaired_extents) +
+                ", left: " + std::to_string(repaired.left) +
+                "): check it with `rabbitmq-hot-backup verify " + damaged.checked + "`");
         }
     } catch (const std::exception& error) {
         result.warnings.push_back("what is damaged in backup " + damaged.checked +
@@ -395,7 +395,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         }
         const auto started = now();
         BackupWriter writer(repository, *lock, started, options);
-        const ParentBackup parent_backup(repository, writer.swept(), plan.node.identity.node,
+        const ParentBackup parent_backup(repository, writer.collected(), plan.node.identity.node,
                                          started, request.full);
 
         BackupResult result;
@@ -417,7 +417,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         broker.on_interrupt({});
         pin_repository(broker, repository, plan.node, result.warnings);
         if (parent_backup.damaged()) {
-            heal_earlier(broker, repository, *lock, *parent_backup.damaged(), result);
+            repair_parent(broker, repository, *lock, *parent_backup.damaged(), result);
         }
         try {
             broker.end_job(job.number, {result.id, writer.published().digest.hex(),

@@ -1,7 +1,7 @@
 #include "sidecar/backup/parent_backup.hpp"
 
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/garbage_collection.hpp"
 
 #include <algorithm>
 #include <unordered_map>
@@ -80,14 +80,14 @@ bool ScrubSchedule::includes(std::string_view path) const {
     return passed >= whole || (since > std::chrono::microseconds{0} && since <= passed);
 }
 
-ParentBackup::ParentBackup(const Repository& repository, const Swept& swept, std::string_view node,
-                           Timestamp started, bool full)
+ParentBackup::ParentBackup(const Repository& repository, const GcResult& collected,
+                           std::string_view node, Timestamp started, bool full)
     : scrub_(started, started) {
-    const auto newest = newest_of_node(repository, swept.manifests, node);
+    const auto newest = newest_of_node(repository, collected.manifests, node);
     if (!newest) {
         return;
     }
-    damaged_ = find_damaged(repository, swept.once_damaged, *newest, node);
+    damaged_ = find_damaged(repository, collected.once_damaged, *newest, node);
     if (damaged_ || full) {
         return;
     }

@@ -4,8 +4,8 @@
 
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/capture/live_copy.hpp"
-#include "sidecar/repository/maintenance/healing.hpp"
-#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/garbage_collection.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/write/parent_files.hpp"
 
 #include <future>
@@ -36,7 +36,7 @@ public:
     // left out: stored anew they do not keep a pack from being removed, and nothing is so old that
     // nobody remembers how it was written. A backup that may share damage is no foundation, and a
     // `full` backup has none.
-    ParentBackup(const Repository& repository, const Swept& swept, std::string_view node,
+    ParentBackup(const Repository& repository, const GcResult& collected, std::string_view node,
                  Timestamp started, bool full = false);
 
     // Null: there is none. Waits for the thread that reads its list of files.

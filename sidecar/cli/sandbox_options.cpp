@@ -20,7 +20,7 @@ SandboxOptions sandbox_options(const SandboxArguments& arguments,
     return options;
 }
 
-BootCallbacks boot_callbacks(const WholeBackup& backup, Output& output) {
+BootCallbacks boot_callbacks(const BackupSet& backup, Output& output) {
     BootCallbacks callbacks;
     callbacks.progress = [&](const std::string& node, std::uint64_t done, std::uint64_t total) {
         output.progress(

@@ -19,6 +19,6 @@ SandboxOptions sandbox_options(const SandboxArguments& arguments,
 
 // Shows how far the restore and the boot are; the interrupt is left to the caller. All outlive the
 // result.
-BootCallbacks boot_callbacks(const WholeBackup& backup, Output& output);
+BootCallbacks boot_callbacks(const BackupSet& backup, Output& output);
 
 }  // namespace hot_backup

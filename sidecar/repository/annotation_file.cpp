@@ -84,8 +84,8 @@ void write_annotation(const Repository& repository, const AnnotationsLock& /*hel
 
 std::vector<Fields> read_annotation(const Repository& repository, std::string_view backup_id,
                                     std::string_view annotation) {
-    SealedTextReader text(repository.file_system(),
-                          annotation_path(repository, backup_id, annotation));
+    ChecksummedTextReader text(repository.file_system(),
+                               annotation_path(repository, backup_id, annotation));
     try {
         const Fields header =
             parse_object(read_format_line(text, annotation_format, annotation_version));

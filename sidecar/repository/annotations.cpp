@@ -221,7 +221,7 @@ std::vector<std::string> AnnotationIndex::once_damaged() const {
     return ids;
 }
 
-void AnnotationIndex::sweep(const std::vector<std::string_view>& backup_ids) const {
+void AnnotationIndex::collect_garbage(const std::vector<std::string_view>& backup_ids) const {
     std::vector<std::string> stray;
     std::ranges::copy_if(names_, std::back_inserter(stray), [&](const std::string& name) {
         const auto id = backup_of_annotation(name);

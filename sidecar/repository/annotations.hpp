@@ -79,7 +79,7 @@ public:
     // Removes marks of backups other than `backup_ids`, which are in order, and those that were
     // never finished. Leaves it to the next sweep when a mark is being written just now. Needs the
     // Lock.
-    void sweep(const std::vector<std::string_view>& backup_ids) const;
+    void collect_garbage(const std::vector<std::string_view>& backup_ids) const;
 
 private:
     const Repository& repository_;

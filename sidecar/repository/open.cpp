@@ -48,8 +48,8 @@ FileSystem& storage_of(const Path& place) {
     if (!file_system) {
         auto there = s3_place_from_environment(root.string());
         there.while_waiting = wait_on;
-        file_system = std::make_unique<ObjectFileSystem>(open_s3_store(there), root, ClaimTimes{},
-                                                         there.lock);
+        file_system = std::make_unique<ObjectFileSystem>(open_s3_store(there), root,
+                                                         StoreLockTimes{}, there.lock);
     }
     return *file_system;
 }

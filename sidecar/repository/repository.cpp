@@ -67,7 +67,7 @@ struct Description {
 };
 
 Description read_description(FileSystem& file_system, const Path& directory) {
-    SealedTextReader reader(file_system, description_path(directory));
+    ChecksummedTextReader reader(file_system, description_path(directory));
     try {
         const Fields fields =
             parse_object(read_format_line(reader, format, encrypted_repository_version));

@@ -18,7 +18,7 @@ NodeFiles read_files(const BackedUpNode& node, const RestoredNode& restored) {
 
 // What the nodes had counted. One of them counts each queue; of a stream several know offsets,
 // which nobody needs.
-void read_counts(const WholeBackup& backup, Snapshot& snapshot, ExpectedQueues& expected) {
+void read_counts(const BackupSet& backup, Snapshot& snapshot, ExpectedQueues& expected) {
     std::vector<QueueStatistics> statistics;
     for (const auto& node : backup.nodes) {
         read_statistics(*node.repository, node.backup, [&](QueueStatistics queue) {
@@ -34,7 +34,7 @@ void read_counts(const WholeBackup& backup, Snapshot& snapshot, ExpectedQueues& 
 
 }  // namespace
 
-DrillReport hold_drill(const WholeBackup& backup, const SandboxOptions& options,
+DrillReport hold_drill(const BackupSet& backup, const SandboxOptions& options,
                        const BootCallbacks& callbacks, const ReportDifference& report) {
     using Clock = std::chrono::steady_clock;
     ExpectedQueues expected;

@@ -40,7 +40,7 @@ struct DrillReport {
 
 // Differences are reported as they are found, and the drill goes on. Error: it could not be held;
 // damaged: the bytes are not what was written.
-DrillReport hold_drill(const WholeBackup& backup, const SandboxOptions& options,
+DrillReport hold_drill(const BackupSet& backup, const SandboxOptions& options,
                        const BootCallbacks& callbacks, const ReportDifference& report);
 
 }  // namespace hot_backup

@@ -32,7 +32,7 @@ void throw_unless_nameable(const std::string& node) {
     }
 }
 
-std::uint64_t needed_space(const WholeBackup& backup) {
+std::uint64_t needed_space(const BackupSet& backup) {
     std::uint64_t bytes = 0;
     for (const auto& node : backup.nodes) {
         bytes += node.summary.bytes + node.summary.bytes / 20 + leeway;
@@ -280,7 +280,7 @@ void keep_log_of(const std::function<void()>& use, const ScratchDirectory& scrat
     }
 }
 
-BootedBackup::BootedBackup(const WholeBackup& backup, const SandboxOptions& options,
+BootedBackup::BootedBackup(const BackupSet& backup, const SandboxOptions& options,
                            const BootCallbacks& callbacks)
     : scratch_(options.scratch_parent, needed_space(backup)) {
     for (const auto& node : backup.nodes) {
@@ -297,7 +297,7 @@ BootedBackup::BootedBackup(const WholeBackup& backup, const SandboxOptions& opti
     boot_time_ = Clock::now() - boot_begin;
 }
 
-void BootedBackup::restore(const WholeBackup& backup, const std::optional<Renaming>& renaming,
+void BootedBackup::restore(const BackupSet& backup, const std::optional<Renaming>& renaming,
                            const BootCallbacks& callbacks) {
     for (std::size_t number = 0; number < backup.nodes.size(); ++number) {
         const auto& node = backup.nodes[number];
@@ -326,7 +326,7 @@ void BootedBackup::restore(const WholeBackup& backup, const std::optional<Renami
     }
 }
 
-void BootedBackup::boot(const WholeBackup& backup, const SandboxOptions& options,
+void BootedBackup::boot(const BackupSet& backup, const SandboxOptions& options,
                         const std::function<void()>& interrupt) {
     SandboxStart start{backup.instant, {}};
     // Of a node that was backed up alone nobody knows whether it has others.

@@ -11,7 +11,7 @@
 
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/base/claimed_port.hpp"
-#include "sidecar/repository/maintenance/whole_backup.hpp"
+#include "sidecar/repository/maintenance/backup_set.hpp"
 #include "sidecar/restore/restore.hpp"
 #include "sidecar/sandbox/sandbox_configuration.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
@@ -98,7 +98,7 @@ struct BootCallbacks {
 class BootedBackup {
 public:
     // Error as of restore_node() and Sandbox.
-    BootedBackup(const WholeBackup& backup, const SandboxOptions& options,
+    BootedBackup(const BackupSet& backup, const SandboxOptions& options,
                  const BootCallbacks& callbacks);
 
     // In the order of the backup's nodes, as those of the sandbox.
@@ -114,9 +114,9 @@ public:
     }
 
 private:
-    void restore(const WholeBackup& backup, const std::optional<Renaming>& renaming,
+    void restore(const BackupSet& backup, const std::optional<Renaming>& renaming,
                  const BootCallbacks& callbacks);
-    void boot(const WholeBackup& backup, const SandboxOptions& options,
+    void boot(const BackupSet& backup, const SandboxOptions& options,
               const std::function<void()>& interrupt);
 
     ScratchDirectory scratch_;

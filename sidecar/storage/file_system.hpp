@@ -126,7 +126,7 @@ public:
     virtual void rename(const Path& from, const Path& to) = 0;
     // Gives the space of these bytes back: they read as zeros from then on, and the file stays as
     // long as it is. False where the file system does not know how.
-    virtual bool give_back(const Path& path, const std::vector<ByteRange>& ranges) = 0;
+    virtual bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) = 0;
     // Does nothing when there is none.
     virtual void remove(const Path& path) = 0;
     // Does nothing unless we are root: gives a file or directory that we made the owner of the

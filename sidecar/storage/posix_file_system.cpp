@@ -288,7 +288,7 @@ public:
         }
     }
 
-    bool give_back(const Path& path, const std::vector<ByteRange>& ranges) override {
+    bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override {
         const Descriptor descriptor(open_descriptor(path, O_WRONLY | O_NOFOLLOW, "open"));
         for (const ByteRange& range : ranges) {
             const int result = retry([&] {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
-#include "sidecar/transfer/definition_difference.hpp"
 #include "sidecar/transfer/definition_set.hpp"
+#include "sidecar/transfer/missing_definitions.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -20,10 +20,10 @@
 
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/storage/file_system.hpp"
-#include "sidecar/transfer/definition_difference.hpp"
 #include "sidecar/transfer/journal.hpp"
 #include "sidecar/transfer/live_definitions.hpp"
 #include "sidecar/transfer/message_choice.hpp"
+#include "sidecar/transfer/missing_definitions.hpp"
 #include "sidecar/transfer/queue_notice.hpp"
 #include "sidecar/transfer/selection.hpp"
 

@@ -1,7 +1,7 @@
 // The story of a backup with a fault at every place where one can strike: of the file system, of
 // the plugin, of the operator.
 #include "sidecar/backup/backup.hpp"
-#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/garbage_collection.hpp"
 
 #include "sidecar/backup/parent_backup.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
@@ -241,7 +241,8 @@ TEST_CASE("what is hardly used, or very old, is stored anew") {
         return writer.publish(summary, started), writer.id();
     };
     const auto is_used = [&](Timestamp started, const std::string& path) {
-        const ParentBackup parent_backup(repository, sweep(repository, lock), "rabbit@a", started);
+        const ParentBackup parent_backup(repository, collect_garbage(repository, lock), "rabbit@a",
+                                         started);
         return parent_backup.backup()->find(path)->extents.at(0).digest != Digest{};
     };
     const Timestamp begin = now();
@@ -249,7 +250,8 @@ TEST_CASE("what is hardly used, or very old, is stored anew") {
     make(begin, "data/little", 20'000, {});
     CHECK(is_used(begin + std::chrono::minutes(59), "data/little"));
     CHECK_FALSE(is_used(begin + 2 * hour, "data/little"));
-    CHECK_FALSE(ParentBackup(repository, sweep(repository, lock), "rabbit@b", begin).backup());
+    CHECK_FALSE(
+        ParentBackup(repository, collect_garbage(repository, lock), "rabbit@b", begin).backup());
 
     const auto old = make(begin + hour, "data/much", 5'000, {});
     CHECK(is_used(begin + 100 * hour, "data/much"));
@@ -261,7 +263,8 @@ TEST_CASE("what is hardly used, or very old, is stored anew") {
 
     record_check(repository, repository.list().back(), CheckKind::verified,
                  {.when = begin, .findings = 1, .program = "0", .rabbitmq_version = ""}, {});
-    CHECK_FALSE(ParentBackup(repository, sweep(repository, lock), "rabbit@a", begin).backup());
+    CHECK_FALSE(
+        ParentBackup(repository, collect_garbage(repository, lock), "rabbit@a", begin).backup());
 }
 
 TEST_CASE("what was found damaged is not built upon, and gets its bytes back from the node") {

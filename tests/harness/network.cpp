@@ -365,7 +365,7 @@ void Network::isolate(std::size_t host) {
     }
 }
 
-void Network::heal() {
+void Network::repair() {
     for (auto& hosts : switch_->blocked) {
         hosts = 0;
     }

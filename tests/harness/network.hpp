@@ -79,7 +79,7 @@ public:
     // Keeps a host and all others apart, both ways.
     void isolate(std::size_t host);
     // Nobody is kept apart any more.
-    void heal();
+    void repair();
     // How many frames have not arrived because of that, since the network began.
     std::uint64_t kept_back() const;
 

@@ -74,7 +74,7 @@ TEST_CASE("hosts of a network are kept apart") {
     CHECK_FALSE(is_reached(network, 2, 1));
     CHECK_FALSE(is_reached(network, 1, 2));
     CHECK(is_reached(network, 1, 0));
-    network.heal();
+    network.repair();
     for (std::size_t from = 0; from < network.size(); ++from) {
         for (std::size_t to = 0; to < network.size(); ++to) {
             CHECK(is_reached(network, from, to));

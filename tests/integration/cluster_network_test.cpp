@@ -75,7 +75,7 @@ TEST_CASE("a partition that is over soon costs no backup") {
         // Nodes say each second that they are there, and TCP repeats what does not arrive.
         wait_for("some that does not arrive", 10s,
                  [&] { return network.kept_back() >= before + 8; });
-        network.heal();
+        network.repair();
         CHECK(backup.finish());
         shared().wait_until_idle(all_nodes());
         backup.check_pauses(all_nodes());
@@ -95,7 +95,7 @@ TEST_CASE("a partition that lasts costs the backup, and nothing else") {
         // Each node by itself: the network is still cut.
         shared().wait_until_idle(all_nodes());
         backup.check_pauses(all_nodes());
-        network.heal();
+        network.repair();
         shared().restart_application(backup.victim());
         shared().check_next_backup();
     }
@@ -117,7 +117,7 @@ TEST_CASE("a partition in one direction costs the backup, and nothing else") {
         CHECK_FALSE(backup.finish());
         shared().wait_until_idle(all_nodes());
         backup.check_pauses(all_nodes());
-        network.heal();
+        network.repair();
         shared().restart_application(backup.victim());
         shared().check_next_backup();
     }
@@ -144,7 +144,7 @@ TEST_CASE("participants that do not reach each other leave nothing") {
         backup.finish();
         shared().wait_until_idle(all_nodes());
         backup.check_pauses(all_nodes());
-        network.heal();
+        network.repair();
         shared().restart_application(backup.victim());
         shared().check_next_backup();
     }

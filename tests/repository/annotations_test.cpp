@@ -160,7 +160,7 @@ TEST_CASE("a protected backup is not deleted, in one clear error") {
     CHECK(error.code() == ErrorCode::kept);
     CHECK(error.what() == "backup " + std::string(id) + " is protected: audit");
     CHECK(has(error.hint(), "unprotect " + std::string(id)));
-    CHECK(Removal(repository, lock).withdraw({id}).empty());
+    CHECK(Removal(repository, lock).delete_manifests({id}).empty());
     CHECK(verify_backup(repository, id).whole());
 
     CHECK(unprotect(repository, id));

@@ -1,7 +1,7 @@
 // Digests, times, IDs and sealed text.
 #include "sidecar/base/checksum.hpp"
+#include "sidecar/repository/format/checksummed_text.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/format/sealed_text.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
 
@@ -111,7 +111,7 @@ TEST_CASE("a pack is named after its backup") {
 namespace {
 
 std::vector<std::string> read_lines(FileSystem& file_system, const Path& path) {
-    SealedTextReader reader(file_system, path);
+    ChecksummedTextReader reader(file_system, path);
     std::vector<std::string> lines;
     while (const auto line = reader.next_line()) {
         lines.emplace_back(*line);
@@ -129,7 +129,7 @@ TEST_CASE("sealed text gives back the lines, however long they are") {
     }
     {
         const auto file = disk.create("/text");
-        SealedTextWriter writer(*file);
+        ChecksummedTextWriter writer(*file);
         for (const std::string& line : lines) {
             writer.write_line(line);
         }
@@ -143,7 +143,7 @@ TEST_CASE("sealed text gives back the lines, however long they are") {
 TEST_CASE("sealed text without a line can be read") {
     MemoryFileSystem disk;
     const auto file = disk.create("/text");
-    SealedTextWriter(*file).seal();
+    ChecksummedTextWriter(*file).seal();
     CHECK(disk.content("/text") == "{\"xxh3_128\":\"99aa06d3014798d86001c324468d497f\"}\n");
     CHECK(read_lines(disk, "/text").empty());
 }
@@ -151,17 +151,17 @@ TEST_CASE("sealed text without a line can be read") {
 TEST_CASE("a seal over half a line is not valid") {
     MemoryFileSystem disk;
     disk.put("/text", "{}{\"xxh3_128\":\"" + checksum("{}").hex() + "\"}\n");
-    const Error error = error_of([&] { SealedTextReader(disk, "/text"); });
+    const Error error = error_of([&] { ChecksummedTextReader(disk, "/text"); });
     CHECK(error.code() == ErrorCode::damaged);
 }
 
 TEST_CASE("a foreign file is told from a damaged one") {
     MemoryFileSystem disk;
     disk.put("/foreign", "{\"some\":\"configuration\"}\n");
-    CHECK(has(error_of([&] { SealedTextReader(disk, "/foreign"); }).what(),
+    CHECK(has(error_of([&] { ChecksummedTextReader(disk, "/foreign"); }).what(),
               "/foreign is damaged: it is not a file of RabbitMQ Hot Backup"));
     disk.put("/cut", "{\"format\":\"rabbitmq-hot-backup manifest\",\"versi");
-    CHECK(has(error_of([&] { SealedTextReader(disk, "/cut"); }).what(),
+    CHECK(has(error_of([&] { ChecksummedTextReader(disk, "/cut"); }).what(),
               "/cut is damaged: its last line is not a seal"));
 }
 

@@ -64,7 +64,7 @@ TEST_CASE("any backups of a chain may be deleted, in any order") {
                 for (auto backup = backups.begin(); backup != backups.end();) {
                     const bool goes = random() % 4 == 0;
                     if (goes) {
-                        REQUIRE(removal.withdraw({backup->first}).size() == 1);
+                        REQUIRE(removal.delete_manifests({backup->first}).size() == 1);
                     }
                     backup = goes ? backups.erase(backup) : std::next(backup);
                 }
@@ -98,7 +98,7 @@ TEST_CASE("what no backup needs any more is given back, also within packs") {
     {
         const Lock lock(disk, "/r", "prune");
         Removal removal(repository, lock);
-        removal.withdraw({ids.begin() + 1, ids.end() - 1});
+        removal.delete_manifests({ids.begin() + 1, ids.end() - 1});
         CHECK(removal.finish().bytes > 0);
     }
     PiecesByPack known;
@@ -281,7 +281,7 @@ TEST_CASE("what deletions will free is known before, and is not what others shar
     const auto foreseen = bytes_freed_without(repository, {going.begin(), going.end()});
     const Lock lock(disk, "/r", "prune");
     Removal removal(repository, lock);
-    CHECK(removal.withdraw(going) == going);
+    CHECK(removal.delete_manifests(going) == going);
     CHECK(removal.finish().bytes == foreseen);
     CHECK(foreseen > 0);
     CHECK(foreseen < added);
@@ -300,7 +300,7 @@ TEST_CASE("backups that are verified in a row read once what they share, and eac
         ids.push_back(node.back_up(repository, sample_time() + std::chrono::minutes(n), false));
     }
     const Extent shared = repository.find_file(ids[2], "data/new2").extents.at(0);
-    disk.give_back(repository.pack_path(shared.pack.text()), {{shared.offset, 4}});
+    disk.punch_holes(repository.pack_path(shared.pack.text()), {{shared.offset, 4}});
 
     WholeExtents just_read;
     for (std::size_t n = 0; n < ids.size(); ++n) {

@@ -31,9 +31,9 @@ struct Place {
     MemoryFileSystem disk;
     Repository repository = Repository::open_or_create(disk, "/r");
 
-    Swept sweep() {
+    GcResult collect_garbage() {
         const Lock lock(disk, "/r", "create");
-        return hot_backup::sweep(repository, lock);
+        return hot_backup::collect_garbage(repository, lock);
     }
     template <class Action>
     auto locked(Action&& action) {
@@ -94,7 +94,7 @@ TEST_CASE("a part without its cluster manifest is in doubt: neither listed nor s
     CHECK(repository.cluster_of(part.backup) == cid);
     CHECK(error_of([&] { repository.resolve("latest"); }).code() == ErrorCode::not_found);
     CHECK(error_of([&] { repository.resolve(cid); }).code() == ErrorCode::not_found);
-    CHECK(place.sweep().packs == 0);
+    CHECK(place.collect_garbage().packs == 0);
     // Also what the next writer sweeps, and whose ID is above it.
     CHECK(write_sample(repository) > part.backup);
     CHECK(verify_backup(repository, part.backup).whole());
@@ -238,7 +238,7 @@ TEST_CASE("a deletion removes the cluster manifest first, then the parts, and no
               "is not discarded"));
     protect(repository, cid, {sample_time(), ""});
     CHECK(read_annotations(repository, cid).protection);
-    CHECK(place.sweep().packs == 0);
+    CHECK(place.collect_garbage().packs == 0);
     CHECK(error_of([&] {
               place.locked([&](const Lock& l) { delete_backup(repository, l, cid); });
           }).code() == ErrorCode::kept);
@@ -297,14 +297,14 @@ TEST_CASE("IDs rise above cluster backups and parts, and a manifest's rest is sw
     Place place;
     const auto& repository = place.repository;
     const auto parts = write_cluster(repository);
-    CHECK(place.sweep().last_id == parts.back().backup);
+    CHECK(place.collect_garbage().last_id == parts.back().backup);
     for (const std::string& id : ids_of(parts)) {
         place.disk.remove(repository.manifest_path(id));
     }
-    CHECK(place.sweep().last_id == cid);
+    CHECK(place.collect_garbage().last_id == cid);
     CHECK(write_sample(repository) > cid);
     place.disk.put("/r/clusters/20301122T073241.512Z.cluster.tmp", "x");
-    place.sweep();
+    place.collect_garbage();
     CHECK(place.disk.list("/r/clusters").size() == 1);
 }
 

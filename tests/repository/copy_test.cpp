@@ -73,7 +73,7 @@ void remove_some(const Repository& repository, Contents& all, std::mt19937& rand
     for (auto backup = all.begin(); backup != all.end();) {
         const bool goes = random() % 4 == 0;
         if (goes) {
-            REQUIRE(removal.withdraw({backup->first}).size() == 1);
+            REQUIRE(removal.delete_manifests({backup->first}).size() == 1);
         }
         backup = goes ? all.erase(backup) : std::next(backup);
     }

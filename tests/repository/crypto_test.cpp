@@ -1,7 +1,7 @@
 // The primitives of encrypted repositories against the vectors that their authors have published,
 // the text of keys, and blocks.
+#include "sidecar/repository/encryption/encrypted_block.hpp"
 #include "sidecar/repository/encryption/key_text.hpp"
-#include "sidecar/repository/encryption/sealed_block.hpp"
 #include "tests/repository/sample.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,7 +1,7 @@
 // The encrypted file system against a plain one: whatever is done to a file, it has the same
 // content.
+#include "sidecar/repository/encryption/encrypted_block.hpp"
 #include "sidecar/repository/encryption/encrypted_file_system.hpp"
-#include "sidecar/repository/encryption/sealed_block.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
@@ -68,10 +68,10 @@ void write(std::string& model, std::uint64_t offset, std::string_view bytes) {
     model.replace(offset, bytes.size(), bytes);
 }
 
-void give_back(Disk& disk, std::string& model, std::mt19937& random) {
+void punch_holes(Disk& disk, std::string& model, std::mt19937& random) {
     const std::uint64_t offset = std::min<std::uint64_t>(some_size(random), model.size());
     const std::uint64_t size = std::min<std::uint64_t>(some_size(random), model.size() - offset);
-    REQUIRE(disk.encrypted.give_back(file_path, {{offset, size}}));
+    REQUIRE(disk.encrypted.punch_holes(file_path, {{offset, size}}));
     for (std::size_t begin = 0; begin < model.size(); begin += block_content) {
         const auto end = std::min<std::size_t>(model.size(), begin + block_content);
         if (offset <= begin && end <= offset + size) {
@@ -130,7 +130,7 @@ TEST_CASE("an encrypted file has the content that a plain one would have") {
             REQUIRE(
                 (disk.read(from, size) == (from < model.size() ? model.substr(from, size) : "")));
             if (random() % 2 == 0) {
-                give_back(disk, model, random);
+                punch_holes(disk, model, random);
             } else {
                 write_some(*disk.encrypted.open_or_create(file_path), model, random);
             }

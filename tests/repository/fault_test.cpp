@@ -299,7 +299,7 @@ TEST_CASE("who has lost the lock sweeps and deletes nothing") {
     const auto before = disk.files();
     const Lock lock(disk, "/r", "delete");
     disk.remove("/r/lock");
-    CHECK(error_of([&] { sweep(repository, lock); }).code() == ErrorCode::locked);
+    CHECK(error_of([&] { collect_garbage(repository, lock); }).code() == ErrorCode::locked);
     CHECK(error_of([&] { delete_backup(repository, lock, first); }).code() == ErrorCode::locked);
     CHECK(disk.files() == before);
 }
@@ -314,7 +314,7 @@ TEST_CASE("who loses the lock during a sweep removes no further pack") {
         disk, {.at = 1, .calls = {Call::remove}, .meanwhile = [&] { disk.remove("/r/lock"); }});
     const Repository slowly = Repository::open(slow, "/r");
     const Lock lock(slow, "/r", "delete");
-    CHECK(error_of([&] { sweep(slowly, lock); }).code() == ErrorCode::locked);
+    CHECK(error_of([&] { collect_garbage(slowly, lock); }).code() == ErrorCode::locked);
     CHECK(disk.list(repository.packs()).size() == 1);
 }
 

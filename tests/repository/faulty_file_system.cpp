@@ -120,10 +120,10 @@ void FaultyFileSystem::rename(const Path& from, const Path& to) {
     below_.rename(from, to);
 }
 
-bool FaultyFileSystem::give_back(const Path& path,
-                                 const std::vector<hot_backup::ByteRange>& ranges) {
-    pass(Call::give_back, path);
-    return below_.give_back(path, ranges);
+bool FaultyFileSystem::punch_holes(const Path& path,
+                                   const std::vector<hot_backup::ByteRange>& ranges) {
+    pass(Call::punch_holes, path);
+    return below_.punch_holes(path, ranges);
 }
 
 void FaultyFileSystem::remove(const Path& path) {

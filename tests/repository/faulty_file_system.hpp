@@ -23,7 +23,7 @@ enum class Call {
     remove,
     inherit_owner,
     sync_directory,
-    give_back,
+    punch_holes,
     append,
     read,
     clear,
@@ -55,7 +55,7 @@ public:
     std::vector<std::string> list(const Path& directory) override;
     void make_directory(const Path& path) override;
     void rename(const Path& from, const Path& to) override;
-    bool give_back(const Path& path, const std::vector<hot_backup::ByteRange>& ranges) override;
+    bool punch_holes(const Path& path, const std::vector<hot_backup::ByteRange>& ranges) override;
     void remove(const Path& path) override;
     void inherit_owner(const Path& path) override;
     void sync_directory(const Path& directory) override;

@@ -1,7 +1,7 @@
 // Parts of one cluster backup that are written into one repository at once.
 #include "sidecar/base/json.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/garbage_collection.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/cluster_sample.hpp"
@@ -104,7 +104,7 @@ TEST_CASE("two parts are written at once, each with its own ID and packs") {
     CHECK(second.id() < third.id());
     const Summary summary = first.publish(sample_part_summary("rabbit@a", true));
     second.publish(sample_part_summary("rabbit@b", false));
-    CHECK(sweep(repository, *first_lock).packs == 0);
+    CHECK(collect_garbage(repository, *first_lock).packs == 0);
     CHECK(verify_backup(repository, first.id()).whole());
     CHECK(verify_backup(repository, second.id()).whole());
     CHECK(in_doubt(repository).size() == 2);
@@ -151,14 +151,14 @@ TEST_CASE("a sweep beside a living lease leaves alone what its holder may write"
     {
         const auto other = place.lock("create", cid);
         const auto self = place.lock("create", cid);
-        CHECK(sweep(place.repository, *self).packs == 1);
+        CHECK(collect_garbage(place.repository, *self).packs == 1);
         CHECK(place.disk.list(place.repository.packs()) ==
               std::vector<std::string>{new_rest + ".pack"});
         CHECK(std::filesystem::exists(temporary));
     }
     // The last one of the group takes it for what it is.
     const auto self = place.lock("create", cid);
-    CHECK(sweep(place.repository, *self).packs == 1);
+    CHECK(collect_garbage(place.repository, *self).packs == 1);
     CHECK_FALSE(std::filesystem::exists(temporary));
 }
 
@@ -210,7 +210,7 @@ TEST_CASE("the lease of a writer that was killed does not outlive it") {
     ::kill(child.pid(), SIGKILL);
     child.wait();
     const auto lock = place.lock("delete");
-    CHECK(sweep(place.repository, *lock).packs > 0);
+    CHECK(collect_garbage(place.repository, *lock).packs > 0);
     CHECK(place.disk.list(place.repository.packs()).empty());
 }
 
@@ -281,7 +281,7 @@ TEST_CASE("whatever fails while a part is begun and written, nothing is left tha
         CAPTURE(at);
         // Also where its removal failed: this process wrote it.
         const Lock lock(disk, "/r", "delete");
-        sweep(healthy, lock);
+        collect_garbage(healthy, lock);
         CHECK(in_doubt(healthy).size() == (done ? 1 : 0));
         CHECK(disk.list(healthy.packs()).empty() != done);
         if (!faulty.struck()) {

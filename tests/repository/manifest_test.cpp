@@ -40,7 +40,7 @@ struct Lines {
                            {}});
         writer.write_file({"b", "metadata", 0, {}, {}, {}});
         writer.finish();
-        SealedTextReader reader(disk, "/m");
+        ChecksummedTextReader reader(disk, "/m");
         reader.next_line();
         summary = OrderedJson::parse(*reader.next_line());
         while (const auto line = reader.next_line()) {

@@ -188,8 +188,8 @@ void MemoryFileSystem::rename(const Path& from, const Path& to) {
 }
 
 // Durable at once: no power cut brings half of it.
-bool MemoryFileSystem::give_back(const Path& path,
-                                 const std::vector<hot_backup::ByteRange>& ranges) {
+bool MemoryFileSystem::punch_holes(const Path& path,
+                                   const std::vector<hot_backup::ByteRange>& ranges) {
     const NodePointer node = find(path);
     if (!node) {
         throw SystemError(ENOENT, "give back space of", path);

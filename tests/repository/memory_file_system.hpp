@@ -33,7 +33,7 @@ public:
     std::vector<std::string> list(const Path& directory) override;
     void make_directory(const Path& path) override;
     void rename(const Path& from, const Path& to) override;
-    bool give_back(const Path& path, const std::vector<hot_backup::ByteRange>& ranges) override;
+    bool punch_holes(const Path& path, const std::vector<hot_backup::ByteRange>& ranges) override;
     void remove(const Path& path) override;
     // It knows no users.
     void inherit_owner(const Path& path) override;

@@ -25,7 +25,7 @@ public:
     hot_backup::Digest finish() { return text_.seal(); }
 
 private:
-    hot_backup::SealedTextWriter text_;
+    hot_backup::ChecksummedTextWriter text_;
 };
 
 }  // namespace repository_test

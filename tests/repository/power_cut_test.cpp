@@ -208,8 +208,8 @@ TEST_CASE("the power goes while several backups are pruned") {
         [&](FileSystem& disk) {
             const Repository repository = Repository::open(disk, "/r");
             const Lock lock(disk, "/r", "prune");
-            Removal(repository, lock).withdraw({first, second, third});
-            sweep(repository, lock);
+            Removal(repository, lock).delete_manifests({first, second, third});
+            collect_garbage(repository, lock);
         },
         [&](MemoryFileSystem& disk, bool done) {
             const Repository repository = Repository::open(disk, "/r");

@@ -208,7 +208,7 @@ TEST_CASE("a pack of no backup does not push IDs into the future") {
     const Repository repository = Repository::open_or_create(disk, "/r");
     const Lock lock(disk, "/r", "create");
     disk.put(repository.pack_path("20301122T073241.512Z.0001"), "x");
-    CHECK(sweep(repository, lock).last_id.empty());
+    CHECK(collect_garbage(repository, lock).last_id.empty());
     const auto id = BackupWriter(repository, lock, sample_time()).id();
     CHECK(id == "20261122T073241.512Z");
 }
@@ -250,9 +250,9 @@ TEST_CASE("a deletion removes the backup's packs and nothing else") {
     const ManifestReader manifest = repository.read_manifest(first);
     const Lock lock(disk, "/r", "delete");
     const auto& packs = manifest.summary().packs;
-    const Swept swept = delete_backup(repository, lock, first);
-    CHECK(swept.packs == packs.size());
-    CHECK(swept.bytes == new_bytes(manifest.summary()) + 128 * swept.packs);
+    const GcResult collected = delete_backup(repository, lock, first);
+    CHECK(collected.packs == packs.size());
+    CHECK(collected.bytes == new_bytes(manifest.summary()) + 128 * collected.packs);
     CHECK(repository.list() == std::vector{second});
     CHECK(verify_backup(repository, second).whole());
     for (const std::string& none : {first, std::string("latest")}) {
@@ -292,9 +292,9 @@ TEST_CASE("what a backup that cannot be read may need is kept") {
     disk.put(repository.pack_path(pack_name("20301122T073241.512Z", 1)), "left over");
     {
         const Lock lock(disk, "/r", "delete");
-        const Swept swept = delete_backup(repository, lock, first);
-        CHECK(swept.kept == packs.size());
-        CHECK(swept.packs == 1);
+        const GcResult collected = delete_backup(repository, lock, first);
+        CHECK(collected.kept == packs.size());
+        CHECK(collected.packs == 1);
         CHECK(disk.list(repository.packs()) == packs);
     }
     // A damaged backup can be deleted, and then nobody needs them.
@@ -311,7 +311,7 @@ TEST_CASE("what is not ours is not swept") {
     disk.put(repository.packs() / "notes.txt", "x");
     disk.put(repository.manifests() / "20301122T073241.512Z.manifest.tmp", "x");
     const Lock lock(disk, "/r", "create");
-    CHECK(sweep(repository, lock).packs == 0);
+    CHECK(collect_garbage(repository, lock).packs == 0);
     CHECK(disk.status(repository.packs() / "notes.pack"));
     CHECK(disk.status(repository.packs() / "notes.txt"));
     CHECK_FALSE(disk.status(repository.manifests() / "20301122T073241.512Z.manifest.tmp"));

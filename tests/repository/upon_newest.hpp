@@ -9,7 +9,7 @@ namespace repository_test {
 inline std::shared_ptr<const hot_backup::ParentFiles> build_upon_newest(
     const hot_backup::Repository& repository, hot_backup::BackupWriter& writer,
     std::string_view node) {
-    const auto id = newest_of_node(repository, writer.swept().manifests, node);
+    const auto id = newest_of_node(repository, writer.collected().manifests, node);
     auto earlier =
         id ? std::make_shared<hot_backup::ParentFiles>(repository.read_manifest(*id)) : nullptr;
     writer.build_upon(earlier);

@@ -2,7 +2,7 @@
 
 #include "sidecar/repository/format/cluster_manifest.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/garbage_collection.hpp"
 #include "sidecar/sandbox/sandbox_hosts.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/wait.hpp"
@@ -129,7 +129,7 @@ std::string rewrite_part(const fs::path& directory, const std::string& backup,
                          const std::string& node, const Contents& contents) {
     const auto repository = Repository::open(posix_file_system(), directory);
     const Lock lock(posix_file_system(), repository.directory(), "test");
-    const auto id = next_backup_id(now(), sweep(repository, lock).last_id);
+    const auto id = next_backup_id(now(), collect_garbage(repository, lock).last_id);
     auto manifest = repository.read_cluster(backup);
     for (auto& part : manifest.parts) {
         BackupWriter::Options options;

@@ -5,7 +5,7 @@ target_link_libraries(storage_test_support PUBLIC repository_test_support)
 add_hot_backup_test(storage.objects
     LABEL unit
     OPTIMIZED
-    SOURCES claim_test.cpp file_system_test.cpp healing_test.cpp object_lock_test.cpp repository_test.cpp
+    SOURCES store_lock_test.cpp file_system_test.cpp repair_test.cpp object_lock_test.cpp repository_test.cpp
     LIBRARIES storage_test_support Threads::Threads)
 
 add_hot_backup_test(storage.s3

@@ -146,7 +146,7 @@ TEST_CASE("what a store cannot do is refused, and a failure says what the store 
     const auto error = error_of([&] { changed->write_at(3, "x"); });
     CHECK(repository_test::has(error.what(), "s3://bucket/place/packs/one"));
     CHECK(store.read(root / "packs/one") == "content");
-    CHECK_FALSE(store.files.give_back(root / "packs/one", {{0, 1}}));
+    CHECK_FALSE(store.files.punch_holes(root / "packs/one", {{0, 1}}));
     CHECK(error_of([&] { store.files.open(root / "packs/two"); }).code() == ErrorCode::not_found);
     CHECK(store.files.space(root).total == 0);
 

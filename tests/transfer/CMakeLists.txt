@@ -7,7 +7,7 @@ set_target_properties(transfer_support PROPERTIES UNITY_BUILD OFF)
 add_hot_backup_test(transfer.parts
     LABEL unit
     SOURCES
-        definition_difference_test.cpp
+        missing_definitions_test.cpp
         journal_test.cpp
         message_choice_test.cpp
         message_json_test.cpp

@@ -1,6 +1,6 @@
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/inspect/list_stamp.hpp"
+#include "sidecar/cli/inspect/list_etag.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/cluster_parts_output.hpp"
@@ -284,7 +284,7 @@ Repository open_or_report_space(const Path& path, Output& output) {
 
 // Whether the list is as it was when `known` was its stamp. Who asks is told at once: reading the
 // list may take a while.
-bool is_unchanged(const ListStamp& stamp, const std::string& known, Output& output) {
+bool is_unchanged(const ListEtag& stamp, const std::string& known, Output& output) {
     const bool changed = stamp.text() != known;
     output.message({{"message_type", "stamp"}, {"stamp", stamp.text()}, {"changed", changed}});
     output.finish();
@@ -293,7 +293,7 @@ bool is_unchanged(const ListStamp& stamp, const std::string& known, Output& outp
 
 // For who knows the list of that stamp: all there are by name, and which ones are to be told.
 std::optional<std::vector<std::string>> choose_changed(const Repository& repository,
-                                                       const ListStamp& stamp,
+                                                       const ListEtag& stamp,
                                                        const std::string& known, Output& output) {
     const auto changed = stamp.changed_since(known);
     if (!changed) {
@@ -311,7 +311,7 @@ ExitCode list_command(const Arguments& arguments, Output& output) {
     const auto repository = open_or_report_space(arguments.repository, output);
     std::optional<std::vector<std::string>> only;
     if (arguments.unless) {
-        const ListStamp stamp(repository);
+        const ListEtag stamp(repository);
         if (is_unchanged(stamp, *arguments.unless, output)) {
             if (arguments.only_changes) {
                 output.message(space_of(repository.directory()));

@@ -3,7 +3,7 @@
 #include "sidecar/backup/named_files.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
-#include "sidecar/cli/list_part.hpp"
+#include "sidecar/cli/pagination.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"

@@ -52,7 +52,7 @@ OrderedJson nodes_of(const DrillReport& drill) {
     return nodes;
 }
 
-OrderedJson summary_of(const WholeBackup& backup, const DrillReport& drill,
+OrderedJson summary_of(const BackupSet& backup, const DrillReport& drill,
                        const SandboxOptions& options) {
     OrderedJson counts{{"queues_checked", drill.queues.queues},
                        {"messages", drill.queues.messages},
@@ -94,7 +94,7 @@ const char* verdict_on(const DrillReport& drill) {
                                          : " and serves all of it: ";
 }
 
-void print_nodes(const WholeBackup& backup, const DrillReport& drill, Output& output) {
+void print_nodes(const BackupSet& backup, const DrillReport& drill, Output& output) {
     for (const auto& node : drill.nodes) {
         const auto totals = totals_of(drill, node.node);
         output.line("  " + printable(node.node) + ": " + format_bytes(node.bytes) + " in " +
@@ -108,7 +108,7 @@ void print_nodes(const WholeBackup& backup, const DrillReport& drill, Output& ou
     }
 }
 
-void print(const WholeBackup& backup, const DrillReport& drill, Output& output) {
+void print(const BackupSet& backup, const DrillReport& drill, Output& output) {
     output.line(
         backup.id + "  boots" +
         (backup.of_cluster ? " as a cluster of " + std::to_string(drill.nodes.size()) : "") +
@@ -144,7 +144,7 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
     const auto repositories = open_repositories(arguments);
     const auto& repository = repositories.front();
     const auto id = choose_backup(repository, arguments.backups.front(), output);
-    const auto backup = find_whole_backup(repositories, id);
+    const auto backup = find_backup_set(repositories, id);
     const auto options = sandbox_options(arguments.sandbox, backup.rabbitmq_version);
 
     auto callbacks = boot_callbacks(backup, output);

@@ -225,15 +225,15 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
     report_all(candidates, prune, output);
     Removal removal(repository, *lock);
     const auto ids = ids_to_remove(candidates);
-    const auto removed = removal.withdraw(ids, throw_if_interrupted);
+    const auto removed = removal.delete_manifests(ids, throw_if_interrupted);
     for (const std::string& id : ids) {
         if (!std::ranges::binary_search(removed, id)) {
             output.warning("backup " + id + " stays: it was protected just now");
         }
     }
     // Also what an earlier one, that was interrupted, has left.
-    const auto swept = removal.finish();
-    summarize(candidates, removed, swept.bytes, prune, output);
+    const auto collected = removal.finish();
+    summarize(candidates, removed, collected.bytes, prune, output);
     return exit_done;
 }
 

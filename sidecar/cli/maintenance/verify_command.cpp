@@ -99,10 +99,10 @@ VerifyCallbacks callbacks_for(const std::string& phase, Output& output) {
 }
 
 // Returns whether the backup is whole.
-bool verify_node(const Repository& repository, const std::string& id, Believed believed,
+bool verify_node(const Repository& repository, const std::string& id, TrustedExtents trusted,
                  Output& output) {
     const auto begin = std::chrono::steady_clock::now();
-    auto report = verify_backup(repository, id, callbacks_for("verify " + id, output), believed);
+    auto report = verify_backup(repository, id, callbacks_for("verify " + id, output), trusted);
     if (report.whole()) {
         read_contents_through(repository, report);
     }
@@ -130,11 +130,11 @@ class ClusterVerification {
 public:
     // The first of the repositories has the backup.
     ClusterVerification(const std::vector<Repository>& repositories, const std::string& id,
-                        bool all_at_hand, Believed believed, Output& output)
+                        bool all_at_hand, TrustedExtents trusted, Output& output)
         : repositories_(repositories),
           id_(id),
           all_at_hand_(all_at_hand),
-          believed_(believed),
+          trusted_(trusted),
           output_(output) {}
 
     // Returns whether all that is at hand is whole.
@@ -193,7 +193,7 @@ private:
         out_of_sight_ = out_of_sight_ || placed.state == PartState::elsewhere;
         auto report = verify_part(
             placed, callbacks_for("verify " + id_ + " of " + printable(part.node), output_),
-            believed_);
+            trusted_);
         if (report.whole()) {
             read_contents_through(*placed.repository, report);
         }
@@ -217,7 +217,7 @@ private:
     const std::vector<Repository>& repositories_;
     const std::string& id_;
     bool all_at_hand_;
-    Believed believed_;
+    TrustedExtents trusted_;
     Output& output_;
     bool looked_ = false;        // at something
     bool out_of_sight_ = false;  // a part that should be at hand, in a repository that is not
@@ -229,24 +229,25 @@ private:
 
 // Returns whether the backup is whole. The first of the repositories has it.
 bool verify_one(const std::vector<Repository>& repositories, const std::string& id,
-                Believed believed, Output& output) {
+                TrustedExtents trusted, Output& output) {
     const auto& repository = repositories.front();
     if (!repository.has_cluster(id)) {
-        return verify_node(repository, id, believed, output);
+        return verify_node(repository, id, trusted, output);
     }
-    return ClusterVerification(repositories, id, repositories.size() > 1, believed, output).run();
+    return ClusterVerification(repositories, id, repositories.size() > 1, trusted, output).run();
 }
 
 // Verifies all of them, whatever is found on the way. One that was deleted meanwhile is none of
 // them. Returns how many are damaged; throws the first error that kept one from being verified,
 // unless damage was found, which is worse.
 std::size_t verify_all(const std::vector<Repository>& repositories,
-                       const std::vector<std::string>& ids, Believed believed, Output& output) {
+                       const std::vector<std::string>& ids, TrustedExtents trusted,
+                       Output& output) {
     std::size_t damaged = 0;
     std::optional<Error> first_error;
     for (const auto& id : ids) {
         try {
-            damaged += verify_one(repositories, id, believed, output) ? 0U : 1U;
+            damaged += verify_one(repositories, id, trusted, output) ? 0U : 1U;
         } catch (const Error& error) {
             if (error.code() == ErrorCode::interrupted) {
                 throw;
@@ -280,13 +281,13 @@ ExitCode verify_command(const Arguments& arguments, Output& output) {
         arguments.all ? repository.list() : ids_of(repository, arguments.backups.front());
     const auto count = ids.size();
     WholeExtents just_read;
-    Believed believed{.just_read = count > 1 ? &just_read : nullptr};
+    TrustedExtents trusted{.just_read = count > 1 ? &just_read : nullptr};
     if (arguments.only_new) {
         // By the clock's hour: each of a chain believes the one before, so an age would never run
         // out.
-        believed.since = std::chrono::floor<std::chrono::hours>(now());
+        trusted.since = std::chrono::floor<std::chrono::hours>(now());
     }
-    const auto damaged = verify_all(repositories, ids, believed, output);
+    const auto damaged = verify_all(repositories, ids, trusted, output);
     if (ids.empty()) {
         output.line("no backups in " + repository.directory().string());
     }

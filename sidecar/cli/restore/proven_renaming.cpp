@@ -28,7 +28,7 @@ bool is_node_name(std::string_view name) {
 }
 
 // Before the drill, which may take long.
-void throw_if_hopeless(const WholeBackup& backup, const Repository& repository,
+void throw_if_hopeless(const BackupSet& backup, const Repository& repository,
                        const Arguments& arguments) {
     if (!is_node_name(arguments.as_node)) {
         throw Error(ErrorCode::usage,
@@ -60,7 +60,7 @@ Error no_renaming_in_cluster() {
 Renaming proven_renaming(const Repository& repository, const std::string& id,
                          const Arguments& arguments, Output& output) {
     const std::vector repositories{repository};
-    auto backup = find_whole_backup(repositories, id);
+    auto backup = find_backup_set(repositories, id);
     throw_if_hopeless(backup, repository, arguments);
     auto options = sandbox_options(arguments.sandbox, backup.rabbitmq_version);
     const auto old_name = std::exchange(backup.nodes.front().summary.node, arguments.as_node);

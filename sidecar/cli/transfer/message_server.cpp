@@ -19,7 +19,7 @@ struct PageQuestion {
     PageWish wish;
 };
 
-PageQuestion read_question(const WholeBackup& backup, const std::string& line) try {
+PageQuestion read_question(const BackupSet& backup, const std::string& line) try {
     const Fields fields = parse_object(line);
     PageWish wish;
     wish.from = fields.has("from") ? fields.number("from") : wish.from;
@@ -36,7 +36,7 @@ PageQuestion read_question(const WholeBackup& backup, const std::string& line) t
 
 class MessageServer {
 public:
-    MessageServer(const WholeBackup& backup, const SandboxOptions& options,
+    MessageServer(const BackupSet& backup, const SandboxOptions& options,
                   const BootCallbacks& callbacks)
         : booted_(backup, options, callbacks) {}
 
@@ -76,7 +76,7 @@ private:
 
 }  // namespace
 
-void serve_messages(const WholeBackup& backup, const SandboxOptions& options, Output& output) {
+void serve_messages(const BackupSet& backup, const SandboxOptions& options, Output& output) {
     auto callbacks = boot_callbacks(backup, output);
     callbacks.interrupt = throw_if_interrupted;
     std::optional<MessageServer> server;

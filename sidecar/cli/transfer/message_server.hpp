@@ -9,6 +9,6 @@ namespace hot_backup {
 
 // Answers each line of standard input with one, until its end. A question that makes no sense gets
 // an error for an answer; a sandbox that fails throws one.
-void serve_messages(const WholeBackup& backup, const SandboxOptions& options, Output& output);
+void serve_messages(const BackupSet& backup, const SandboxOptions& options, Output& output);
 
 }  // namespace hot_backup

@@ -61,7 +61,7 @@ std::uint64_t print_messages(QueueReader& reader, const QueueName& queue,
 ExitCode messages_command(const Arguments& arguments, Output& output) {
     const auto repositories = open_repositories(arguments);
     const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
-    const auto backup = find_whole_backup(repositories, id);
+    const auto backup = find_backup_set(repositories, id);
     if (arguments.messages.serve) {
         serve_messages(backup, sandbox_options(arguments.sandbox, backup.rabbitmq_version), output);
         return exit_done;

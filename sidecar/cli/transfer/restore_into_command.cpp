@@ -33,7 +33,7 @@ public:
           output_(output),
           repositories_(open_repositories(arguments)),
           id_(choose_backup(repositories_.front(), arguments.backups.front(), output)),
-          backup_(find_whole_backup(repositories_, id_)),
+          backup_(find_backup_set(repositories_, id_)),
           target_(connect_to_target(arguments, arguments.transfer.into)) {}
 
     void run() {
@@ -271,7 +271,7 @@ private:
     Output& output_;
     std::vector<Repository> repositories_;
     std::string id_;
-    WholeBackup backup_;
+    BackupSet backup_;
     Broker target_;
     TransferPlan plan_;
     std::set<QueueName> unreadable_;

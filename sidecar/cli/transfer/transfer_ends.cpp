@@ -14,7 +14,7 @@ Broker connect_to_target(const Arguments& arguments, const std::string& node) {
                   throw_if_interrupted);
 }
 
-QueueName find_queue(const WholeBackup& backup, const std::string& name) {
+QueueName find_queue(const BackupSet& backup, const std::string& name) {
     const auto& metadata = backup.with_metadata();
     StoredSnapshot stored(*metadata.repository, metadata.backup);
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));

@@ -14,7 +14,7 @@ namespace hot_backup {
 Broker connect_to_target(const Arguments& arguments, const std::string& node);
 
 // The one queue that VHOST/NAME means. Errors as of choose_queue().
-QueueName find_queue(const WholeBackup& backup, const std::string& name);
+QueueName find_queue(const BackupSet& backup, const std::string& name);
 
 // Both outlive the result.
 TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers);

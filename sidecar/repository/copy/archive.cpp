@@ -2,8 +2,8 @@
 
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/tar.hpp"
-#include "sidecar/repository/encryption/sealed_block.hpp"
-#include "sidecar/repository/maintenance/thin_pack.hpp"
+#include "sidecar/repository/encryption/encrypted_block.hpp"
+#include "sidecar/repository/maintenance/compact_pack.hpp"
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 #include "sidecar/repository/copy/copy_packs.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/garbage_collection.hpp"
 #include "sidecar/repository/object_lock.hpp"
 
 #include <algorithm>
@@ -154,7 +154,7 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
 // A disk that is full is of no use to anybody: what is half there goes, as far as it can.
 void BackupCopy::give_up() const noexcept {
     try {
-        sweep(target_, lock_);
+        collect_garbage(target_, lock_);
     } catch (const std::exception&) {
         // The next writer does it.
     }
@@ -412,7 +412,7 @@ std::string BackupCopy::file_at(const std::string& manifest_id, const std::strin
 }
 
 void BackupCopy::finish() {
-    sweep(target_, lock_);
+    collect_garbage(target_, lock_);
 }
 
 }  // namespace hot_backup

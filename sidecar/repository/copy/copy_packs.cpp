@@ -1,7 +1,7 @@
 #include "sidecar/repository/copy/copy_packs.hpp"
 
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/thin_pack.hpp"
+#include "sidecar/repository/maintenance/compact_pack.hpp"
 
 #include <algorithm>
 #include <span>
@@ -166,9 +166,9 @@ std::optional<PackReader> open_known(const Repository& target, const std::string
 }
 
 // Writes the pack anew: what it has there, and what is copied.
-void copy_thin_pack(const Repository& source, const Repository& target, const std::string& name,
-                    const std::vector<Piece>& pieces,
-                    const std::function<void(std::uint64_t bytes)>& advance) {
+void copy_compact_pack(const Repository& source, const Repository& target, const std::string& name,
+                       const std::vector<Piece>& pieces,
+                       const std::function<void(std::uint64_t bytes)>& advance) {
     SourcePack from(source, name);
     auto known = open_known(target, name);
     std::vector<ByteRange> ranges;
@@ -181,7 +181,7 @@ void copy_thin_pack(const Repository& source, const Repository& target, const st
         ranges.push_back({piece.offset, piece.size});
     }
     ranges = joined(std::move(ranges));
-    ThinPack to(target, name, ranges, from.size());
+    CompactPack to(target, name, ranges, from.size());
     auto piece = pieces.begin();
     for (const ByteRange& range : ranges) {
         const auto range_end = range.offset + range.size;
@@ -217,7 +217,7 @@ void copy_pack(const Repository& source, const Repository& target, const std::st
                const std::vector<Piece>& pieces,
                const std::function<void(std::uint64_t bytes)>& advance) {
     if (!target.file_system().has_holes()) {
-        copy_thin_pack(source, target, name, pieces, advance);
+        copy_compact_pack(source, target, name, pieces, advance);
         return;
     }
     SourcePack from(source, name);

@@ -5,7 +5,7 @@
 // read as zeros.
 #pragma once
 
-#include "sidecar/repository/encryption/sealed_block.hpp"
+#include "sidecar/repository/encryption/encrypted_block.hpp"
 #include "sidecar/storage/file_system.hpp"
 
 #include <memory>

@@ -49,9 +49,9 @@ std::optional<FileStatus> EncryptedFileSystem::status(const Path& path) {
     return status;
 }
 
-bool EncryptedFileSystem::give_back(const Path& path, const std::vector<ByteRange>& ranges) {
+bool EncryptedFileSystem::punch_holes(const Path& path, const std::vector<ByteRange>& ranges) {
     if (!is_encrypted(path)) {
-        return below_.give_back(path, ranges);
+        return below_.punch_holes(path, ranges);
     }
     const auto status = below_.status(path);
     const std::uint64_t stored = status ? status->size : 0;
@@ -66,7 +66,7 @@ bool EncryptedFileSystem::give_back(const Path& path, const std::vector<ByteRang
             blocks.push_back({begin, stored_end - begin});
         }
     }
-    return blocks.empty() || below_.give_back(path, blocks);
+    return blocks.empty() || below_.punch_holes(path, blocks);
 }
 
 }  // namespace hot_backup

@@ -31,7 +31,7 @@ public:
     void make_directory(const Path& path) override { below_.make_directory(path); }
     void rename(const Path& from, const Path& to) override { below_.rename(from, to); }
     // Of the ranges the blocks that lie in them as a whole.
-    bool give_back(const Path& path, const std::vector<ByteRange>& ranges) override;
+    bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override;
     void remove(const Path& path) override { below_.remove(path); }
     void inherit_owner(const Path& path) override { below_.inherit_owner(path); }
     void sync_directory(const Path& directory) override { below_.sync_directory(directory); }

@@ -2,8 +2,8 @@
 
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/encryption/key_wrapping.hpp"
+#include "sidecar/repository/format/checksummed_text.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/format/sealed_text.hpp"
 
 #include <algorithm>
 #include <array>
@@ -145,7 +145,7 @@ KeyRing::KeyRing(FileSystem& file_system, const Path& keys) {
 }
 
 KeyRing KeyRing::read(FileSystem& file_system, const Path& file) {
-    SealedTextReader reader(file_system, file);
+    ChecksummedTextReader reader(file_system, file);
     KeyRing ring;
     try {
         const Fields head = parse_object(read_format_line(reader, ring_format, ring_version));

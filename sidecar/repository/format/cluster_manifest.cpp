@@ -282,7 +282,7 @@ void check(const ClusterManifest& manifest, std::string_view cluster_id) {
     }
 }
 
-ClusterManifest read_all(SealedTextReader& text, std::string_view cluster_id) {
+ClusterManifest read_all(ChecksummedTextReader& text, std::string_view cluster_id) {
     try {
         const Fields first = parse_object(read_format_line(text, cluster_format, version));
         if (first.text("backup") != cluster_id) {
@@ -352,13 +352,13 @@ std::string to_text(const ClusterManifest& manifest, std::string_view cluster_id
 
 ClusterManifest parse_cluster_manifest(std::string text, std::string_view cluster_id,
                                        const Path& name) {
-    SealedTextReader reader(name, std::move(text));
+    ChecksummedTextReader reader(name, std::move(text));
     return read_all(reader, cluster_id);
 }
 
 ClusterManifest read_cluster_manifest(FileSystem& file_system, const Path& path,
                                       std::string_view cluster_id) {
-    SealedTextReader reader(file_system, path);
+    ChecksummedTextReader reader(file_system, path);
     return read_all(reader, cluster_id);
 }
 

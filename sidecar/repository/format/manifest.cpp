@@ -236,7 +236,7 @@ std::vector<PackUse> uses_of(const std::map<std::string, std::uint64_t>& bytes) 
 
 Digest write_manifest(OpenFile& file, std::string_view backup_id, const Summary& summary,
                       const std::vector<FileList>& lists, const std::vector<PackUse>& uses) {
-    SealedTextWriter text(file);
+    ChecksummedTextWriter text(file);
     OrderedJson first{{"format", format},
                       {"version", version_with_lists},
                       {"backup", backup_id},

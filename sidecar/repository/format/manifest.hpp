@@ -5,9 +5,9 @@
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/repository/format/checksummed_text.hpp"
 #include "sidecar/repository/format/file_lists.hpp"
 #include "sidecar/repository/format/log_event.hpp"
-#include "sidecar/repository/format/sealed_text.hpp"
 
 #include <cstdint>
 #include <map>
@@ -178,7 +178,7 @@ private:
     std::optional<ListedFile> read_file();
 
     FileSystem* file_system_;
-    SealedTextReader text_;
+    ChecksummedTextReader text_;
     std::string backup_id_;
     Summary summary_;
     bool has_lists_ = false;

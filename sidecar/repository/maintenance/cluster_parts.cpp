@@ -47,7 +47,7 @@ std::vector<PlacedPart> place_parts(const std::vector<Repository>& repositories,
 }
 
 VerifyReport verify_part(const PlacedPart& placed, const VerifyCallbacks& callbacks,
-                         Believed believed) {
+                         TrustedExtents trusted) {
     const ClusterPart& part = placed.part;
     VerifyReport report;
     report.backup_id = part.backup;
@@ -57,7 +57,7 @@ VerifyReport verify_part(const PlacedPart& placed, const VerifyCallbacks& callba
             "the part of " + part.node + " is missing in the repository that it was made in"));
         return report;
     }
-    report = verify_backup(*placed.repository, part.backup, callbacks, believed);
+    report = verify_backup(*placed.repository, part.backup, callbacks, trusted);
     if (report.whole() && !placed.repository->has_part(part)) {
         report.findings.push_back(
             of_manifest(part, "it is not the manifest that belongs to the cluster backup"));

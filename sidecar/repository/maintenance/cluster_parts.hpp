@@ -28,6 +28,6 @@ std::vector<PlacedPart> place_parts(const std::vector<Repository>& repositories,
 // Of a part that is here: as verify_backup(), and whether its manifest is the one that was made. A
 // missing one has a finding that says so.
 VerifyReport verify_part(const PlacedPart& placed, const VerifyCallbacks& callbacks = {},
-                         Believed believed = {});
+                         TrustedExtents trusted = {});
 
 }  // namespace hot_backup

@@ -2,8 +2,8 @@
 
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/needed_packs.hpp"
-#include "sidecar/repository/maintenance/thin_out.hpp"
+#include "sidecar/repository/maintenance/live_packs.hpp"
+#include "sidecar/repository/maintenance/repack.hpp"
 
 #include <algorithm>
 
@@ -65,11 +65,11 @@ std::vector<std::string> Removal::manifests_of(const std::string& backup_id) {
     return parts;
 }
 
-std::vector<std::string> Removal::withdraw(const std::vector<std::string>& backup_ids,
-                                           const std::function<void()>& before_each) {
+std::vector<std::string> Removal::delete_manifests(const std::vector<std::string>& backup_ids,
+                                                   const std::function<void()>& before_each) {
     // In a store the lock of the marks costs more than a deletion; but others wait for it.
     constexpr std::size_t under_one_lock = 20;
-    std::vector<std::string> withdrawn;
+    std::vector<std::string> deleted;
     for (auto next = backup_ids.begin(); next != backup_ids.end();) {
         std::vector<std::pair<std::string, std::vector<std::string>>> batch;
         for (; next != backup_ids.end() && batch.size() < under_one_lock; ++next) {
@@ -83,11 +83,11 @@ std::vector<std::string> Removal::withdraw(const std::vector<std::string>& backu
             before_each();
             if (!is_protected(repository_, id)) {
                 remove_manifests(id, manifests);
-                withdrawn.push_back(id);
+                deleted.push_back(id);
             }
         }
     }
-    return withdrawn;
+    return deleted;
 }
 
 void Removal::remove_manifests(const std::string& backup_id,
@@ -104,9 +104,10 @@ void Removal::remove_manifests(const std::string& backup_id,
     }
 }
 
-std::optional<std::uint64_t> Removal::punch_holes(const std::vector<std::string>& manifests) const {
+std::optional<std::uint64_t> Removal::free_unused_ranges(
+    const std::vector<std::string>& manifests) const {
     auto& file_system = repository_.file_system();
-    NeededPacks needed(repository_, manifests);
+    LivePacks needed(repository_, manifests);
     // With several histories, as many bytes may be other ones.
     const bool one_history = repository_.version() <= usual_repository_version;
     std::vector<std::string> packs;
@@ -124,8 +125,8 @@ std::optional<std::uint64_t> Removal::punch_holes(const std::vector<std::string>
             continue;
         }
         lock_.throw_unless_held();
-        if (!file_system.give_back(repository_.pack_path(pack),
-                                   gaps_between(ranges, pack_header_size, *size))) {
+        if (!file_system.punch_holes(repository_.pack_path(pack),
+                                     gaps_between(ranges, pack_header_size, *size))) {
             return std::nullopt;
         }
         bytes += used_.at(pack) - std::min(used_.at(pack), total_size(ranges));
@@ -133,24 +134,25 @@ std::optional<std::uint64_t> Removal::punch_holes(const std::vector<std::string>
     return bytes;
 }
 
-Swept Removal::finish() {
-    auto swept = sweep(repository_, lock_);
-    const auto punched =
-        repository_.file_system().has_holes() ? punch_holes(swept.manifests) : std::nullopt;
-    swept.bytes += punched ? *punched : thin_out(repository_, lock_);
-    return swept;
+GcResult Removal::finish() {
+    auto collected = collect_garbage(repository_, lock_);
+    const auto punched = repository_.file_system().has_holes()
+                             ? free_unused_ranges(collected.manifests)
+                             : std::nullopt;
+    collected.bytes += punched ? *punched : repack(repository_, lock_);
+    return collected;
 }
 
-Swept delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id) {
+GcResult delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id) {
     Removal removal(repository, lock);
-    if (removal.withdraw({std::string(backup_id)}).empty()) {
+    if (removal.delete_manifests({std::string(backup_id)}).empty()) {
         throw protected_error(repository, backup_id);
     }
     return removal.finish();
 }
 
-Swept discard_doubtful(const Repository& repository, const Lock& lock,
-                       std::string_view cluster_id) {
+GcResult discard_doubtful(const Repository& repository, const Lock& lock,
+                          std::string_view cluster_id) {
     if (repository.has_cluster(cluster_id)) {
         throw Error(ErrorCode::failed,
                     "cluster backup " + std::string(cluster_id) +
@@ -158,15 +160,15 @@ Swept discard_doubtful(const Repository& repository, const Lock& lock,
                         repository.directory().string(),
                     "If it is to go, delete it.");
     }
-    Swept swept;
+    GcResult collected;
     lock.exclusively([&] {
         lock.throw_unless_held();
         for (const std::string& part : repository.parts_here(cluster_id)) {
             repository.file_system().remove(repository.manifest_path(part));
         }
-        swept = sweep(repository, lock);
+        collected = collect_garbage(repository, lock);
     });
-    return swept;
+    return collected;
 }
 
 std::uint64_t bytes_freed_without(const Repository& repository,
@@ -177,19 +179,19 @@ std::uint64_t bytes_freed_without(const Repository& repository,
     }
     auto left = repository.list_manifests();
     std::erase_if(left, [&](const std::string& id) { return manifests.contains(id); });
-    NeededPacks needed(repository, left);
+    LivePacks needed(repository, left);
     std::uint64_t bytes = 0;
     for (const auto& [pack, most] : used) {
         if (std::binary_search(left.begin(), left.end(), backup_of_pack(pack))) {
             continue;
         }
         const auto answer = needed.ask(pack);
-        if (answer == NeededPacks::Answer::no) {
+        if (answer == LivePacks::Answer::no) {
             bytes += repository.file_system()
                          .status(repository.pack_path(pack))
                          .value_or(FileStatus())
                          .taken();
-        } else if (answer == NeededPacks::Answer::yes) {
+        } else if (answer == LivePacks::Answer::yes) {
             bytes += most - std::min(most, needed.bytes_of(pack));
         }
     }

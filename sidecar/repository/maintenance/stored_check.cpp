@@ -1,7 +1,7 @@
 #include "sidecar/repository/maintenance/stored_check.hpp"
 
+#include "sidecar/repository/encryption/encrypted_block.hpp"
 #include "sidecar/repository/encryption/key_ring.hpp"
-#include "sidecar/repository/encryption/sealed_block.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 

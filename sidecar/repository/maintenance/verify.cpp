@@ -48,10 +48,10 @@ Digest fingerprint_of(const Extent& extent) {
 class Verification {
 public:
     Verification(const Repository& repository, const std::string& backup_id,
-                 const VerifyCallbacks& callbacks, std::string believed, WholeExtents* just_read)
+                 const VerifyCallbacks& callbacks, std::string trusted, WholeExtents* just_read)
         : repository_(repository),
           callbacks_(callbacks),
-          believed_(std::move(believed)),
+          trusted_(std::move(trusted)),
           just_read_(just_read) {
         report_.backup_id = backup_id;
     }
@@ -155,7 +155,7 @@ private:
             if (callbacks_.interrupt) {
                 callbacks_.interrupt();
             }
-            if (is_believed(extent.pack)) {
+            if (is_trusted(extent.pack)) {
                 done_ += extent.stored_size();
                 continue;
             }
@@ -178,8 +178,8 @@ private:
     }
 
     // A pack that is gone is noticed all the same.
-    bool is_believed(const std::string& pack) {
-        if (backup_of_pack(pack) > believed_) {
+    bool is_trusted(const std::string& pack) {
+        if (backup_of_pack(pack) > trusted_) {
             return false;
         }
         const auto [known, is_new] = is_there_.try_emplace(pack);
@@ -236,7 +236,7 @@ private:
 
     const Repository& repository_;
     const VerifyCallbacks& callbacks_;
-    const std::string believed_;  // packs up to this ID are not read
+    const std::string trusted_;  // packs up to this ID are not read
     WholeExtents* just_read_;
     std::vector<Digest> whole_before_;
     std::vector<Digest>* whole_now_ = nullptr;
@@ -252,10 +252,10 @@ private:
 }  // namespace
 
 VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
-                           const VerifyCallbacks& callbacks, Believed believed) {
+                           const VerifyCallbacks& callbacks, TrustedExtents trusted) {
     return Verification(repository, backup_id, callbacks,
-                        believed.since ? intact_before(repository, backup_id, *believed.since) : "",
-                        believed.just_read)
+                        trusted.since ? intact_before(repository, backup_id, *trusted.since) : "",
+                        trusted.just_read)
         .run();
 }
 

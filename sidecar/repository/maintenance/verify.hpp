@@ -41,7 +41,7 @@ struct VerifyCallbacks {
 using WholeExtents = std::map<std::string, std::vector<Digest>>;
 
 // What is not read again.
-struct Believed {
+struct TrustedExtents {
     // What the node's backup before shares, if a verification found it intact since then.
     std::optional<Timestamp> since = {};
     // For several backups in a row: what they share is read once, and counted for each.
@@ -52,6 +52,6 @@ struct Believed {
 // no such backup (not_found, also when it is deleted meanwhile), one of a newer version, no
 // permission to read. Memory: one extent and one file's line; with `just_read` 32 bytes an extent.
 VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
-                           const VerifyCallbacks& callbacks = {}, Believed believed = {});
+                           const VerifyCallbacks& callbacks = {}, TrustedExtents trusted = {});
 
 }  // namespace hot_backup

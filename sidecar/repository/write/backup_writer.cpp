@@ -3,7 +3,7 @@
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/format/byte_ranges.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/garbage_collection.hpp"
 #include "sidecar/repository/object_lock.hpp"
 
 #include <algorithm>
@@ -15,7 +15,7 @@ constexpr auto mistake_hint = "Report this: it is a mistake in rabbitmq-hot-back
 
 // Of a new backup, after what earlier ones left is gone.
 std::string choose_id(const Repository& repository, const Lock& lock, Timestamp started,
-                      const std::string& cluster_backup, Swept& swept) {
+                      const std::string& cluster_backup, GcResult& collected) {
     if (!lock.group().empty() && lock.group() != cluster_backup) {
         throw Error(ErrorCode::failed,
                     "the repository is locked for parts of cluster backup " + lock.group(),
@@ -25,14 +25,14 @@ std::string choose_id(const Repository& repository, const Lock& lock, Timestamp 
     lock.exclusively([&] {
         // Leases first: who gives one up meanwhile has published its manifest by then.
         const std::string chosen = lock.last_chosen_by_others();
-        swept = sweep(repository, lock);
+        collected = collect_garbage(repository, lock);
         if (!cluster_backup.empty() && repository.has_backup(cluster_backup)) {
             throw Error(ErrorCode::failed,
                         "repository " + repository.directory().string() +
                             " has a backup with the ID of the cluster backup, " + cluster_backup,
                         "Make the backup again: it gets another ID.");
         }
-        id = next_backup_id(started, std::max({swept.last_id, cluster_backup, chosen}));
+        id = next_backup_id(started, std::max({collected.last_id, cluster_backup, chosen}));
         lock.choose(id);
     });
     return id;
@@ -156,7 +156,7 @@ BackupWriter::BackupWriter(const Repository& repository, const Lock& lock, Times
       lock_(lock),
       started_(started),
       options_(std::move(options)),
-      id_(choose_id(repository, lock, started, options_.cluster_backup, swept_)),
+      id_(choose_id(repository, lock, started, options_.cluster_backup, collected_)),
       packs_(file_system_, repository.packs(), id_, options_.pack_size) {}
 
 BackupWriter::~BackupWriter() {
@@ -380,7 +380,7 @@ void BackupWriter::give_back_unnamed(const std::function<void()>& after_each) co
         std::erase_if(gaps, [](const ByteRange& gap) { return gap.size < disk_block; });
         if (!gaps.empty()) {
             lock_.throw_unless_held();
-            file_system_.give_back(repository_.pack_path(pack.name), gaps);
+            file_system_.punch_holes(repository_.pack_path(pack.name), gaps);
             after_each();
         }
     }

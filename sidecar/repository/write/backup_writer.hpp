@@ -22,7 +22,7 @@
 #pragma once
 
 #include "sidecar/repository/format/codec.hpp"
-#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/garbage_collection.hpp"
 #include "sidecar/repository/write/file_list_writer.hpp"
 
 #include <functional>
@@ -93,7 +93,7 @@ public:
     BackupWriter& operator=(const BackupWriter&) = delete;
 
     const std::string& id() const noexcept { return id_; }
-    const Swept& swept() const noexcept { return swept_; }
+    const GcResult& collected() const noexcept { return collected_; }
     // Its lists, and of files that are streamed its extents, are named again where they are the
     // same. Before the first file. Null: all is stored.
     void build_upon(std::shared_ptr<const ParentFiles> earlier) { earlier_ = std::move(earlier); }
@@ -154,7 +154,7 @@ private:
     Timestamp started_;
     Options options_;
     std::shared_ptr<const ParentFiles> earlier_;
-    Swept swept_;
+    GcResult collected_;
     std::string id_;
     PackWriter packs_;
     FileSet files_;

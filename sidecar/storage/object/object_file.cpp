@@ -111,7 +111,7 @@ void ObjectReader::read_ahead(std::uint64_t number) {
 }
 
 LockedObject::LockedObject(Path path, std::string key, ObjectStore& store, ObjectIndex& index,
-                           const ClaimTimes& times)
+                           const StoreLockTimes& times)
     : UnchangingFile(std::move(path)),
       key_(std::move(key)),
       store_(store),
@@ -143,8 +143,8 @@ FileStatus LockedObject::status() {
 }
 
 bool LockedObject::try_lock() {
-    claim_ =
-        ask_store(path(), "lock", [&] { return Claim::make(store_, key_ + ".claims/", times_); });
+    claim_ = ask_store(path(), "lock",
+                       [&] { return StoreLock::make(store_, key_ + ".claims/", times_); });
     if (claim_) {
         // What others did before is to be seen from here on.
         index_.forget();

@@ -3,8 +3,8 @@
 
 #include "sidecar/storage/file_system.hpp"
 #include "sidecar/storage/object/block_cache.hpp"
-#include "sidecar/storage/object/claim.hpp"
 #include "sidecar/storage/object/object_index.hpp"
+#include "sidecar/storage/object/store_lock.hpp"
 
 #include <cerrno>
 #include <functional>
@@ -83,7 +83,7 @@ private:
 class LockedObject final : public UnchangingFile {
 public:
     LockedObject(Path path, std::string key, ObjectStore& store, ObjectIndex& index,
-                 const ClaimTimes& times);
+                 const StoreLockTimes& times);
 
     void append(std::string_view bytes) override { content_ += bytes; }
     void clear() override { content_.clear(); }
@@ -97,8 +97,8 @@ private:
     std::string key_;
     ObjectStore& store_;
     ObjectIndex& index_;
-    const ClaimTimes& times_;
-    std::unique_ptr<Claim> claim_;
+    const StoreLockTimes& times_;
+    std::unique_ptr<StoreLock> claim_;
     std::string content_;  // as we wrote it
 };
 

@@ -79,7 +79,7 @@ private:
 }  // namespace
 
 ObjectFileSystem::ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root,
-                                   const ClaimTimes& times, std::chrono::days object_lock)
+                                   const StoreLockTimes& times, std::chrono::days object_lock)
     : store_(std::move(store)),
       root_(root.string()),
       times_(times),
@@ -224,7 +224,7 @@ void ObjectFileSystem::rename(const Path& from, const Path& to) {
     unnamed_.erase(key);
 }
 
-bool ObjectFileSystem::give_back(const Path&, const std::vector<ByteRange>&) {
+bool ObjectFileSystem::punch_holes(const Path&, const std::vector<ByteRange>&) {
     return false;
 }
 

@@ -20,8 +20,8 @@ namespace hot_backup {
 class ObjectFileSystem final : public FileSystem {
 public:
     // The store's keys are below `root`, such as s3://BUCKET/PREFIX.
-    ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root, const ClaimTimes& times = {},
-                     std::chrono::days object_lock = {});
+    ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root,
+                     const StoreLockTimes& times = {}, std::chrono::days object_lock = {});
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
     std::unique_ptr<OpenFile> open(const Path& path) override;
@@ -32,7 +32,7 @@ public:
     Space space(const Path& path) override;
     void make_directory(const Path& path) override;
     void rename(const Path& from, const Path& to) override;
-    bool give_back(const Path& path, const std::vector<ByteRange>& ranges) override;
+    bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override;
     void remove(const Path& path) override;
     void inherit_owner(const Path&) override {}
     void sync_directory(const Path&) override {}
@@ -56,7 +56,7 @@ private:
 
     std::unique_ptr<ObjectStore> store_;
     const std::string root_;
-    const ClaimTimes times_;
+    const StoreLockTimes times_;
     const std::chrono::days object_lock_;
     ObjectIndex index_;
     BlockCache blocks_;

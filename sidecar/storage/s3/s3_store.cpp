@@ -2,7 +2,7 @@
 
 #include "sidecar/storage/s3/digest.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
-#include "sidecar/storage/s3/s3_past.hpp"
+#include "sidecar/storage/s3/s3_point_in_time.hpp"
 #include "sidecar/storage/s3/s3_reading.hpp"
 #include "sidecar/storage/s3/s3_upload.hpp"
 #include "sidecar/storage/s3/times.hpp"
@@ -244,7 +244,7 @@ StoreTime S3Store::now() {
 
 std::unique_ptr<ObjectStore> open_s3_store(const S3Place& place) {
     if (place.as_of) {
-        return open_past_store(place);
+        return open_store_at_time(place);
     }
     return std::make_unique<S3Store>(place);
 }

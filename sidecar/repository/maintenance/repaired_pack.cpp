@@ -1,14 +1,14 @@
-#include "sidecar/repository/maintenance/mended_pack.hpp"
+#include "sidecar/repository/maintenance/repaired_pack.hpp"
 
-#include "sidecar/repository/encryption/sealed_block.hpp"
+#include "sidecar/repository/encryption/encrypted_block.hpp"
 #include "sidecar/repository/format/names.hpp"
 
 #include <algorithm>
 
 namespace hot_backup {
 
-MendedPack::MendedPack(const Repository& repository, const std::string& name,
-                       std::function<void()> poll)
+RepairedPack::RepairedPack(const Repository& repository, const std::string& name,
+                           std::function<void()> poll)
     : file_system_(repository.file_system()),
       path_(repository.pack_path(name)),
       poll_(std::move(poll)) {
@@ -20,7 +20,7 @@ MendedPack::MendedPack(const Repository& repository, const std::string& name,
     file_ = file_system_.create(Path(path_) += temporary_suffix);
 }
 
-void MendedPack::write(std::uint64_t place, std::string_view bytes) {
+void RepairedPack::write(std::uint64_t place, std::string_view bytes) {
     if (!original_) {
         file_->write_at(place, bytes);
         return;
@@ -31,7 +31,7 @@ void MendedPack::write(std::uint64_t place, std::string_view bytes) {
 }
 
 // By the blocks of encryption: one that is damaged becomes zeros, and takes no other one along.
-void MendedPack::copy_up_to(std::uint64_t end) {
+void RepairedPack::copy_up_to(std::uint64_t end) {
     std::string block;
     for (; copied_ < end; copied_ += block.size()) {
         block.assign(std::min(end - copied_, block_content - copied_ % block_content), '\0');
@@ -48,7 +48,7 @@ void MendedPack::copy_up_to(std::uint64_t end) {
     }
 }
 
-void MendedPack::finish() {
+void RepairedPack::finish() {
     if (!original_) {
         file_->sync();
         return;

@@ -9,6 +9,6 @@
 namespace hot_backup {
 
 // As of `place.as_of`. Lists all versions at once. Whatever would change it is Error failed.
-std::unique_ptr<ObjectStore> open_past_store(const S3Place& place);
+std::unique_ptr<ObjectStore> open_store_at_time(const S3Place& place);
 
 }  // namespace hot_backup

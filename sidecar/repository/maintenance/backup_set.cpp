@@ -1,12 +1,12 @@
-#include "sidecar/repository/maintenance/whole_backup.hpp"
+#include "sidecar/repository/maintenance/backup_set.hpp"
 
 #include <utility>
 
 namespace hot_backup {
 namespace {
 
-WholeBackup of_node(const Repository& repository, const std::string& id) {
-    WholeBackup whole;
+BackupSet of_node(const Repository& repository, const std::string& id) {
+    BackupSet whole;
     auto summary = repository.read_manifest(id).summary();
     whole.id = id;
     whole.name = summary.node;
@@ -39,13 +39,13 @@ void throw_unless_here(const std::string& id, const PlacedPart& placed) {
 
 }  // namespace
 
-WholeBackup find_whole_backup(const std::vector<Repository>& repositories, const std::string& id) {
+BackupSet find_backup_set(const std::vector<Repository>& repositories, const std::string& id) {
     const auto& repository = repositories.front();
     if (!repository.has_cluster(id)) {
         return of_node(repository, id);
     }
     auto manifest = repository.read_cluster(id);
-    WholeBackup whole;
+    BackupSet whole;
     whole.id = id;
     whole.of_cluster = true;
     whole.name = manifest.summary.cluster;

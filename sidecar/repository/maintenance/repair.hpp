@@ -23,15 +23,15 @@ std::optional<DamagedBackup> find_damaged(const Repository& repository,
                                           const std::vector<std::string>& once_damaged,
                                           const std::string& newest, std::string_view node);
 
-struct Healing {
-    std::uint64_t healed = 0;  // extents
-    std::uint64_t left = 0;    // that no good bytes were found for
+struct RepairResult {
+    std::uint64_t repaired_extents = 0;  // extents
+    std::uint64_t left = 0;              // that no good bytes were found for
 };
 
 // Goes through the files that the last verification named, and takes from `fresh`, a later backup
 // of the same node that shares nothing with the damaged one. `poll` is called all the while.
 // Throws Error when the repository cannot be written to; packs that were healed until then are.
-Healing heal(const Repository& repository, const Lock& lock, const DamagedBackup& damaged,
-             const std::string& fresh, const std::function<void()>& poll);
+RepairResult repair(const Repository& repository, const Lock& lock, const DamagedBackup& damaged,
+                    const std::string& fresh, const std::function<void()>& poll);
 
 }  // namespace hot_backup

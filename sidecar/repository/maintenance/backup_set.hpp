@@ -15,7 +15,7 @@ struct BackedUpNode {
     Summary summary;
 };
 
-struct WholeBackup {
+struct BackupSet {
     std::string id;
     bool of_cluster = false;
     std::string name;  // of what was backed up: the node, or the cluster
@@ -31,6 +31,6 @@ struct WholeBackup {
 // The first of the repositories has the backup; all of them outlive the result. Error not_found: a
 // part is in none of them; damaged: it is not there any more, or not the one that was made. Else as
 // Repository::read_manifest() and read_cluster().
-WholeBackup find_whole_backup(const std::vector<Repository>& repositories, const std::string& id);
+BackupSet find_backup_set(const std::vector<Repository>& repositories, const std::string& id);
 
 }  // namespace hot_backup

@@ -1,4 +1,4 @@
-#include "sidecar/repository/format/sealed_text.hpp"
+#include "sidecar/repository/format/checksummed_text.hpp"
 
 #include "sidecar/base/json_fields.hpp"
 
@@ -34,14 +34,14 @@ std::string seal(std::string text) {
     return std::move(text) + seal_line(digest);
 }
 
-void SealedTextWriter::write_line(std::string_view line) {
+void ChecksummedTextWriter::write_line(std::string_view line) {
     buffer_.append(line).append("\n");
     if (buffer_.size() >= buffer_size) {
         flush();
     }
 }
 
-Digest SealedTextWriter::seal() {
+Digest ChecksummedTextWriter::seal() {
     flush();
     const Digest digest = checksum_.digest();
     file_.append(seal_line(digest));
@@ -49,13 +49,13 @@ Digest SealedTextWriter::seal() {
     return digest;
 }
 
-void SealedTextWriter::flush() {
+void ChecksummedTextWriter::flush() {
     checksum_.update(buffer_);
     file_.append(buffer_);
     buffer_.clear();
 }
 
-SealedTextReader::SealedTextReader(FileSystem& file_system, const Path& path)
+ChecksummedTextReader::ChecksummedTextReader(FileSystem& file_system, const Path& path)
     : path_(path), file_(file_system.open(path)) {
     // Most are short, and one call reads all of them.
     if (const auto whole = size(); whole <= buffer_size) {
@@ -65,27 +65,27 @@ SealedTextReader::SealedTextReader(FileSystem& file_system, const Path& path)
     check_seal();
 }
 
-SealedTextReader::SealedTextReader(Path name, std::string text)
+ChecksummedTextReader::ChecksummedTextReader(Path name, std::string text)
     : path_(std::move(name)), memory_(std::move(text)) {
     check_seal();
 }
 
-std::uint64_t SealedTextReader::size() const {
+std::uint64_t ChecksummedTextReader::size() const {
     return file_ ? file_->status().size : memory_.size();
 }
 
-std::size_t SealedTextReader::read_at(std::uint64_t offset, std::span<char> buffer) const {
+std::size_t ChecksummedTextReader::read_at(std::uint64_t offset, std::span<char> buffer) const {
     return file_ ? file_->read_at(offset, buffer)
                  : memory_.copy(buffer.data(), buffer.size(), static_cast<std::size_t>(offset));
 }
 
-std::string SealedTextReader::read_text(std::uint64_t offset, std::size_t size) const {
+std::string ChecksummedTextReader::read_text(std::uint64_t offset, std::size_t size) const {
     std::string text(size, '\0');
     text.resize(read_at(offset, text));
     return text;
 }
 
-void SealedTextReader::check_seal() {
+void ChecksummedTextReader::check_seal() {
     const std::uint64_t whole = size();
     text_size_ = whole < seal_size ? 0 : whole - seal_size;
     const auto seal = parse_seal(read_text(text_size_, seal_size));
@@ -115,7 +115,7 @@ void SealedTextReader::check_seal() {
     digest_ = *seal;
 }
 
-std::optional<std::string_view> SealedTextReader::next_line() {
+std::optional<std::string_view> ChecksummedTextReader::next_line() {
     std::size_t searched = line_begin_;
     for (;;) {
         const std::size_t end = buffer_.find('\n', searched);
@@ -135,7 +135,7 @@ std::optional<std::string_view> SealedTextReader::next_line() {
     }
 }
 
-void SealedTextReader::read_more() {
+void ChecksummedTextReader::read_more() {
     const std::size_t old_size = buffer_.size();
     const auto wanted =
         static_cast<std::size_t>(std::min<std::uint64_t>(buffer_size, text_size_ - read_));
@@ -147,13 +147,13 @@ void SealedTextReader::read_more() {
     read_ += got;
 }
 
-Error SealedTextReader::damaged(const std::string& reason) const {
+Error ChecksummedTextReader::damaged(const std::string& reason) const {
     return {ErrorCode::damaged, path_.string() + " is damaged: " + reason,
             "Make a new backup now; then look for the reason on the disk. Another copy of this "
             "file, byte by byte, mends it."};
 }
 
-std::string_view read_format_line(SealedTextReader& reader, std::string_view format,
+std::string_view read_format_line(ChecksummedTextReader& reader, std::string_view format,
                                   unsigned version) {
     const auto line = reader.next_line();
     if (!line) {

@@ -1,4 +1,4 @@
-#include "sidecar/cli/inspect/list_stamp.hpp"
+#include "sidecar/cli/inspect/list_etag.hpp"
 
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/parallel.hpp"
@@ -48,7 +48,7 @@ std::vector<std::string> split(const std::string& text) {
 
 }  // namespace
 
-ListStamp::ListStamp(const Repository& repository) : repository_(repository) {
+ListEtag::ListEtag(const Repository& repository) : repository_(repository) {
     const nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
     std::string times;
     bool recent = false;
@@ -70,7 +70,7 @@ ListStamp::ListStamp(const Repository& repository) : repository_(repository) {
     text_ = repository.id() + "." + protected_ + times;
 }
 
-std::optional<std::set<std::string>> ListStamp::changed_since(const std::string& known) const {
+std::optional<std::set<std::string>> ListEtag::changed_since(const std::string& known) const {
     const auto parts = split(known);
     const auto directories = directories_of(repository_);
     if (parts.size() < 2 + directories.size() || parts[0] != repository_.id() ||

@@ -1,9 +1,9 @@
-#include "sidecar/repository/maintenance/healing.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
 
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/mended_pack.hpp"
+#include "sidecar/repository/maintenance/repaired_pack.hpp"
 
 #include <algorithm>
 #include <map>
@@ -54,7 +54,7 @@ std::optional<std::string> read_content(const Repository& repository, const Exte
 }
 
 // A damaged extent, and where in which file its content belongs.
-struct Wound {
+struct DamagedExtent {
     Extent extent;
     std::string path;
     std::uint64_t position = 0;
@@ -62,31 +62,32 @@ struct Wound {
 
 // The bytes that were stored for it, if the file still has its content. A file that grew from
 // backup to backup has other extents than one that was read at once.
-std::optional<std::string> right_bytes(const Repository& repository, const Wound& wound,
-                                       const Files& good) {
-    const auto file = good.find(wound.path);
+std::optional<std::string> right_bytes(const Repository& repository,
+                                       const DamagedExtent& damaged_extent, const Files& good) {
+    const auto file = good.find(damaged_extent.path);
     if (file == good.end()) {
         return std::nullopt;
     }
     std::string content;
     std::uint64_t begin = 0;
     for (const Extent& extent : file->second) {
-        const auto next = wound.position + content.size();
-        if (content.size() < wound.extent.size && next < begin + extent.size) {
+        const auto next = damaged_extent.position + content.size();
+        if (content.size() < damaged_extent.extent.size && next < begin + extent.size) {
             const auto bytes = read_content(repository, extent);
             if (!bytes) {
                 return std::nullopt;
             }
-            content.append(*bytes, next - begin, wound.extent.size - content.size());
+            content.append(*bytes, next - begin, damaged_extent.extent.size - content.size());
         }
         begin += extent.size;
     }
-    if (checksum(content) != wound.extent.digest) {
+    if (checksum(content) != damaged_extent.extent.digest) {
         return std::nullopt;
     }
-    const std::string_view stored = wound.extent.encoding ? compress(content) : content;
-    return checksum(stored) == wound.extent.stored_digest() ? std::optional<std::string>(stored)
-                                                            : std::nullopt;
+    const std::string_view stored = damaged_extent.extent.encoding ? compress(content) : content;
+    return checksum(stored) == damaged_extent.extent.stored_digest()
+               ? std::optional<std::string>(stored)
+               : std::nullopt;
 }
 
 // Without its header, only its length tells that a pack was never cut down.
@@ -100,20 +101,20 @@ bool has_first_length(const Repository& repository, const PackReader& pack) {
 }
 
 // Returns how many of the wounds, which are by offset, were healed.
-std::uint64_t heal_pack(const Repository& repository, const Lock& lock, const std::string& name,
-                        const std::map<std::uint64_t, Wound>& wounds, const Files& good,
-                        const std::function<void()>& poll) {
+std::uint64_t repair_pack(const Repository& repository, const Lock& lock, const std::string& name,
+                          const std::map<std::uint64_t, DamagedExtent>& damaged_extents,
+                          const Files& good, const std::function<void()>& poll) {
     if (!repository.file_system().status(repository.pack_path(name))) {
         return 0;
     }
     const PackReader pack = repository.open_pack(name);
-    std::optional<MendedPack> mended;
+    std::optional<RepairedPack> repaired_pack;
     const auto write = [&](std::uint64_t place, std::string_view bytes) {
-        if (!mended) {
+        if (!repaired_pack) {
             lock.throw_unless_held();
-            mended.emplace(repository, name, poll);
+            repaired_pack.emplace(repository, name, poll);
         }
-        mended->write(place, bytes);
+        repaired_pack->write(place, bytes);
     };
     if (!pack.header_problem().empty()) {
         if (!has_first_length(repository, pack)) {
@@ -121,20 +122,21 @@ std::uint64_t heal_pack(const Repository& repository, const Lock& lock, const st
         }
         write(0, pack_header(name));
     }
-    std::uint64_t healed = 0;
-    for (const auto& [offset, wound] : wounds) {
+    std::uint64_t repaired_extents = 0;
+    for (const auto& [offset, damaged_extent] : damaged_extents) {
         poll();
-        const auto place = pack.place_of(offset, wound.extent.stored_size());
-        if (const auto bytes = place ? right_bytes(repository, wound, good) : std::nullopt) {
+        const auto place = pack.place_of(offset, damaged_extent.extent.stored_size());
+        if (const auto bytes =
+                place ? right_bytes(repository, damaged_extent, good) : std::nullopt) {
             write(*place, *bytes);
-            ++healed;
+            ++repaired_extents;
         }
     }
-    if (mended) {
+    if (repaired_pack) {
         lock.throw_unless_held();
-        mended->finish();
+        repaired_pack->finish();
     }
-    return healed;
+    return repaired_extents;
 }
 
 bool was_found_damaged(const Repository& repository, const std::string& backup) {
@@ -190,28 +192,30 @@ std::optional<DamagedBackup> find_damaged(const Repository& repository,
     return std::nullopt;
 }
 
-Healing heal(const Repository& repository, const Lock& lock, const DamagedBackup& damaged,
-             const std::string& fresh, const std::function<void()>& poll) {
+RepairResult repair(const Repository& repository, const Lock& lock, const DamagedBackup& damaged,
+                    const std::string& fresh, const std::function<void()>& poll) {
     const auto paths = damaged_paths(repository, damaged.backup, damaged.checked);
-    std::map<std::string, std::map<std::uint64_t, Wound>> wounds;  // by pack and offset
+    std::map<std::string, std::map<std::uint64_t, DamagedExtent>>
+        damaged_extents;  // by pack and offset
     for (const auto& [path, extents] : read_files(repository, damaged.backup, paths)) {
         std::uint64_t position = 0;
         for (const Extent& extent : extents) {
             poll();
             if (!read_content(repository, extent)) {
-                wounds[extent.pack].emplace(extent.offset, Wound{extent, path, position});
+                damaged_extents[extent.pack].emplace(extent.offset,
+                                                     DamagedExtent{extent, path, position});
             }
             position += extent.size;
         }
     }
     const auto good = read_files(repository, fresh, paths);
-    Healing healing;
-    for (const auto& [pack, of_pack] : wounds) {
-        const auto healed = heal_pack(repository, lock, pack, of_pack, good, poll);
-        healing.healed += healed;
-        healing.left += of_pack.size() - healed;
+    RepairResult repaired;
+    for (const auto& [pack, of_pack] : damaged_extents) {
+        const auto repaired_extents = repair_pack(repository, lock, pack, of_pack, good, poll);
+        repaired.repaired_extents += repaired_extents;
+        repaired.left += of_pack.size() - repaired_extents;
     }
-    return healing;
+    return repaired;
 }
 
 }  // namespace hot_backup

@@ -8,10 +8,10 @@
 
 namespace hot_backup {
 
-class MendedPack {
+class RepairedPack {
 public:
     // `poll` is called while the rest of the pack is copied.
-    MendedPack(const Repository& repository, const std::string& name, std::function<void()> poll);
+    RepairedPack(const Repository& repository, const std::string& name, std::function<void()> poll);
 
     // `place` is in the file, and behind what was written before.
     void write(std::uint64_t place, std::string_view bytes);

@@ -1,5 +1,5 @@
 // Locks in a store: never two have one, whatever comes in between.
-#include "sidecar/storage/object/claim.hpp"
+#include "sidecar/storage/object/store_lock.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "tests/harness/wait.hpp"
@@ -10,7 +10,7 @@
 #include <condition_variable>
 #include <random>
 
-namespace claim_cases {
+namespace store_lock_cases {
 
 using namespace hot_backup;
 using namespace storage_test;
@@ -76,7 +76,7 @@ TEST_CASE("of writers that come at once one gets the lock, in every order of the
             threads.emplace_back([&] {
                 {
                     MemoryStore store(contents, [&] { turns.wait(); });
-                    if (const auto claim = Claim::make(store, place, {.undecided_for = 1min})) {
+                    if (const auto claim = StoreLock::make(store, place, {.undecided_for = 1min})) {
                         together += ++holders > 1 ? 1 : 0;
                         ++successes;
                         store.now();  // others go on meanwhile
@@ -98,26 +98,26 @@ TEST_CASE("a lock is taken over when its claim was not renewed for long, and not
     const auto contents = std::make_shared<Contents>();
     MemoryStore one(contents);
     MemoryStore other(contents);
-    const auto held = Claim::make(one, place, {});
+    const auto held = StoreLock::make(one, place, {});
     REQUIRE(held);
     contents->pass(9min);
-    CHECK_FALSE(Claim::make(other, place, {}));
+    CHECK_FALSE(StoreLock::make(other, place, {}));
     CHECK(contents->keys().size() == 1);
     contents->pass(2min);
-    CHECK(Claim::make(other, place, {}));
+    CHECK(StoreLock::make(other, place, {}));
 }
 
 TEST_CASE("a claim is renewed while its holder works") {
     const auto contents = std::make_shared<Contents>();
     MemoryStore store(contents);
-    const auto held = Claim::make(store, place, {.renewed_every = 5ms});
+    const auto held = StoreLock::make(store, place, {.renewed_every = 5ms});
     REQUIRE(held);
     contents->pass(20min);
     harness::wait_for("a renewal", 10s,
                       [&] { return store.list(place, {}).objects.front().written == store.now(); });
     CHECK(held->is_held());
     contents->pass(5s);
-    CHECK_FALSE(Claim::make(store, place, {}));
+    CHECK_FALSE(StoreLock::make(store, place, {}));
 }
 
 TEST_CASE("who cannot renew a claim knows that it is lost") {
@@ -128,14 +128,14 @@ TEST_CASE("who cannot renew a claim knows that it is lost") {
             throw Error(ErrorCode::failed, "the store cannot be reached");
         }
     });
-    const auto held = Claim::make(store, place, {.renewed_every = 5ms, .held_for = 1s});
+    const auto held = StoreLock::make(store, place, {.renewed_every = 5ms, .held_for = 1s});
     REQUIRE(held);
     cut_off = true;
     harness::wait_for("the loss", 20s, [&] { return !held->is_held(); });
     // It is not taken back when the store is there again.
     cut_off = false;
     contents->pass(11min);
-    CHECK(Claim::make(store, place, {}));
+    CHECK(StoreLock::make(store, place, {}));
     CHECK_FALSE(held->is_held());
 }
 
@@ -145,10 +145,10 @@ TEST_CASE("a claim that cannot be read counts until it is old") {
     for (const char* text : {"", "{", "[]", "{\"pid\":1}", "\xff\xfe"}) {
         contents->put(place + "0", text);
         contents->pass(5s);
-        CHECK_FALSE(Claim::make(store, place, {}));
+        CHECK_FALSE(StoreLock::make(store, place, {}));
     }
     contents->pass(10min);
-    CHECK(Claim::make(store, place, {}));
+    CHECK(StoreLock::make(store, place, {}));
 }
 
-}  // namespace claim_cases
+}  // namespace store_lock_cases

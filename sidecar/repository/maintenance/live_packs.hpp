@@ -15,12 +15,12 @@
 
 namespace hot_backup {
 
-class NeededPacks {
+class LivePacks {
 public:
     enum class Answer { no, yes, unknown };  // unknown: a manifest that cannot be read may need it
 
     // `manifests`: all that there are, the oldest first.
-    NeededPacks(const Repository& repository, std::vector<std::string> manifests);
+    LivePacks(const Repository& repository, std::vector<std::string> manifests);
 
     Answer ask(const std::string& pack);
     // No less than this is needed of it; with one history exactly this.

@@ -23,7 +23,7 @@ struct Column {
 };
 
 template <class Item>
-struct ListPart {
+struct Page {
     std::size_t total = 0;    // of the whole list
     std::size_t matched = 0;  // by the filter
     std::vector<Item> items;  // those to show
@@ -52,9 +52,9 @@ void sort_by(std::vector<Item>& items, std::span<const Column<Item>> columns,
 
 // `name_of` gives what the filter is compared with. What is equal in the column keeps its order.
 template <class Item, class NameOf>
-ListPart<Item> part_of(std::vector<Item> items, std::span<const Column<Item>> columns,
-                       NameOf&& name_of, const ListArguments& wanted) {
-    ListPart<Item> part;
+Page<Item> part_of(std::vector<Item> items, std::span<const Column<Item>> columns, NameOf&& name_of,
+                   const ListArguments& wanted) {
+    Page<Item> part;
     part.total = items.size();
     if (!wanted.filter.empty()) {
         const TextFilter filter(

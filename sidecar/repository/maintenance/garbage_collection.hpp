@@ -9,7 +9,7 @@
 
 namespace hot_backup {
 
-struct Swept {
+struct GcResult {
     std::uint64_t packs = 0;   // removed
     std::uint64_t bytes = 0;   // the space that they took
     std::uint64_t kept = 0;    // only because a manifest that cannot be read may name them
@@ -22,6 +22,6 @@ struct Swept {
 // Removes what unfinished backups left: temporary files, and packs and marks of no backup.
 // Parts in doubt stay, and what others of the lock's group write. Error locked:
 // the lock was lost, and what is left stays.
-Swept sweep(const Repository& repository, const Lock& lock);
+GcResult collect_garbage(const Repository& repository, const Lock& lock);
 
 }  // namespace hot_backup

@@ -1,4 +1,4 @@
-#include "sidecar/cli/list_part.hpp"
+#include "sidecar/cli/pagination.hpp"
 
 namespace hot_backup {
 

@@ -1,4 +1,4 @@
-#include "sidecar/storage/s3/s3_past.hpp"
+#include "sidecar/storage/s3/s3_point_in_time.hpp"
 
 #include "sidecar/storage/s3/s3_reading.hpp"
 
@@ -115,7 +115,7 @@ private:
 
 }  // namespace
 
-std::unique_ptr<ObjectStore> open_past_store(const S3Place& place) {
+std::unique_ptr<ObjectStore> open_store_at_time(const S3Place& place) {
     return std::make_unique<PastStore>(place);
 }
 

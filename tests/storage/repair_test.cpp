@@ -1,5 +1,5 @@
 // Damage is healed wherever the pack is, and whatever form it has.
-#include "sidecar/repository/maintenance/healing.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
@@ -12,7 +12,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace healing_cases {
+namespace repair_cases {
 
 using namespace hot_backup;
 using namespace repository_test;
@@ -72,17 +72,17 @@ TEST_CASE("a flipped bit is healed from a file that has grown since") {
     REQUIRE_FALSE(verify_backup(repository, second).whole());
     record_check(repository, second, CheckKind::verified, {now(), 1, 1, 1, "0", ""},
                  {{{"what", "file"}, {"name", "data/log"}}});
-    const auto heal_from = [&](const std::string& content) {
+    const auto repair_from = [&](const std::string& content) {
         const auto fresh = back_up(repository, {{"data/log", content}}, true);
-        return heal(repository, Lock(repository.file_system(), root, "create"), {second, second},
-                    fresh, [] {});
+        return repair(repository, Lock(repository.file_system(), root, "create"), {second, second},
+                      fresh, [] {});
     };
-    CHECK(heal_from(sample_bytes(300'000, 3)).healed == 0);
-    CHECK(heal_from(log + "and more").left == 0);
+    CHECK(repair_from(sample_bytes(300'000, 3)).repaired_extents == 0);
+    CHECK(repair_from(log + "and more").left == 0);
     repository = open_anew();
     for (const auto& id : repository.list()) {
         CHECK(verify_backup(repository, id).whole());
     }
 }
 
-}  // namespace healing_cases
+}  // namespace repair_cases

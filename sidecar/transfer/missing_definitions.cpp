@@ -1,4 +1,4 @@
-#include "sidecar/transfer/definition_difference.hpp"
+#include "sidecar/transfer/missing_definitions.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/transfer/declaration.hpp"

@@ -22,7 +22,7 @@
 
 namespace hot_backup {
 
-struct ClaimTimes {
+struct StoreLockTimes {
     std::chrono::milliseconds renewed_every = std::chrono::minutes(1);
     // After the last renewal. What was begun until then, a store tries for up to five minutes, and
     // it must have ended before somebody else takes the lock.
@@ -32,16 +32,16 @@ struct ClaimTimes {
     std::chrono::milliseconds undecided_for = std::chrono::seconds(1);
 };
 
-class Claim {
+class StoreLock {
 public:
     // `prefix` is that of all claims to the same thing. Nothing when somebody else has it. Of some
     // who come at once, one gets it.
-    static std::unique_ptr<Claim> make(ObjectStore& store, const std::string& prefix,
-                                       const ClaimTimes& times);
+    static std::unique_ptr<StoreLock> make(ObjectStore& store, const std::string& prefix,
+                                           const StoreLockTimes& times);
     // Takes it away, as far as the store can be reached.
-    ~Claim();
-    Claim(const Claim&) = delete;
-    Claim& operator=(const Claim&) = delete;
+    ~StoreLock();
+    StoreLock(const StoreLock&) = delete;
+    StoreLock& operator=(const StoreLock&) = delete;
 
     // False when it could not be renewed in time: somebody else may have got it.
     bool is_held() const;
@@ -49,7 +49,7 @@ public:
 private:
     using Clock = std::chrono::steady_clock;
 
-    Claim(ObjectStore& store, std::string key, const ClaimTimes& times);
+    StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times);
     void put();
     void renew(const std::stop_token& stop);
     struct Others {
@@ -62,7 +62,7 @@ private:
 
     ObjectStore& store_;
     const std::string key_;
-    const ClaimTimes times_;
+    const StoreLockTimes times_;
     const std::string owner_;
     std::atomic<Clock::rep> held_until_;
     std::mutex mutex_;  // for the wakeup alone

@@ -1,4 +1,4 @@
-#include "sidecar/transfer/definition_difference.hpp"
+#include "sidecar/transfer/missing_definitions.hpp"
 #include "sidecar/transfer/lifetimes.hpp"
 #include "sidecar/transfer/version_changes.hpp"
 
@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace definition_difference_cases {
+namespace missing_definitions_cases {
 
 namespace {
 
@@ -434,4 +434,4 @@ TEST_CASE("queues that will not last are named, with the shorter of two times") 
 
 }  // namespace
 
-}  // namespace definition_difference_cases
+}  // namespace missing_definitions_cases

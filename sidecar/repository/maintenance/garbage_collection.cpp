@@ -1,9 +1,9 @@
-#include "sidecar/repository/maintenance/repository_sweep.hpp"
+#include "sidecar/repository/maintenance/garbage_collection.hpp"
 
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/needed_packs.hpp"
+#include "sidecar/repository/maintenance/live_packs.hpp"
 
 #include <algorithm>
 
@@ -39,7 +39,7 @@ std::vector<std::string> tidy(FileSystem& file_system, const Path& directory,
 
 }  // namespace
 
-Swept sweep(const Repository& repository, const Lock& lock) {
+GcResult collect_garbage(const Repository& repository, const Lock& lock) {
     lock.throw_unless_held();
     FileSystem& file_system = repository.file_system();
     const std::string spared = lock.begin_of_others();
@@ -55,22 +55,22 @@ Swept sweep(const Repository& repository, const Lock& lock) {
     std::vector<std::string_view> all;
     std::ranges::merge(ids, of_clusters, std::back_inserter(all));
     const AnnotationIndex annotations(repository);
-    annotations.sweep(all);
+    annotations.collect_garbage(all);
 
-    Swept swept{.last_id = std::string(all.empty() ? "" : all.back()),
-                .once_damaged = annotations.once_damaged()};
-    NeededPacks needed(repository, ids);
+    GcResult collected{.last_id = std::string(all.empty() ? "" : all.back()),
+                       .once_damaged = annotations.once_damaged()};
+    LivePacks needed(repository, ids);
     auto next_id = ids.begin();  // both are in order
     for (const std::string& name : names) {
         const auto owner = backup_of_pack(name);
         next_id = std::find_if(next_id, ids.end(), [&](const auto& id) { return id >= owner; });
         const auto answer = is_spared(name, spared) || (next_id != ids.end() && *next_id == owner)
-                                ? NeededPacks::Answer::yes
+                                ? LivePacks::Answer::yes
                                 : needed.ask(name);
-        if (answer != NeededPacks::Answer::no) {
-            swept.kept += answer == NeededPacks::Answer::unknown ? 1U : 0U;
-            if (owner > swept.last_id) {
-                swept.last_id = owner;
+        if (answer != LivePacks::Answer::no) {
+            collected.kept += answer == LivePacks::Answer::unknown ? 1U : 0U;
+            if (owner > collected.last_id) {
+                collected.last_id = owner;
             }
             continue;
         }
@@ -78,11 +78,11 @@ Swept sweep(const Repository& repository, const Lock& lock) {
         // A pack may be that of a new holder's unfinished backup.
         lock.throw_unless_held();
         file_system.remove(repository.pack_path(name));
-        swept.packs += 1;
-        swept.bytes += status ? status->taken() : 0;
+        collected.packs += 1;
+        collected.bytes += status ? status->taken() : 0;
     }
-    swept.manifests = std::move(ids);
-    return swept;
+    collected.manifests = std::move(ids);
+    return collected;
 }
 
 }  // namespace hot_backup

@@ -1,9 +1,9 @@
-#include "sidecar/repository/maintenance/thin_out.hpp"
+#include "sidecar/repository/maintenance/repack.hpp"
 
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/needed_packs.hpp"
-#include "sidecar/repository/maintenance/thin_pack.hpp"
+#include "sidecar/repository/maintenance/compact_pack.hpp"
+#include "sidecar/repository/maintenance/live_packs.hpp"
 
 #include <algorithm>
 
@@ -20,7 +20,7 @@ RangesByPack find_thin(const Repository& repository) {
         return status && bytes > 0 && status->size > cut_down * 13 / 10;
     };
     const auto manifests = repository.list_manifests();
-    NeededPacks needed(repository, manifests);
+    LivePacks needed(repository, manifests);
     auto names = list_by_suffix(repository.file_system(), repository.packs(), pack_suffix);
     std::erase_if(names, [&](const std::string& name) {
         // A backup needs most of what it made itself.
@@ -41,7 +41,7 @@ void write_anew(const Repository& repository, const Lock& lock, const std::strin
     if (!whole.header_problem().empty()) {
         return;  // nobody knows whether it was cut down before, and so where its bytes are
     }
-    ThinPack thin(repository, name, ranges, whole.size());
+    CompactPack thin(repository, name, ranges, whole.size());
     for (const ByteRange& range : ranges) {
         for (std::uint64_t done = 0; done < range.size;) {
             const auto bytes = whole.read_unchecked(range.offset + done,
@@ -56,7 +56,7 @@ void write_anew(const Repository& repository, const Lock& lock, const std::strin
 
 }  // namespace
 
-std::uint64_t thin_out(const Repository& repository, const Lock& lock) {
+std::uint64_t repack(const Repository& repository, const Lock& lock) {
     auto& file_system = repository.file_system();
     const auto size_of = [&](const std::string& name) {
         const auto status = file_system.status(repository.pack_path(name));

@@ -15,11 +15,11 @@
 namespace hot_backup {
 
 // Takes the place of the pack that is there when it is finished, and not before.
-class ThinPack {
+class CompactPack {
 public:
     // What it is to have of a pack that was `size` bytes long; joined().
-    ThinPack(const Repository& repository, const std::string& name, std::vector<ByteRange> ranges,
-             std::uint64_t size);
+    CompactPack(const Repository& repository, const std::string& name,
+                std::vector<ByteRange> ranges, std::uint64_t size);
 
     // The bytes of the ranges, one after the other.
     void append(std::string_view bytes) { file_->append(bytes); }

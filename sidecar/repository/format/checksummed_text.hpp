@@ -20,10 +20,10 @@ std::string seal_line(const Digest& digest);
 // A small text, whole lines, with its seal.
 std::string seal(std::string text);
 
-class SealedTextWriter {
+class ChecksummedTextWriter {
 public:
     // Appends to `file`, which outlives the writer.
-    explicit SealedTextWriter(OpenFile& file) : file_(file) {}
+    explicit ChecksummedTextWriter(OpenFile& file) : file_(file) {}
 
     // `line` holds no line feed.
     void write_line(std::string_view line);
@@ -38,12 +38,12 @@ private:
     std::string buffer_;
 };
 
-class SealedTextReader {
+class ChecksummedTextReader {
 public:
     // Error not_found: no such file. Error damaged: no valid seal.
-    SealedTextReader(FileSystem& file_system, const Path& path);
+    ChecksummedTextReader(FileSystem& file_system, const Path& path);
     // Of a text that is not in a file; `name` stands for its path in errors.
-    SealedTextReader(Path name, std::string text);
+    ChecksummedTextReader(Path name, std::string text);
 
     // The next line without its line feed; it is valid until the next call. Nothing after the last
     // one; the seal is not handed out.
@@ -75,7 +75,7 @@ private:
 
 // Reads the first line of a sealed text, which names its format and version in every version. Error
 // damaged: it has another format; failed: a newer version. Valid until the next line is read.
-std::string_view read_format_line(SealedTextReader& reader, std::string_view format,
+std::string_view read_format_line(ChecksummedTextReader& reader, std::string_view format,
                                   unsigned version);
 
 }  // namespace hot_backup

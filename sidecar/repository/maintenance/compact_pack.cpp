@@ -1,11 +1,11 @@
-#include "sidecar/repository/maintenance/thin_pack.hpp"
+#include "sidecar/repository/maintenance/compact_pack.hpp"
 
 #include "sidecar/repository/format/names.hpp"
 
 namespace hot_backup {
 
-ThinPack::ThinPack(const Repository& repository, const std::string& name,
-                   std::vector<ByteRange> ranges, std::uint64_t size)
+CompactPack::CompactPack(const Repository& repository, const std::string& name,
+                         std::vector<ByteRange> ranges, std::uint64_t size)
     : file_system_(repository.file_system()), path_(repository.pack_path(name)) {
     const Path temporary = Path(path_) += temporary_suffix;
     file_system_.remove(temporary);
@@ -22,7 +22,7 @@ ThinPack::ThinPack(const Repository& repository, const std::string& name,
     append(pack_header(name, count) + PackTable(std::move(ranges), size).text());
 }
 
-void ThinPack::finish() {
+void CompactPack::finish() {
     file_->sync();
     file_.reset();
     file_system_.rename(Path(path_) += temporary_suffix, path_);

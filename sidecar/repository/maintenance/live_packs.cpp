@@ -1,4 +1,4 @@
-#include "sidecar/repository/maintenance/needed_packs.hpp"
+#include "sidecar/repository/maintenance/live_packs.hpp"
 
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/format/identifier.hpp"
@@ -8,16 +8,16 @@
 
 namespace hot_backup {
 
-NeededPacks::NeededPacks(const Repository& repository, std::vector<std::string> manifests)
+LivePacks::LivePacks(const Repository& repository, std::vector<std::string> manifests)
     : repository_(repository),
       manifests_(std::move(manifests)),
       one_history_(repository.version() <= usual_repository_version) {}
 
-NeededPacks::Ids::const_iterator NeededPacks::first_after(const std::string& pack) const {
+LivePacks::Ids::const_iterator LivePacks::first_after(const std::string& pack) const {
     return std::upper_bound(manifests_.begin(), manifests_.end(), backup_of_pack(pack));
 }
 
-const NeededPacks::Ids& NeededPacks::next_of_each(const std::string& pack) {
+const LivePacks::Ids& LivePacks::next_of_each(const std::string& pack) {
     const auto first = first_after(pack);
     const auto [known, is_new] = next_.try_emplace(first);
     if (!is_new || first == manifests_.end()) {
@@ -40,7 +40,7 @@ const NeededPacks::Ids& NeededPacks::next_of_each(const std::string& pack) {
     return known->second;
 }
 
-NeededPacks::Answer NeededPacks::ask(const std::string& pack) {
+LivePacks::Answer LivePacks::ask(const std::string& pack) {
     // Each backup asks, and mostly one of the next few manifests says yes. That spares it a look
     // at all the others.
     constexpr std::ptrdiff_t nodes_of_a_cluster = 7;
@@ -62,7 +62,7 @@ NeededPacks::Answer NeededPacks::ask(const std::string& pack) {
     return answer;
 }
 
-std::uint64_t NeededPacks::bytes_of(const std::string& pack) {
+std::uint64_t LivePacks::bytes_of(const std::string& pack) {
     std::uint64_t bytes = 0;
     for (const std::string& id : next_of_each(pack)) {
         if (const Uses* uses = uses_of(id); uses != nullptr && uses->contains(pack)) {
@@ -72,7 +72,7 @@ std::uint64_t NeededPacks::bytes_of(const std::string& pack) {
     return bytes;
 }
 
-RangesByPack NeededPacks::ranges_of(const std::vector<std::string>& packs) {
+RangesByPack LivePacks::ranges_of(const std::vector<std::string>& packs) {
     RangesByPack ranges;
     std::map<std::string, std::vector<std::string>> packs_by_user;
     for (const std::string& pack : packs) {
@@ -103,7 +103,7 @@ RangesByPack NeededPacks::ranges_of(const std::vector<std::string>& packs) {
     return ranges;
 }
 
-const NeededPacks::Uses* NeededPacks::uses_of(const std::string& id) {
+const LivePacks::Uses* LivePacks::uses_of(const std::string& id) {
     const auto [known, is_new] = uses_.try_emplace(id);
     if (is_new) {
         try {

@@ -1,4 +1,4 @@
-#include "sidecar/storage/object/claim.hpp"
+#include "sidecar/storage/object/store_lock.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/json_fields.hpp"
@@ -60,9 +60,9 @@ void pause_for_a_random_while() {
 
 }  // namespace
 
-std::unique_ptr<Claim> Claim::make(ObjectStore& store, const std::string& prefix,
-                                   const ClaimTimes& times) {
-    std::unique_ptr<Claim> claim(new Claim(store, prefix + random_uuid(), times));
+std::unique_ptr<StoreLock> StoreLock::make(ObjectStore& store, const std::string& prefix,
+                                           const StoreLockTimes& times) {
+    std::unique_ptr<StoreLock> claim(new StoreLock(store, prefix + random_uuid(), times));
     claim->put();
     const auto give_up = Clock::now() + 2 * times.undecided_for;
     for (;;) {
@@ -81,12 +81,12 @@ std::unique_ptr<Claim> Claim::make(ObjectStore& store, const std::string& prefix
     }
 }
 
-Claim::Claim(ObjectStore& store, std::string key, const ClaimTimes& times)
+StoreLock::StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times)
     : store_(store), key_(std::move(key)), times_(times), owner_(describe_owner()) {
     held_until_ = (Clock::now() + times_.held_for).time_since_epoch().count();
 }
 
-Claim::~Claim() {
+StoreLock::~StoreLock() {
     if (renewal_.joinable()) {
         renewal_.request_stop();
         renewal_.join();
@@ -98,11 +98,11 @@ Claim::~Claim() {
     }
 }
 
-bool Claim::is_held() const {
+bool StoreLock::is_held() const {
     return Clock::now().time_since_epoch().count() < held_until_;
 }
 
-void Claim::put() {
+void StoreLock::put() {
     const auto begun = Clock::now();
     store_.put(key_, owner_);
     // One that came too late is of no use: somebody may have taken the old one for dead.
@@ -111,7 +111,7 @@ void Claim::put() {
     }
 }
 
-void Claim::renew(const std::stop_token& stop) {
+void StoreLock::renew(const std::stop_token& stop) {
     std::unique_lock lock(mutex_);
     while (is_held()) {
         wakeup_.wait_for(lock, stop, times_.renewed_every, [] { return false; });
@@ -126,7 +126,7 @@ void Claim::renew(const std::stop_token& stop) {
     }
 }
 
-Claim::Others Claim::look(const std::string& prefix) const {
+StoreLock::Others StoreLock::look(const std::string& prefix) const {
     auto claims = store_.list(prefix).objects;
     std::erase_if(claims, [&](const StoredObject& claim) { return claim.key == key_; });
     Others others;
@@ -150,7 +150,7 @@ Claim::Others Claim::look(const std::string& prefix) const {
     return others;
 }
 
-bool Claim::is_dead(const StoredObject& claim, StoreTime now) const {
+bool StoreLock::is_dead(const StoredObject& claim, StoreTime now) const {
     if (now - claim.written >= times_.dead_after) {
         return true;
     }

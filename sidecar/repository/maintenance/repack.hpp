@@ -9,6 +9,6 @@ namespace hot_backup {
 
 // Writes packs anew that take more than 1.3 times what the backups that are left need. Returns how
 // many bytes that gave back. What is read meanwhile is read on: PackReader notices.
-std::uint64_t thin_out(const Repository& repository, const Lock& lock);
+std::uint64_t repack(const Repository& repository, const Lock& lock);
 
 }  // namespace hot_backup

@@ -1,4 +1,4 @@
-#include "sidecar/repository/encryption/sealed_block.hpp"
+#include "sidecar/repository/encryption/encrypted_block.hpp"
 
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"

@@ -14,10 +14,10 @@
 
 namespace hot_backup {
 
-class ListStamp {
+class ListEtag {
 public:
     // Of the list as it is now.
-    explicit ListStamp(const Repository& repository);
+    explicit ListEtag(const Repository& repository);
 
     const std::string& text() const noexcept { return text_; }
     // The backups and parts that came or were marked since the stamp `known` was printed, and maybe
