@@ -6,11 +6,12 @@
 %% But for types, no modules refer to each other in a circle. A supervisor may name what it starts.
 -mode(compile).
 
-%% From the top; docs/architecture.md says what each is for.
+%% From the top; docs/architecture.md says what each is for. src/offline never runs in the
+%% operator's broker, so only the loader may refer to it.
 folders() ->
-    ["src", "cli", "management", "src/schedule", "src/monitoring", "src/api", "src/cluster",
-     "src/jobs", "src/repository", "src/delivery", "src/metadata", "src/session", "src/stop",
-     "src/program", "src/rename", "src/base"].
+    ["src/offline", "src", "cli", "management", "src/schedule", "src/monitoring", "src/api",
+     "src/cluster", "src/jobs", "src/repository", "src/delivery", "src/metadata", "src/session",
+     "src/stop", "src/program", "src/settings", "src/compat"].
 
 main([Plugin, Ebin]) ->
     Files = filelib:wildcard("{src,cli,management}/**/*.erl", Plugin),
