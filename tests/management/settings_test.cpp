@@ -260,7 +260,7 @@ TEST_CASE("what is set on one node of a cluster holds on the others") {
     const auto first = std::min(cluster.at(0).node(), cluster.at(1).node());
     for (std::size_t node : {0U, 1U}) {
         const auto& broker = cluster.at(node);
-        CHECK_THAT(text_of(broker, "rabbit_hot_backup_duty:drill()."),
+        CHECK_THAT(text_of(broker, "rabbit_hot_backup_election:drill()."),
                    Catch::Contains(broker.node() == first ? "ours" : first));
     }
 

@@ -40,7 +40,7 @@ program_test_() ->
 turnstile_test_() ->
     {foreach,
      fun() ->
-             {ok, Turnstile} = rabbit_hot_backup_turnstile:start_link(),
+             {ok, Turnstile} = rabbit_hot_backup_read_limiter:start_link(),
              unlink(Turnstile),
              Turnstile
      end,
@@ -258,7 +258,7 @@ all_programs_are_ended_at_once(Directory) ->
 
 one_at_a_time() ->
     Test = self(),
-    Look = fun() -> rabbit_hot_backup_turnstile:pass(
+    Look = fun() -> rabbit_hot_backup_read_limiter:pass(
                       fun() -> Test ! {inside, self()}, receive leave -> seen end end) end,
     Lookers = [spawn_monitor(fun() -> exit(Look()) end) || _ <- lists:seq(1, 3)],
     lists:foreach(fun(_) ->
@@ -270,17 +270,17 @@ one_at_a_time() ->
 
 a_place_is_free_when_its_owner_has_died() ->
     Test = self(),
-    Looker = spawn(fun() -> rabbit_hot_backup_turnstile:pass(
+    Looker = spawn(fun() -> rabbit_hot_backup_read_limiter:pass(
                               fun() -> Test ! inside, receive never -> ok end end) end),
     receive inside -> ok end,
     exit(Looker, kill),
-    ?assertEqual(seen, rabbit_hot_backup_turnstile:pass(fun() -> seen end)).
+    ?assertEqual(seen, rabbit_hot_backup_read_limiter:pass(fun() -> seen end)).
 
 who_waits_no_more_is_in_nobodys_way() ->
     Past = erlang:monotonic_time(millisecond),
     ?assertExit({timeout, _},
-                gen_server:call(rabbit_hot_backup_turnstile, {enter, Past}, 100)),
-    ?assertEqual(seen, rabbit_hot_backup_turnstile:pass(fun() -> seen end)).
+                gen_server:call(rabbit_hot_backup_read_limiter, {enter, Past}, 100)),
+    ?assertEqual(seen, rabbit_hot_backup_read_limiter:pass(fun() -> seen end)).
 
 %% ------------------------------------------------------------------
 

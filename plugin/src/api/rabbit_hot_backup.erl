@@ -139,14 +139,14 @@ start_verification(Backup, Actor) ->
 %% Boots a backup beside this node and compares what it serves. It gets the room that a look into
 %% messages has taken.
 start_drill(Backup, Actor) ->
-    ok = rabbit_hot_backup_looks:close(),
+    ok = rabbit_hot_backup_message_browser:close(),
     start_task(drill, Backup, Actor, ["verify", Backup, "--boot"]).
 
 -spec start_restore(Backup :: binary(), selection(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
 %% Brings queues of a backup into this node. Its sandbox gets that room, too.
 start_restore(Backup, Selection, Actor) ->
-    ok = rabbit_hot_backup_looks:close(),
+    ok = rabbit_hot_backup_message_browser:close(),
     start_task(restore, Backup, Actor, restore_arguments(Backup, Selection)).
 
 -spec plan_restore(Backup :: binary(), selection()) ->
@@ -264,12 +264,12 @@ download(Backup, Actor) ->
     _ = rabbit_hot_backup_audit:record(download, Actor, #{backup => Backup}, Result),
     Opened.
 
--spec messages(Backup :: binary(), rabbit_hot_backup_looks:question(),
-               rabbit_hot_backup_jobs:actor()) -> rabbit_hot_backup_looks:answer().
+-spec messages(Backup :: binary(), rabbit_hot_backup_message_browser:question(),
+               rabbit_hot_backup_jobs:actor()) -> rabbit_hot_backup_message_browser:answer().
 %% A page of the messages that a queue has in a backup.
 messages(Backup, #{queue := Queue} = Question, Actor) ->
     Answer = case rabbit_hot_backup_program:check_id(Backup) of
-                 ok -> rabbit_hot_backup_looks:look(Backup, Question);
+                 ok -> rabbit_hot_backup_message_browser:look(Backup, Question);
                  {error, Error} -> {error, Error}
              end,
     case Answer of

@@ -76,7 +76,7 @@
                  progress => {Done :: non_neg_integer(), Total :: non_neg_integer()},  % bytes
                  speed => non_neg_integer(),      % bytes a second
                  remaining => non_neg_integer(),  % seconds
-                 pace => rabbit_hot_backup_pace:pace(),
+                 pace => rabbit_hot_backup_eta:pace(),
                  backup => binary(),
                  part => part(),
                  wishes => wishes(),
@@ -102,7 +102,7 @@
                finished = [] :: [job()],  % newest first, without their findings
                findings = #{} :: #{id() => [map()]},
                published = [] :: [published()],  % newest first
-               digest = rabbit_hot_backup_digest:new() :: rabbit_hot_backup_digest:digest(),
+               digest = rabbit_hot_backup_log_throttle:new() :: rabbit_hot_backup_log_throttle:digest(),
                subscribers = #{} :: #{pid() => Monitor :: reference()}}).
 
 -spec start_link() -> {ok, pid()} | {error, term()}.
@@ -277,7 +277,7 @@ handle_cast({progress, Session, Id, Progress}, Jobs) ->
         {ok, #{session := Session} = Job} ->
             ok = tell_waiting(Job, Progress),
             Now = erlang:monotonic_time(millisecond),
-            {noreply, put_job(rabbit_hot_backup_pace:progressed(Job, Progress, Now), Jobs)};
+            {noreply, put_job(rabbit_hot_backup_eta:progressed(Job, Progress, Now), Jobs)};
         _ -> {noreply, Jobs}
     end.
 
@@ -435,7 +435,7 @@ digested(#{kind := drill, state := done} = Job, Jobs) ->
         false -> Jobs
     end;
 digested(#{state := failed}, #jobs{digest = Digest} = Jobs) ->
-    Jobs#jobs{digest = rabbit_hot_backup_digest:forget(backup, Digest)};
+    Jobs#jobs{digest = rabbit_hot_backup_log_throttle:forget(backup, Digest)};
 digested(_, Jobs) ->
     Jobs.
 
@@ -446,7 +446,7 @@ whole(#{backup := Backup}) -> Backup.
 
 -spec tell_repeated(Event :: term(), iodata(), #jobs{}) -> #jobs{}.
 tell_repeated(Event, Text, #jobs{digest = Digest} = Jobs) ->
-    case rabbit_hot_backup_digest:add(Event, erlang:monotonic_time(millisecond), Digest) of
+    case rabbit_hot_backup_log_throttle:add(Event, erlang:monotonic_time(millisecond), Digest) of
         {tell, 0, Next} ->
             rabbit_hot_backup_compat:log(info, "~ts", [Text]),
             Jobs#jobs{digest = Next};

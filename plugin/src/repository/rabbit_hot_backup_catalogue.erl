@@ -124,7 +124,7 @@ look_into(Backup, Options) ->
     case rabbit_hot_backup_program:check_id(Backup) of
         ok ->
             Arguments = in_repository("show") ++ [Backup | Options],
-            rabbit_hot_backup_turnstile:pass(
+            rabbit_hot_backup_read_limiter:pass(
               fun() -> rabbit_hot_backup_program:run(Arguments, ?LOOK) end);
         {error, Error} ->
             {error, Error}
@@ -142,7 +142,7 @@ definitions(Backup) ->
     case rabbit_hot_backup_program:check_id(Backup) of
         ok ->
             Arguments = in_repository("definitions") ++ [Backup],
-            rabbit_hot_backup_turnstile:pass(
+            rabbit_hot_backup_read_limiter:pass(
               fun() -> rabbit_hot_backup_program:print(Arguments, ?LOOK) end);
         {error, Error} ->
             {error, Error}

@@ -5,7 +5,7 @@
 %% meanwhile, and nothing waits for it. The hook after it runs in any case and is told how it went. A run is a process that traps exits and does one thing after the
 %% other; it ends when the plugin does.
 %%
-%% In a cluster one node does all of this for the backup of all (rabbit_hot_backup_duty). The others
+%% In a cluster one node does all of this for the backup of all (rabbit_hot_backup_election). The others
 %% verify the parts in their repositories and apply their retention.
 -module(rabbit_hot_backup_run).
 
@@ -62,7 +62,7 @@ run(backup, Schedule) ->
     After = after_hook(Result),
     outcome([report(Result), report(After)]);
 run(due, Schedule) ->
-    case rabbit_hot_backup_duty:look() of
+    case rabbit_hot_backup_election:look() of
         ours ->
             run(backup, Schedule);
         {left_to, Node} ->
@@ -77,7 +77,7 @@ run({part, Backup, Coordinator}, Schedule) ->
                                   #{schedule => Schedule, backup => Backup}))])
     end;
 run(drill, _) ->
-    case rabbit_hot_backup_duty:drill() of
+    case rabbit_hot_backup_election:drill() of
         ours ->
             outcome([report(drill())]);
         {left_to, Node} ->
@@ -130,7 +130,7 @@ is_missed(IsMissed, Backups) ->
 %% have noticed, too. It has not if it ran while the backup was missed for this one's absence.
 is_ours(IsMissed, Deadline) ->
     case erlang:monotonic_time(millisecond) >= Deadline
-        orelse (rabbit_hot_backup_duty:is_whole() andalso rabbit_hot_backup_duty:look()) of
+        orelse (rabbit_hot_backup_election:is_whole() andalso rabbit_hot_backup_election:look()) of
         Ready when Ready =:= true; Ready =:= ours ->
             true;
         _ ->
@@ -265,7 +265,7 @@ back_up(Run) ->
           {ok, rabbit_hot_backup_jobs:id()} | {error, rabbit_hot_backup_protocol:error()}.
 %% Another node of the cluster may make one of its own.
 order_backup(Deadline) ->
-    Options = (rabbit_hot_backup_duty:options())#{actor => rabbit_hot_backup_jobs:scheduler(), lock_patience => ?PATIENCE},
+    Options = (rabbit_hot_backup_election:options())#{actor => rabbit_hot_backup_jobs:scheduler(), lock_patience => ?PATIENCE},
     case {rabbit_hot_backup:start_backup(Options),
           erlang:monotonic_time(millisecond) >= Deadline} of
         {{error, #{code := busy} = Error}, true} -> {error, Error#{code := failed}};

@@ -3,7 +3,7 @@
 %% The first look into a backup boots it in a sandbox, which then serves further ones. There is one
 %% at a time. It ends when nobody has looked for some minutes, or when another backup is wanted. It
 %% is no job and holds no lock, so no backup waits for it.
--module(rabbit_hot_backup_looks).
+-module(rabbit_hot_backup_message_browser).
 
 -behaviour(gen_server).
 

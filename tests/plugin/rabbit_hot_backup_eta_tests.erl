@@ -1,4 +1,4 @@
--module(rabbit_hot_backup_pace_tests).
+-module(rabbit_hot_backup_eta_tests).
 
 -include_lib("eunit/include/eunit.hrl").
 
@@ -6,7 +6,7 @@ progress(Phase, Done, Total) ->
     #{phase => Phase, progress => {Done, Total}}.
 
 after_all(Steps) ->
-    lists:foldl(fun({Now, News}, Job) -> rabbit_hot_backup_pace:progressed(Job, News, Now) end,
+    lists:foldl(fun({Now, News}, Job) -> rabbit_hot_backup_eta:progressed(Job, News, Now) end,
                 #{id => 1}, Steps).
 
 speed_is_measured_within_a_phase_test() ->

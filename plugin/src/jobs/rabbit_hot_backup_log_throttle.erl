@@ -1,6 +1,6 @@
 %% What happens again and again, as a backup each minute does: it is told the first time, and then
 %% once an hour, with how often it happened in between. Reads no clock.
--module(rabbit_hot_backup_digest).
+-module(rabbit_hot_backup_log_throttle).
 
 -export([new/0, add/3, forget/2]).
 

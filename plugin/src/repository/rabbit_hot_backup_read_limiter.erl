@@ -2,7 +2,7 @@
 %% second: ten open browser pages must not trigger ten reads at once.
 %%
 %% The server does nothing but wait for the one who is inside, so its mailbox is the queue.
--module(rabbit_hot_backup_turnstile).
+-module(rabbit_hot_backup_read_limiter).
 
 -behaviour(gen_server).
 

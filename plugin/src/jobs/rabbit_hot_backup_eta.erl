@@ -2,7 +2,7 @@
 %%
 %% For a check or a restore the program reports its own speed. For a backup it only reports how far
 %% it is, so the speed is measured here: within a phase, for one phase says nothing about the next.
--module(rabbit_hot_backup_pace).
+-module(rabbit_hot_backup_eta).
 
 -export([progressed/3]).
 
