@@ -26,25 +26,31 @@ suite_of() {
 }
 
 tests_of() {
+    case $1 in sidecar/*.[ch]pp | erlang_port/*.[ch]pp | docs/architecture.md) echo 'tools[.]layers' ;; esac
     case $1 in
         LICENSE | .gitignore | .clang-format | tests/lint.sh | docs/images/*) ;;
         tests/bench/* | tests/matrix/*) ;; # run by hand
-        erlang_port/*) echo erlang_port engine 'integration[.](backup|session)' ;;
-        sidecar/repository/*) echo repository engine cli ;;
-        sidecar/object_store/*) echo object_store ;;
-        sidecar/storage/*) echo storage ;;
-        sidecar/capture/*) echo capture engine 'integration[.]backup' ;;
+        erlang_port/*) echo erlang_port backup 'integration[.](backup|session)' ;;
+        sidecar/base/*) echo base repository cli ;;
+        sidecar/storage/s3/*) echo s3 ;;
+        sidecar/storage/object/*) echo storage ;;
+        sidecar/storage/node_file.* | sidecar/rabbitmq/file_rules.* | sidecar/rabbitmq/raft_log.*) echo rabbitmq capture exactness ;;
+        sidecar/storage/*) echo repository 'storage[.]objects' 'restore[.]restore' ;;
+        sidecar/rabbitmq/*) echo rabbitmq 'restore[.]restore' ;;
         sidecar/definitions/*) echo definitions 'cli[.]show' ;;
-        sidecar/engine/*) echo engine 'integration[.](backup|consistency)' ;;
+        sidecar/repository/*) echo repository 'storage[.]objects' backup cli ;;
+        sidecar/capture/* | sidecar/backup/image.* | sidecar/backup/part.*) echo capture backup exactness ;;
+        sidecar/broker/* | sidecar/backup/*) echo backup 'integration[.](backup|consistency)' ;;
         sidecar/restore/*) echo restore ;;
-        sidecar/sandbox/*) echo 'sandbox[.](parts|drill)' ;;
+ echo 'sandbox[.](parts|drill)' ;;
         sidecar/transfer/*) echo 'transfer[.](parts|messages)' ;;
         sidecar/debian/* | docs/man/*) echo 'install[.](layout|package)' ;;
         sidecar/*) echo cli 'integration[.]backup' ;;
         plugin/src/schedule/* | plugin/src/monitoring/*) echo plugin 'schedule[.](runs|copies|settings|metrics)' ;;
-        plugin/src/rename/*) echo plugin 'sandbox[.]renaming' ;;
+        plugin/src/offline/*) echo plugin 'sandbox[.](renaming|drill|from_directory)' ;;
+        plugin/src/stop/* | plugin/src/metadata/* | plugin/native/*) echo plugin exactness 'integration[.](backup|cluster)$' ;;
         plugin/src/delivery/*) echo plugin 'transfer[.]messages' ;;
-        plugin/src/* | plugin/native/*) echo plugin 'integration[.](backup|cluster)$' ;;
+        plugin/src/*) echo plugin 'integration[.](backup|cluster)$' ;;
         plugin/management/*) echo plugin 'management[.](api|openapi)' ;;
         plugin/cli/*) echo 'plugin[.](xref|dialyzer|layers)' 'management[.]commands' ;;
         plugin/page/*) echo 'ui[.](packages|compiler|page|messages)' ;;

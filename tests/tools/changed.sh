@@ -29,4 +29,10 @@ while read -r file; do
         grep -Eq "^$name" "$work/tests" || { echo "FAILED: for $file there is no test that matches '$name'"; failed=1; }
     done < "$work/names"
 done < "$work/files"
+
+# A change of what makes a backup exact runs the suites that prove it.
+for file in sidecar/capture/cut.cpp sidecar/rabbitmq/file_rules.cpp sidecar/backup/image.cpp plugin/src/stop/rabbit_hot_backup_holder.erl; do
+    [ -e "$file" ] || { echo "FAILED: there is no $file"; failed=1; }
+    sh tests/changed.sh "$file" | each_name | grep -qx exactness || { echo "FAILED: $file does not select exactness"; failed=1; }
+done
 exit "$failed"
