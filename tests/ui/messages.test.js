@@ -102,7 +102,8 @@ test('looks into two backups take turns, and the sandbox ends by itself', async 
     assert.deepEqual(pages.map(page => page.messages.length), [20, 0]);
     assert.equal(sandboxes().length, 1);
     // Its minutes are over.
-    await broker.eval('Timer = element(5, element(2, sys:get_state(rabbit_hot_backup_message_browser))), ' +
+    await broker.eval('Timer = element(5, element(2, ' +
+                      'sys:get_state(rabbit_hot_backup_message_browser))), ' +
                       'true = erlang:cancel_timer(Timer) =< 300000, ' +
                       'rabbit_hot_backup_message_browser ! {timeout, Timer, idle}.');
     await until('the end of the sandbox', patience, () => sandboxes().length === 0);

@@ -102,7 +102,8 @@
                finished = [] :: [job()],  % newest first, without their findings
                findings = #{} :: #{id() => [map()]},
                published = [] :: [published()],  % newest first
-               digest = rabbit_hot_backup_log_throttle:new() :: rabbit_hot_backup_log_throttle:digest(),
+               digest = rabbit_hot_backup_log_throttle:new()
+                   :: rabbit_hot_backup_log_throttle:digest(),
                subscribers = #{} :: #{pid() => Monitor :: reference()}}).
 
 -spec start_link() -> {ok, pid()} | {error, term()}.

@@ -5,8 +5,8 @@
 %% meanwhile, and nothing waits for it. The hook after it runs in any case and is told how it went. A run is a process that traps exits and does one thing after the
 %% other; it ends when the plugin does.
 %%
-%% In a cluster one node does all of this for the backup of all (rabbit_hot_backup_election). The others
-%% verify the parts in their repositories and apply their retention.
+%% In a cluster one node does all of this for the backup of all (rabbit_hot_backup_election). The
+%% others verify the parts in their repositories and apply their retention.
 -module(rabbit_hot_backup_run).
 
 -export([start_link/1]).
@@ -265,7 +265,8 @@ back_up(Run) ->
           {ok, rabbit_hot_backup_jobs:id()} | {error, rabbit_hot_backup_protocol:error()}.
 %% Another node of the cluster may make one of its own.
 order_backup(Deadline) ->
-    Options = (rabbit_hot_backup_election:options())#{actor => rabbit_hot_backup_jobs:scheduler(), lock_patience => ?PATIENCE},
+    Options = (rabbit_hot_backup_election:options())#{actor => rabbit_hot_backup_jobs:scheduler(),
+                                                      lock_patience => ?PATIENCE},
     case {rabbit_hot_backup:start_backup(Options),
           erlang:monotonic_time(millisecond) >= Deadline} of
         {{error, #{code := busy} = Error}, true} -> {error, Error#{code := failed}};
