@@ -30,7 +30,7 @@ case ${1:-} in
             clang-format cppcheck shellcheck lintian $*"
         # For the tests of the management page. Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"
-        # A server of S3 for tests/object_store, which Debian does not have. Without it these are skipped, and say so. Not for root alone: the
+        # A server of S3 for tests/s3, which Debian does not have. Without it these are skipped, and say so. Not for root alone: the
         # tests of a user would not find it.
         seaweedfs=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/seaweedfs
         if [ "$only_print" = no ] && [ -z "${SUDO_USER:-}" ] && [ ! -x "$seaweedfs/bin/weed" ] && command -v micromamba > /dev/null; then

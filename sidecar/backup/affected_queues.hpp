@@ -1,4 +1,4 @@
-// What the nodes that are not in a backup of a cluster mean for its queues.
+// Affected queues: determines how nodes missing from a cluster backup affect its queues.
 #pragma once
 
 #include "sidecar/broker/fields.hpp"

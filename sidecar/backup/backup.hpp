@@ -1,8 +1,7 @@
-// A backup, from the lock to the published manifest.
+// Backup procedure: runs one backup, from taking the lock to publishing the manifest.
 //
-// Whatever fails on the way, nothing is listed: the writer removes what it wrote, the lock is given
-// back, the plugin is told, and the plugin releases the checkpoint even when it can not be told any
-// more.
+// After any failure no backup is listed: the writer removes what it wrote, the lock is released and
+// the plugin is notified. The plugin releases the checkpoint even if it can no longer be notified.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

@@ -1,5 +1,5 @@
-// The manifest of a cluster backup, put together of what the nodes say of their parts:
-// docs/protocol.md, "Parts".
+// Cluster manifest assembly: builds it from the nodes' reports of their parts. docs/protocol.md,
+// "Parts".
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

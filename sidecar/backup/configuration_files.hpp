@@ -1,4 +1,5 @@
-// The node's configuration in a backup: docs/format.md, "Files of a backup".
+// Configuration files: stores the node's configuration in a backup. docs/format.md,
+// "Files of a backup".
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

@@ -1,4 +1,4 @@
-// What is written into a backup's log while it is made: the sentences, and the times in them.
+// Creation log: the messages and timings written to a backup's log while it is created.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

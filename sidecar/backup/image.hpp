@@ -1,6 +1,6 @@
-// Takes the image of a node: its files and the checkpoint of its metadata, both of one instant.
+// Node image: captures a node's files and its metadata checkpoint at one point in time.
 //
-// Why it is exact, and what each failure leaves, is in docs/consistency.md.
+// docs/consistency.md explains why it is exact and what each failure leaves behind.
 #pragma once
 
 #include "sidecar/backup/creation_log.hpp"

@@ -1,8 +1,8 @@
-// Files that a node's configuration names: definitions to load, certificates, keys, files with
-// passwords. RabbitMQ needs them at its start, and they lie where the operator has put them.
+// Referenced files: definitions to load, certificates, keys and password files that a node's
+// configuration names. RabbitMQ needs them to start, and they are wherever the operator put them.
 //
-// Definitions go into a backup with the configuration. The others do only when the operator says
-// so: whoever can read a backup could read them.
+// Definitions are backed up with the configuration. The others are included only on the operator's
+// request, because anyone who can read the backup could read them.
 #pragma once
 
 #include <filesystem>

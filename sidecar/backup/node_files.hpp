@@ -1,4 +1,4 @@
-// Where the files of a node are, and whether there is room for a copy of them.
+// Node files: locates a node's files and checks that there is enough space for a copy of them.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

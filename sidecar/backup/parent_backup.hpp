@@ -1,5 +1,5 @@
-// What a backup builds upon: the newest one of the same node in the repository. What that has is
-// not stored again, and mostly not even read.
+// Parent backup: the newest backup of the same node in the repository, on which a new one builds.
+// Data that the parent has is not stored again, and mostly not even read.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

@@ -1,9 +1,9 @@
-// This node's part in the backup of a whole cluster: what the engine agrees upon with the other
-// nodes, through the plugin. docs/protocol.md, "Parts".
+// Part: this node's share of a cluster backup, coordinated with the other nodes through the plugin.
+// docs/protocol.md, "Parts".
 //
-// The plugin decides when all nodes are stopped and whether that was at one moment. The
-// coordinator's engine writes the manifest of the whole, the others copy it: until then no part is
-// a backup.
+// The plugin decides when all nodes are paused and whether their pauses overlapped. The
+// coordinator's program writes the cluster manifest and the others copy it; until then no part is a
+// backup.
 #pragma once
 
 #include "sidecar/backup/image.hpp"

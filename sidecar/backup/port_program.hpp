@@ -1,5 +1,5 @@
-// The program as the plugin starts it: makes backups when it is asked to, until its standard input
-// ends.
+// Port program: the mode in which the plugin starts the program. Creates backups on request until
+// its standard input is closed.
 #pragma once
 
 #include "erlang_port/channel.hpp"

@@ -1,4 +1,4 @@
-// How soon a thread gets a core when it is woken.
+// Wakeup latency: controls how soon a thread is scheduled after it is woken.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
-// The repository that a node has at a path.
+// Repository pin: ties a node to the repository at a path by remembering its UUID.
 //
-// The node remembers its UUID. Where a disk is not mounted there is an empty directory, or none, or
-// what somebody once wrote below the mount point: a new repository there would fill the wrong disk,
-// and everybody would believe that there are backups.
+// An unmounted disk leaves an empty directory, no directory, or stale files below the mount point.
+// A new repository there would fill the wrong disk while the operator believed the backups were
+// safe.
 #pragma once
 
 #include "sidecar/backup/backup.hpp"

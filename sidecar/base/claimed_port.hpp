@@ -1,4 +1,4 @@
-// A free TCP port on the loopback interface, for a program that will listen on it later.
+// Port reservation: holds a free loopback TCP port for a program that will listen on it later.
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"

@@ -1,5 +1,5 @@
-// System calls: an open file descriptor that is closed by its owner's end, and a call that is made
-// again when a signal interrupted it.
+// System call helpers: a file descriptor that closes on destruction, and a retry for calls that a
+// signal interrupted.
 #pragma once
 
 #include <unistd.h>

@@ -1,8 +1,8 @@
-// The one error type of the program: what happened, and what the operator can do about it.
+// Error: the program's only error type. Reports what happened and what the operator can do.
 //
-// Everything that fails throws Error. It is caught once in main (which maps the code to an exit
-// code and prints message and hint) and once per request of the plugin. Messages begin in lower
-// case, name the file, node or backup they are about, and have no full stop.
+// Every failure throws Error. It is caught once in main (which maps the code to an exit code and
+// prints message and hint) and once per request of the plugin. Messages begin in lower case, name
+// the file, node or backup concerned, and have no full stop.
 #pragma once
 
 #include <stdexcept>

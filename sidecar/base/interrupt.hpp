@@ -1,7 +1,6 @@
-// SIGINT, SIGTERM and SIGHUP as an Error at the next safe place.
+// Interrupt handling: turns SIGINT, SIGTERM and SIGHUP into an Error at the next safe point.
 //
-// The handler only sets a flag; the work asks for it where it may stop and cleans up behind itself
-// by unwinding.
+// The handler only sets a flag. The work polls it where it can stop, and cleans up by unwinding.
 #pragma once
 
 namespace hot_backup {

@@ -1,4 +1,4 @@
-// The one place that includes nlohmann/json.
+// JSON library: the only place that includes nlohmann/json.
 #pragma once
 
 #include <nlohmann/json.hpp>

@@ -1,4 +1,4 @@
-// Strict access to the members of a JSON object that was read from a repository.
+// JSON fields: strict access to the members of a JSON object read from a repository.
 #pragma once
 
 #include "sidecar/base/checksum.hpp"

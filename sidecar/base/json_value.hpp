@@ -1,8 +1,8 @@
-// A line of JSON, read in place. A backup reads a line for each file of the one before it, and
-// `list` several for each backup: building nlohmann's tree of them would take half of their time.
+// JSON reader: parses a line in place. A backup reads a line for each file of its parent, and
+// `list` several for each backup: building nlohmann's tree for them would take half of their time.
 //
-// This finds where values begin and end. Whatever is more than plain ASCII or a whole number,
-// nlohmann/json checks and decodes.
+// It finds the boundaries of values. nlohmann/json validates and decodes everything except plain
+// ASCII and integers.
 #pragma once
 
 #include <cstdint>

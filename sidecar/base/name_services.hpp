@@ -1,4 +1,4 @@
-// Where users, groups and hosts are looked up by a program that is linked statically.
+// Name services: selects where a statically linked program looks up users, groups and hosts.
 #pragma once
 
 namespace hot_backup {

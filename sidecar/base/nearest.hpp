@@ -1,4 +1,4 @@
-// For somebody who has mistyped a name.
+// Name suggestions: finds the closest match for a mistyped name.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// Which process the kernel ends first when the machine runs out of memory.
+// OOM score: influences which process the kernel kills first when memory runs out.
 #pragma once
 
 namespace hot_backup {

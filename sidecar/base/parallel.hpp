@@ -1,4 +1,4 @@
-// The same work for many files of a repository, which is mostly waiting for the system and parsing.
+// Parallel loop: runs the same task, mostly I/O waits and parsing, for many files of a repository.
 #pragma once
 
 #include <algorithm>

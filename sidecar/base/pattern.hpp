@@ -1,5 +1,5 @@
-// Perl's regular expressions, which RabbitMQ has for policies and lists, too. The one place that
-// includes PCRE2.
+// Patterns: Perl-compatible regular expressions, as RabbitMQ uses for policies and lists. The only
+// place that includes PCRE2.
 #pragma once
 
 #include <cstdint>

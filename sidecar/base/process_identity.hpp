@@ -1,5 +1,5 @@
-// Who a process is, so that a lock that it left behind can be told from one that it still holds.
-// docs/format.md, "The lock".
+// Process identity: identifies a process, so that a stale lock can be distinguished from a held
+// one. docs/format.md, "The lock".
 #pragma once
 
 #include <cstdint>

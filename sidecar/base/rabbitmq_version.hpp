@@ -1,4 +1,4 @@
-// Versions of RabbitMQ, for what depends on them.
+// RabbitMQ version: supports behavior that depends on the broker's release.
 #pragma once
 
 #include <charconv>

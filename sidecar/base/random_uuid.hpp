@@ -1,4 +1,4 @@
-// Names that nobody else has or guesses.
+// Random UUIDs: generates unique, unguessable names.
 #pragma once
 
 #include <string>

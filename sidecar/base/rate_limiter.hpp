@@ -1,5 +1,5 @@
-// Keeps what several threads read together below a number of bytes a second, evenly: nobody reads
-// more than a tenth of a second's worth at once.
+// Rate limiter: caps the combined read rate of several threads in bytes per second. No thread reads
+// more than a tenth of a second's worth at once, so the rate is even.
 #pragma once
 
 #include <chrono>

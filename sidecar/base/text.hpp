@@ -1,4 +1,4 @@
-// Bytes as text: what names and arguments need before JSON can carry them.
+// Text encoding: converts the raw bytes of names and arguments to text that JSON can carry.
 #pragma once
 
 #include <cstddef>

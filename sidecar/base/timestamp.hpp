@@ -1,4 +1,4 @@
-// Times as the repository writes them: ISO 8601 in UTC, in microseconds, such as
+// Timestamps: the repository's time format, ISO 8601 in UTC with microseconds, such as
 // 2026-11-22T07:32:41.512000Z.
 #pragma once
 

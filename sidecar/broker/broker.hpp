@@ -1,8 +1,8 @@
-// The broker as the engine sees it: the operations of docs/protocol.md, typed.
+// Broker client: the operations of docs/protocol.md as typed functions.
 //
-// A Broker is one session with the plugin. Every function throws hot_backup::Error: the plugin's
-// own error, a missed deadline, a lost connection, or an answer that the protocol does not have.
-// Not thread-safe.
+// A Broker is one session with the plugin. Every function throws hot_backup::Error for an error of
+// the plugin, a missed deadline, a lost connection, or a reply that violates the protocol. Not
+// thread-safe.
 #pragma once
 
 #include "erlang_port/connection.hpp"

@@ -1,4 +1,4 @@
-// The metadata of a running broker, as the definitions layer reads it.
+// Broker snapshot: supplies a running broker's metadata to the definitions layer.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

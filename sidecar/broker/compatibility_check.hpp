@@ -1,9 +1,8 @@
-// Whether a RabbitMQ that this program was never tried with still looks like those that it knows.
+// Compatibility check: tests whether an untested RabbitMQ release still matches the known ones.
 //
-// That the plugin runs there and has said hello is half of it. The other half is what the program
-// knows by itself: where a node keeps what, and the shapes of the metadata's records. Where these
-// are as they were a backup is made, with a warning; otherwise it is refused, for nobody could say
-// what it would be worth.
+// The plugin's successful start and hello are one half of the check. The other is the program's own
+// assumptions: the layout of a node's files and the shapes of the metadata records. If they hold,
+// the backup is created with a warning; otherwise it is refused, because it could not be trusted.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

@@ -1,9 +1,9 @@
-// The repository that RabbitMQ's configuration files on this machine name, for when the node cannot
-// be asked.
+// Configured repository: finds the repository in this machine's RabbitMQ configuration files when
+// the node cannot be reached.
 //
-// It is looked for where RabbitMQ would look: in rabbitmq.conf, conf.d and advanced.config, or in
-// the files that the environment or rabbitmq-env.conf names in their place. That one is a script;
-// of it only plain assignments are understood, and nothing is run.
+// It searches where RabbitMQ would: rabbitmq.conf, conf.d and advanced.config, or the files that
+// the environment or rabbitmq-env.conf names instead. rabbitmq-env.conf is a script: only its plain
+// assignments are parsed, and nothing is executed.
 #pragma once
 
 #include "sidecar/broker/store_environment.hpp"

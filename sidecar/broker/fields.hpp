@@ -1,4 +1,4 @@
-// Typed values out of the maps that the plugin sends: docs/protocol.md.
+// Reply fields: extracts typed values from the maps that the plugin sends. docs/protocol.md.
 #pragma once
 
 #include "erlang_port/term.hpp"

@@ -1,4 +1,5 @@
-// How the command line reaches a node: its cookie, and TLS where the nodes of this machine talk it.
+// Node access: finds the cookie and, if the local nodes use it, the TLS settings with which the
+// command line connects to a node.
 #pragma once
 
 #include "erlang_port/node_connection.hpp"

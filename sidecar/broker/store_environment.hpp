@@ -1,5 +1,5 @@
-// What a command has to know of a store besides s3://BUCKET/PREFIX: the variables of the
-// environment that say where it is, and in which file the credentials are.
+// Object storage environment: the variables that a command needs besides s3://BUCKET/PREFIX to
+// locate the endpoint and the credentials file.
 #pragma once
 
 #include <map>

@@ -1,8 +1,8 @@
-// What an earlier backup has of a file, as the copy that the next one begins with.
+// Parent copy: the parent backup's version of a file, from which the next copy starts.
 //
-// A file whose state is the one that the earlier backup wrote down is not read:
-// docs/consistency.md, "What has not changed". Of others the earlier extents say what need not be
-// stored again, and of those that only grow, where to go on.
+// A file whose state matches the one the parent recorded is not read: docs/consistency.md,
+// "What has not changed". For other files the parent's extents show which data need not be stored
+// again and, for append-only files, where to resume.
 #pragma once
 
 #include "sidecar/capture/file_copy.hpp"

@@ -1,7 +1,7 @@
-// The part of a long list that the operator wants to see: filtered, sorted, cut.
+// Pagination: filters, sorts and slices a long list to the part that the operator requested.
 //
-// It is chosen here, not by whoever shows it: a page of a browser, and the broker between, then
-// never hold more than what is on the page.
+// This is done here rather than in the client, so neither the browser nor the broker in between
+// ever holds more than one page.
 #pragma once
 
 #include "sidecar/base/error.hpp"

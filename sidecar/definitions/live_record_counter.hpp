@@ -1,11 +1,11 @@
-// Counts the records that stand after the replay, while the items stream by; of queues and
-// exchanges those that a restored node has.
+// Live record counter: counts the records that remain after the replay, while the items are
+// streamed. Of queues and exchanges it counts those that a restored node has.
 //
-// A deletion takes back the records of its key that came before it. To know how many those are, the
-// counter remembers the hash of each key of the table that is being streamed (8 bytes a record,
-// given back when the next table begins), and the keys that were deleted in it: corrections stand
-// next to their table. Hashes have 64 bits: with a million records and a thousand deletions, a
-// wrong count is less likely than one in ten billion, and only a count would be wrong.
+// A deletion cancels the earlier records with its key. To count those, the counter keeps the hash
+// of each key of the current table (8 bytes per record, freed when the next table begins) and the
+// keys deleted from it; corrections are adjacent to their table. Hashes have 64 bits: with a
+// million records and a thousand deletions, a collision is less likely than one in ten billion, and
+// only a count would be wrong.
 #pragma once
 
 #include "sidecar/definitions/item.hpp"

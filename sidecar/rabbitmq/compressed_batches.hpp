@@ -1,7 +1,7 @@
-// Messages of a stream that no consumer over AMQP gets: a client of the stream protocol may write
-// several of them as one compressed batch, which RabbitMQ keeps as it is. Up to 3.13 such a batch
-// ends the channel of an AMQP consumer, later releases pass over it in silence; batches that are
-// not compressed are given out message by message.
+// Compressed batches: finds stream messages that no AMQP consumer receives. A stream protocol
+// client may write several messages as one compressed batch, which RabbitMQ stores unchanged. Up to
+// 3.13 such a batch closes an AMQP consumer's channel; later releases skip it silently.
+// Uncompressed batches are delivered message by message.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"

@@ -1,4 +1,4 @@
-// Erlang terms as text, as far as strings in them are concerned: what io:format("~p") writes.
+// Erlang term text: handles the strings in terms as io:format("~p") writes them.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// How RabbitMQ writes each kind of file of a node's data directory, and so how a copy of a live one
-// is made exact. The one table of these rules is in file_rules.cpp, each with its reason.
+// File rules: how RabbitMQ writes each kind of file in a node's data directory, and therefore how a
+// live file is copied exactly. The only table of these rules, with reasons, is in file_rules.cpp.
 #pragma once
 
 #include <cstdint>

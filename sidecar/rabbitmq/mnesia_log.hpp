@@ -1,10 +1,9 @@
-// Mnesia's files, which are logs of Erlang's disk_log: a header of eight bytes, then terms, each
-// behind its length and a mark.
+// Mnesia log format: Mnesia's files are Erlang disk_logs, with an eight-byte header followed by
+// terms, each preceded by its length and a marker.
 //
 //     rabbit_durable_route.DCD    a table's records
-//     rabbit_durable_route.DCL    what was done to them since then
-//     PREVIOUS.LOG, LATEST.LOG    transactions that are in no table's file yet, the older ones
-//     first
+//     rabbit_durable_route.DCL    later changes to them
+//     PREVIOUS.LOG, LATEST.LOG    transactions not yet in any table's file, older ones first
 #pragma once
 
 #include "erlang_port/term.hpp"

@@ -1,9 +1,9 @@
-// Where the entries of a Raft write-ahead log end that Ra allocated ahead: up to RabbitMQ 3.8 every
-// one is (256 MB and more, most of it zeros), later those of a node that is told so.
+// Raft write-ahead log: finds the end of the entries in a log that Ra preallocated. Up to RabbitMQ
+// 3.8 every log is preallocated (256 MB or more, mostly zeros), later only if so configured.
 //
 // "RAWA" 1, then entries: Truncate:1 Known:1 Number:22 [Length:16 Uid] Adler32:32 Length:32
-// Index:64 Term:64 Data, big-endian, the UID where Known is 0, Adler32 of all from Index on, 0 if
-// there is none. Each is written behind the one before, and nothing that is written changes.
+// Index:64 Term:64 Data, big-endian. The UID is present if Known is 0. Adler32 covers everything
+// from Index on, and is 0 if there is no checksum. Entries are appended and never modified.
 #pragma once
 
 #include "sidecar/storage/node_file.hpp"

@@ -1,8 +1,8 @@
-// Where the messages of an .rdq file lie: the file of RabbitMQ's classic message store.
+// Message store format: locates the messages in an .rdq file of RabbitMQ's classic message store.
 //
-// A message is its length (64 bits, of what follows but for the mark), an identifier of 16 bytes,
-// an Erlang term, and a byte 255 as a mark. From 3.13.0 on there is more between the messages:
-// compactions move them within the file and leave zeros, copies and rests of others.
+// A message is its length (64 bits, counting what follows except the marker), a 16-byte identifier,
+// an Erlang term, and the marker byte 255. From 3.13.0 on there are gaps between messages:
+// compaction moves them within the file and leaves zeros, copies and fragments of others.
 #pragma once
 
 #include "sidecar/storage/file_parts.hpp"

@@ -1,6 +1,6 @@
-// The files of a stream, as osiris_log writes them: segments of chunks, each segment with an index.
-// Both kinds begin with a header, "OSIL" or "OSII" and a version, and are named by the number of
-// their first record, of twenty digits.
+// Stream file format: segments of chunks, each segment with an index, as osiris_log writes them.
+// Both kinds of file begin with a header, "OSIL" or "OSII" and a version, and are named by the
+// twenty-digit number of their first record.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"

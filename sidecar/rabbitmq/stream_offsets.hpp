@@ -1,5 +1,5 @@
-// The first and last offset of each stream in the files of a node that does not run: what a broker
-// that is booted from them has to serve.
+// Stream offsets: reads the first and last offset of each stream from the files of a stopped node.
+// A broker booted from those files must serve that range.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"

@@ -1,5 +1,5 @@
-// A mark as a file: docs/format.md, "Marks". What the marks mean is in annotations.hpp and
-// backup_log.hpp.
+// Annotation file: the stored form of an annotation. docs/format.md, "Marks". annotations.hpp and
+// backup_log.hpp define their meaning.
 #pragma once
 
 #include "sidecar/base/json_fields.hpp"

@@ -1,10 +1,10 @@
-// Marks: what is learnt of a backup after it was published, kept beside its manifest, which never
-// changes. docs/format.md, "Marks".
+// Annotations: facts recorded about a backup after it was published, stored beside its immutable
+// manifest. docs/format.md, "Marks".
 //
-// Each mark is a small file of its own that is replaced as a whole; the last writer wins. Nobody
-// needs the Lock for it: a backup can be protected, and a verification can note what it found,
-// while another backup is made for an hour. What must not happen side by side, a protection and the
-// deletion of the same backup, is kept apart by a AnnotationsLock, which nobody holds for long.
+// Each annotation is a small file that is replaced atomically; the last writer wins. Writing one
+// does not need the Lock: a backup can be protected, and a verification can record its result,
+// while another backup runs for an hour. Protecting and deleting the same backup must not overlap,
+// so both take an AnnotationsLock, which is held only briefly.
 #pragma once
 
 #include "sidecar/repository/annotation_file.hpp"

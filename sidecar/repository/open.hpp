@@ -1,4 +1,4 @@
-// Where repositories are.
+// Repository locations: selects the storage that holds a repository, a directory or object storage.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"

@@ -1,5 +1,5 @@
-// The metadata of a backup, read from its packs: what the definitions layer reads, and what verify
-// reads through.
+// Stored snapshot: reads a backup's metadata from its packs, for the definitions layer and for
+// verification.
 #pragma once
 
 #include "sidecar/definitions/snapshot_source.hpp"

@@ -1,5 +1,5 @@
-// The statistics of a backup's queues, read from its packs: what show prints, what verify reads
-// through, and what a restore drill compares.
+// Stored statistics: reads a backup's queue statistics from its packs, for `show`, for verification
+// and for the comparison in a drill.
 #pragma once
 
 #include "sidecar/definitions/queue_statistics.hpp"

@@ -1,6 +1,6 @@
-// The other nodes of a cluster, asked whether they run. A node's old state beside members that have
-// gone on brings back what they have deleted and wins elections against what they have confirmed,
-// so a restore asks before it makes one.
+// Neighbours: checks whether the other nodes of a cluster are running, before a restore. A node
+// with old state beside members with newer state resurrects what they deleted, and wins elections
+// that discard what they confirmed.
 #pragma once
 
 #include "erlang_port/tls_tunnel.hpp"

@@ -1,5 +1,5 @@
-// How long RabbitMQ itself will need to start from a backup: its recovery reads what is there as
-// after a power cut.
+// Recovery forecast: estimates how long RabbitMQ needs to start from a backup, which it recovers as
+// after a power failure.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"

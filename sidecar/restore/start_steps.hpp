@@ -1,5 +1,5 @@
-// The commands that start a restored node on this machine: exactly that one, and not an empty node
-// that the service would make under this machine's name.
+// Start steps: the commands that start exactly the restored node on this machine, rather than the
+// empty node that the service would create under this machine's name.
 #pragma once
 
 #include "sidecar/restore/restore.hpp"

@@ -1,4 +1,4 @@
-// Takes bytes out of a file, in place.
+// File editing: removes byte ranges from a file in place.
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"

@@ -1,12 +1,11 @@
-// The repository's one seam to the operating system.
+// File system interface: the repository's only seam to the operating system.
 //
-// Everything the repository does to a disk goes through FileSystem, so that tests can fail any
-// single call, lose what was not synced, or run in memory. Whoever implements it handles EINTR and
-// short reads and writes inside: a call does all of its work or throws Error. Such an error names
-// the path, says what the system said, and hints at what to do about it.
+// All disk access of the repository goes through FileSystem, so tests can fail any single call,
+// drop unsynced data, or run in memory. Implementations handle EINTR and short reads and writes: a
+// call completes or throws Error, with the path, the system's message and a hint.
 //
-// Directories are made 0700 and files 0600, whatever the umask is. One thread uses an OpenFile at a
-// time; a FileSystem may be used by several.
+// Directories are created 0700 and files 0600, regardless of the umask. One thread uses an OpenFile
+// at a time; a FileSystem may be shared by several.
 #pragma once
 
 #include "sidecar/base/error.hpp"

@@ -1,4 +1,4 @@
-// A file's content in memory, as it is at any time.
+// Mapped file: maps a file into memory, always showing its current content.
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"

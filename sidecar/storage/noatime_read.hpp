@@ -1,5 +1,5 @@
-// Reads files that are somebody's last copy and leaves no trace in them: not even the time of the
-// last access changes, where the system lets us ask for that (as their owner, or as root).
+// No-atime read: reads files that may be the last copy without modifying them. Even the access time
+// is preserved where the system permits it (for the owner or root).
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"

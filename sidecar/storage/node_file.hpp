@@ -1,8 +1,8 @@
-// The files of the node as the operating system shows them: status, opening, reading. Nothing here
-// changes anything of the node, not even a time of access where that can be avoided.
+// Node file access: stats, opens and reads the node's files. Modifies nothing, not even access
+// times where that can be avoided.
 //
-// What is gone is no error, since a running node deletes files at any moment. Everything else that
-// goes wrong is an Error that names the file.
+// A missing file is not an error, since a running node deletes files at any time. Any other failure
+// throws an Error that names the file.
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"

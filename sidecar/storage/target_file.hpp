@@ -1,5 +1,5 @@
-// What a restore does to the disk, in single steps that do all of their work or throw Error
-// (failed): with the path, what the system said, and what the operator can do about it.
+// Restore target: the disk operations of a restore. Each completes or throws Error (failed) with
+// the path, the system's message and a hint for the operator.
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"

@@ -1,11 +1,11 @@
-// What a live broker lacks so that chosen queues of a backup can live in it.
+// Missing definitions: computes what a live broker lacks to host selected queues of a backup.
 //
-// What is missing is to be declared; what exists is left alone, also where it differs. To a queue
-// belong: its vhost, with its limits where it is new; the exchanges that it is bound to, directly
-// or through others, with these bindings; the exchanges that its arguments or policies send dead
-// letters to, and alternate exchanges of all these (their definitions only); the policies that
-// apply to it. More than that is declared on request (DefinitionWishes). A policy that would also
-// change a queue or exchange that exists already is withheld.
+// Missing definitions are to be declared; existing ones are left alone, even if they differ. A
+// queue needs: its vhost, with its limits if it is new; the exchanges it is bound to, directly or
+// indirectly, with those bindings; the dead-letter exchanges that its arguments or policies name,
+// and the alternate exchanges of all these (their definitions only); the policies that apply to it.
+// More is declared on request (DefinitionWishes). A policy that would also change an existing queue
+// or exchange is withheld.
 #pragma once
 
 #include "sidecar/transfer/definition_set.hpp"

@@ -1,11 +1,10 @@
-%% What differs between releases of RabbitMQ, one function for each question.
+%% Compatibility layer: hides the differences between RabbitMQ releases, one function for each.
 %%
-%% But for rabbit_hot_backup_declaration, which knows how definitions get into the broker,
-%% rabbit_hot_backup_delivery_compat, which knows how messages get into queues,
-%% rabbit_hot_backup_queue_compat, which asks queues what they hold, rabbit_hot_backup_khepri, which
-%% knows the newer store of metadata, and rabbit_hot_backup_sandbox, which boots another broker,
-%% nothing else in the plugin calls a function of RabbitMQ. The functions called here exist from 3.8
-%% to 4.3 unless a comment says otherwise.
+%% The only other modules of the plugin that call RabbitMQ are rabbit_hot_backup_declaration
+%% (imports definitions), rabbit_hot_backup_delivery_compat (delivers messages to queues),
+%% rabbit_hot_backup_queue_compat (queries queue contents), rabbit_hot_backup_khepri (the newer
+%% metadata store) and rabbit_hot_backup_sandbox (boots another broker). The functions called here
+%% exist from 3.8 to 4.3 unless a comment says otherwise.
 -module(rabbit_hot_backup_compat).
 
 -include_lib("kernel/include/logger.hrl").

@@ -1,5 +1,5 @@
-%% How a queue is asked for what it holds, in each release of RabbitMQ: the types of queues answer
-%% in different ways. Beside rabbit_hot_backup_compat, which says what holds for it too.
+%% Queue compatibility layer: queries a queue's contents, which differs by queue type and RabbitMQ
+%% release. The rules stated in rabbit_hot_backup_compat apply here too.
 -module(rabbit_hot_backup_queue_compat).
 
 -export([durable/0, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2]).

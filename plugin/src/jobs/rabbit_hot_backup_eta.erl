@@ -1,7 +1,7 @@
-%% How fast a job gets on, and how long it will take.
+%% Job ETA: estimates the speed and the remaining time of a job.
 %%
-%% For a check or a restore the program reports its own speed. For a backup it only reports how far
-%% it is, so the speed is measured here: within a phase, for one phase says nothing about the next.
+%% For a verification or a restore the program reports its own speed. For a backup it reports only
+%% progress, so the speed is measured here, for each phase: one phase does not predict the next.
 -module(rabbit_hot_backup_eta).
 
 -export([progressed/3]).

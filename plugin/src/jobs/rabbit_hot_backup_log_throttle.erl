@@ -1,5 +1,5 @@
-%% What happens again and again, as a backup each minute does: it is told the first time, and then
-%% once an hour, with how often it happened in between. Reads no clock.
+%% Log throttle: logs a recurring event, such as a backup every minute, the first time and then once
+%% an hour, with the number of occurrences in between. Reads no clock.
 -module(rabbit_hot_backup_log_throttle).
 
 -export([new/0, add/3, forget/2]).

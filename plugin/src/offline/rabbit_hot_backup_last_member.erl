@@ -1,6 +1,6 @@
-%% Lets quorum queues run whose other members are not there, in a sandbox only: the member on this
-%% node becomes the whole of each. From 3.12.14 on RabbitMQ has a function for it. Before, what the
-%% member knows of the others is taken out of its files before it is started.
+%% Forced quorum: makes this node the only member of each quorum queue, so that it runs without the
+%% others. In a sandbox only. RabbitMQ has a function for this from 3.12.14 on; for older releases
+%% the other members are removed from this member's files before it starts.
 -module(rabbit_hot_backup_last_member).
 
 -export([prepare/1, stand_alone/0]).

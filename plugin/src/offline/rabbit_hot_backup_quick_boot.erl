@@ -1,9 +1,9 @@
-%% Boots RabbitMQ in about half the time, for brokers that are thrown away: those of sandboxes and
-%% of tests. It runs in no other broker, and needs no other module of the plugin.
+%% Quick boot: starts RabbitMQ in about half the time, for the disposable brokers of sandboxes and
+%% tests. It runs in no other broker and needs no other module of the plugin.
 %%
-%% RabbitMQ loads the modules of its applications one after the other, to find its boot steps.
-%% For each of the 900 the VM searches the code path and copies its table of exported functions.
-%% Many that are loaded together cost that once.
+%% RabbitMQ loads the modules of its applications one by one to find its boot steps. For each of the
+%% 900 the VM searches the code path and copies its export table. Loading them in a batch pays that
+%% cost once.
 -module(rabbit_hot_backup_quick_boot).
 
 -export([boot/0, load/0]).

@@ -1,9 +1,9 @@
-%% Gives the files of a restored node another node's name: `restore --as-node`.
+%% Node rename: rewrites the files of a restored node for another node name (`restore --as-node`).
 %%
-%% It runs in a VM of its own, in which RabbitMQ does not. So the queues have the new name before they
-%% recover: a node deletes the files of classic queues that it takes for another's. The name is
-%% replaced wherever it is an atom or a part of a process identifier, whatever record it is in.
-%% Messages, names of queues and the like are binaries, and stay as they are.
+%% It runs in a separate VM without RabbitMQ, so the queues have the new name before they recover: a
+%% node deletes the files of classic queues that seem to belong to another node. The name is
+%% replaced wherever it is an atom or part of a process identifier, in any record. Messages, queue
+%% names and the like are binaries and stay unchanged.
 -module(rabbit_hot_backup_rename).
 
 -export([main/0]).

@@ -1,7 +1,7 @@
-%% Writes files of Ra anew, with another node's name in their terms.
+%% Raft file rename: rewrites Ra's files with another node name in their terms.
 %%
-%% Checksums are made anew only where they were right: what was damaged stays so, and is Ra's to judge.
-%% An entry that was being written at the instant is cut off, and was confirmed to nobody.
+%% Only checksums that were valid are recomputed: damaged data stays damaged, for Ra to judge. An
+%% entry that was being written at the backup's instant is truncated; it was never confirmed.
 -module(rabbit_hot_backup_rename_raft).
 
 -export([snapshot/2, segment/2, log/2]).

@@ -1,4 +1,4 @@
-%% Terms with one node's name in the place of another's.
+%% Term rename: replaces one node name with another in an Erlang term.
 -module(rabbit_hot_backup_rename_term).
 
 -export([names/3, term/2, encoded/2, path/2]).

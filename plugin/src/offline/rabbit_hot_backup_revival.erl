@@ -1,5 +1,5 @@
-%% Prepares the files of a node that has ended somehow for RabbitMQ's start on them, in a sandbox
-%% only: what is lost beside the data, or was not yet written when the node ended, is made anew.
+%% Crash repair: prepares the files of a stopped or crashed node for RabbitMQ's start, in a sandbox
+%% only. Recreates auxiliary files that are lost or were not yet written when the node ended.
 -module(rabbit_hot_backup_revival).
 
 -export([prepare/1]).

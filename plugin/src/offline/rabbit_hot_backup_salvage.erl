@@ -1,9 +1,11 @@
-%% Starts RabbitMQ on what is left of a damaged node, in a sandbox only (`create --salvage`).
+%% Salvage: starts RabbitMQ on the remains of a damaged node, in a sandbox only
+%% (`create --salvage`).
 %%
-%% RabbitMQ gets a new metadata store, for Mnesia stops at a damaged file or begins anew without a
-%% word. Into that come all records that the old files still have, and then what only the files of
-%% queues and virtual hosts know: whatever became of the metadata, a queue whose files are there is
-%% there. With Khepri the metadata is in the log of a Raft server, which Ra reads as far as it can.
+%% RabbitMQ gets a new metadata store, because Mnesia stops at a damaged file or silently starts
+%% empty. The store receives all records still readable in the old files, then those that only the
+%% files of queues and virtual hosts reveal: a queue whose files exist is recovered, whatever
+%% happened to the metadata. With Khepri the metadata is in a Raft log, which Ra reads as far as it
+%% can.
 -module(rabbit_hot_backup_salvage).
 
 -export([prepare/1, recover_metadata/0, look_at_queues/0]).

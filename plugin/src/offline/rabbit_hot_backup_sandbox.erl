@@ -1,11 +1,11 @@
-%% Boots RabbitMQ in a sandbox (sidecar/sandbox), in the place of `rabbit` (RABBITMQ_BOOT_MODULE).
-%% It runs in no other broker.
+%% Sandbox boot module: boots RabbitMQ in a sandbox (sidecar/sandbox) in place of `rabbit`
+%% (RABBITMQ_BOOT_MODULE). It runs in no other broker.
 %%
-%% A queue with `x-expires` is deleted when it has had no consumer for so long, and in a sandbox none
-%% has one. RabbitMQ has no setting against that. A classic queue goes by a timer of its own that
-%% begins with the boot, a quorum queue by when it lost its consumers, which is at the boot too: no
-%% clock keeps them. So the two functions of RabbitMQ that begin the deletion are loaded as ones that
-%% do nothing. Both have one argument, and hand it back, from 3.8 to 4.3.
+%% A queue with `x-expires` is deleted after that long without a consumer, and a sandbox has no
+%% consumers. No RabbitMQ setting prevents this, nor does setting the clock: a classic queue uses
+%% its own timer, which starts at boot, and a quorum queue counts from the loss of its consumers,
+%% also at boot. So the two RabbitMQ functions that start the deletion are replaced with no-ops.
+%% Both take one argument and return it, from 3.8 to 4.3.
 -module(rabbit_hot_backup_sandbox).
 
 -export([boot/0, load_tables/0]).

@@ -1,4 +1,4 @@
-%% Terms in texts that RabbitMQ and Ra have written. They are in Latin-1, whatever the locale is.
+%% Text terms: Erlang terms in text written by RabbitMQ and Ra, which is Latin-1 in any locale.
 -module(rabbit_hot_backup_text_term).
 
 -export([read/1]).

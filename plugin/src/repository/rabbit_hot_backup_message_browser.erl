@@ -1,8 +1,8 @@
-%% Looks into the queues of backups, by the program's `messages --serve`.
+%% Message browser: reads the queues of backups through the program's `messages --serve`.
 %%
-%% The first look into a backup boots it in a sandbox, which then serves further ones. There is one
-%% at a time. It ends when nobody has looked for some minutes, or when another backup is wanted. It
-%% is no job and holds no lock, so no backup waits for it.
+%% The first request for a backup boots it in a sandbox, which then serves further requests. One
+%% sandbox runs at a time. It stops after some idle minutes or when another backup is requested. It
+%% is not a job and holds no lock, so no backup waits for it.
 -module(rabbit_hot_backup_message_browser).
 
 -behaviour(gen_server).

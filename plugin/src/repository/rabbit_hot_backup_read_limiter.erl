@@ -1,7 +1,7 @@
-%% Lets one process at a time look into backups. To read one costs a core and some memory for a
+%% Read limiter: lets one process at a time read backups. A read costs a core and some memory for a
 %% second: ten open browser pages must not trigger ten reads at once.
 %%
-%% The server does nothing but wait for the one who is inside, so its mailbox is the queue.
+%% The server only waits for the current reader, so its mailbox is the queue.
 -module(rabbit_hot_backup_read_limiter).
 
 -behaviour(gen_server).

@@ -1,5 +1,5 @@
-%% Who makes a scheduled backup in a cluster. All nodes have the schedule; when it is due, one of them
-%% has the whole cluster backed up, and the others leave it to that one.
+%% Election: chooses the node that runs a scheduled backup in a cluster. All nodes have the
+%% schedule; when it is due, one of them starts a backup of the whole cluster and the others do not.
 -module(rabbit_hot_backup_election).
 
 -export([look/0, drill/0, is_whole/0, options/0]).

@@ -1,15 +1,14 @@
-%% When something is due that is written as in crontab(5): `30 2 * * mon-fri`, `@daily`.
+%% Cron schedule: computes when a crontab(5) expression is due: `30 2 * * mon-fri`, `@daily`.
 %%
 %% Five fields: minute, hour, day of the month, month, day of the week (Sunday is 0 and 7). A field
-%% is `*`, or a list of numbers, names and ranges; `*` and ranges may have a step. Where the day of
-%% the month and that of the week are both restricted, that is, neither begins with `*`, either one
-%% will do.
+%% is `*`, or a list of numbers, names and ranges; `*` and ranges may have a step. If both day
+%% fields are restricted, that is, neither begins with `*`, a match of either is enough.
 %%
-%% Where clocks are put forward or back: a time that the clock skips is due at the moment at which
-%% it is put forward, and one that it shows twice is due the first time. A schedule of every hour
-%% goes on every hour instead: it is due whenever the clock shows such a minute.
+%% Daylight saving time: a skipped time is due when the clock moves forward, and a repeated time is
+%% due at its first occurrence. A schedule that covers every hour continues hourly instead: it is
+%% due whenever the clock shows a matching minute.
 %%
-%% Nothing here reads a clock: the caller says how far its calendar is ahead of UTC, and when.
+%% Reads no clock: the caller supplies its calendar's offsets from UTC and when they apply.
 -module(rabbit_hot_backup_cron).
 
 -export([parse/1, next/3]).

@@ -1,8 +1,8 @@
-%% The global runtime parameter `hot_backup`: an object of settings that hold on all nodes of the
-%% cluster, before those of a node's configuration, from the moment at which it is set.
+%% Runtime parameter: the global parameter `hot_backup`, an object of settings that apply to all
+%% nodes of the cluster as soon as it is set and override each node's configuration.
 %%
-%% RabbitMQ takes whatever somebody sets there, and tells no other node of it. So it is read, from a
-%% table of this node, whenever a setting is needed, and what makes no sense in it is not taken.
+%% RabbitMQ accepts any value for it and does not notify other nodes. So it is read from a local
+%% table whenever a setting is needed, and invalid values are ignored.
 -module(rabbit_hot_backup_parameter).
 
 -export([read/0, write/2]).

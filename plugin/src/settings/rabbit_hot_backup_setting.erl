@@ -1,8 +1,8 @@
-%% What each setting is: its name and how its values are written, in rabbitmq.conf as well as in the
-%% runtime parameter, and what it may be.
+%% Setting definitions: the name, syntax and valid values of each setting, both in rabbitmq.conf and
+%% in the runtime parameter.
 %%
-%% priv/schema says the same once more, for RabbitMQ reads that before it could load a module of
-%% ours. The test plugin.setting compares the two.
+%% priv/schema repeats them, because RabbitMQ reads it before it can load a module of the plugin.
+%% The test plugin.setting compares the two.
 -module(rabbit_hot_backup_setting).
 
 -export([all/0, find/1]).

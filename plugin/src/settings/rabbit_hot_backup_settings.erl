@@ -1,10 +1,9 @@
-%% The plugin's settings. The global runtime parameter `hot_backup` has those of the whole cluster;
-%% what it does not say is as this node's configuration has it: `hot_backup.*` in rabbitmq.conf
-%% (docs/examples/hot-backup.conf), or the application's environment in advanced.config.
+%% Settings: resolves the plugin's effective settings. The global runtime parameter `hot_backup` has
+%% the cluster-wide ones; the rest come from this node's configuration: `hot_backup.*` in
+%% rabbitmq.conf (docs/examples/hot-backup.conf), or the application environment in advanced.config.
 %%
-%% RabbitMQ checks what is in rabbitmq.conf when it boots. What comes from elsewhere and makes no
-%% sense is not taken: the next lower source holds, down to the default. A slip must not make a
-%% backup fail in the night.
+%% RabbitMQ validates rabbitmq.conf at boot. An invalid value from any other source is ignored and
+%% the next lower source applies, down to the default: a typo must not make a nightly backup fail.
 -module(rabbit_hot_backup_settings).
 
 -export([warn/0, problems/0]).

@@ -1,8 +1,8 @@
-%% What the program has to know of a store besides the place s3://BUCKET/PREFIX. It reads that from
-%% its environment, as all tools for such stores do.
+%% Object storage settings: what the program needs besides the location s3://BUCKET/PREFIX. It reads
+%% them from its environment, as other S3 tools do.
 %%
-%% The credentials are no setting. The program finds them where the node's environment leads, or in
-%% the file of RabbitMQ's user.
+%% Credentials are not a setting. The program finds them through the node's environment, or in the
+%% credentials file of RabbitMQ's user.
 -module(rabbit_hot_backup_store).
 
 -export([variables/0, told/0]).

@@ -1,7 +1,7 @@
-// `create` where the node is a member of a cluster: one backup of all its nodes.
+// Cluster `create`: one backup of all nodes, when the node is a member of a cluster.
 //
-// The plugin of the node coordinates it, and each node's own program writes its part: this command
-// only orders it, shows how far it is, and cancels it when it is interrupted.
+// The node's plugin coordinates it, and each node's own program writes its part. This command only
+// requests the backup, shows its progress, and cancels it when interrupted.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

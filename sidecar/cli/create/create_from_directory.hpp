@@ -6,7 +6,7 @@
 
 namespace hot_backup {
 
-// `create --from-directory`: a backup of a node that does not run, from what is left of it.
+// `create --from-directory`: backs up a node that is not running from its remaining files.
 ExitCode create_from_directory_command(const Arguments& arguments, Output& output);
 
 }  // namespace hot_backup

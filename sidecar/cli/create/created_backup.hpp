@@ -1,4 +1,4 @@
-// What `create` says of the backup of a node that it has made.
+// Output of `create`: reports the node backup that was created.
 #pragma once
 
 #include "sidecar/backup/backup.hpp"

@@ -1,5 +1,6 @@
-// `create` where the nodes talk TLS: there processes of the node carry its messages, and none runs
-// while it stands still. So its own program makes the backup, which talks to it through a pipe.
+// Delegated backup: `create` for nodes that use TLS distribution. Their connections are served by
+// Erlang processes, which do not run during the pause. So the node's own program, which is
+// connected through a pipe, creates the backup.
 #pragma once
 
 #include "erlang_port/node_connection.hpp"

@@ -1,9 +1,9 @@
-// What a program remembers of a list of backups, to be told later what has changed: docs/json.md,
-// "list --unless".
+// List ETag: a token with which a client later asks what has changed in the list of backups.
+// docs/json.md, "list --unless".
 //
-// Whatever changes the list makes a name in one of three directories, or takes one away. Their
-// times advance in steps, so a change may still come that leaves the time of one just made. A step
-// of milliseconds is waited for. While one of a second lasts, no two stamps are the same.
+// Every change of the list adds or removes a name in one of three directories. Their modification
+// times have limited granularity, so two close changes can leave the same time. A granularity of
+// milliseconds is waited out. With one of a second, no two tokens are equal until it has passed.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"

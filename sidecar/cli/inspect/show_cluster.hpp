@@ -1,4 +1,4 @@
-// `show` of a cluster backup.
+// Cluster `show`: prints the details of a cluster backup.
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"

@@ -1,5 +1,5 @@
-// One of the lists of a backup, as `show --list` prints it: an object for each item and a summary
-// with the counts, or lines for people.
+// `show --list`: prints one of a backup's lists, as an object for each item plus a summary with the
+// counts, or as human-readable lines.
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"

@@ -1,4 +1,4 @@
-// How `show` presents the queues of a backup.
+// Queue listing: prints the queues of a backup for `show`.
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

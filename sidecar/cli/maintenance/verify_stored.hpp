@@ -1,4 +1,4 @@
-// `verify` of an encrypted repository: what can be proven without a key, and of the keys
+// `verify` of an encrypted repository: runs the checks that need no key, and checks the keys
 // themselves.
 #pragma once
 

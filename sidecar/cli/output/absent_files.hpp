@@ -1,5 +1,5 @@
-// The files that a node's configuration names and its backup does not have: who restores the node
-// has to bring them, or it does not start.
+// Absent files: reports files that a node's configuration names but its backup lacks. The operator
+// must supply them on restore, or the node does not start.
 #pragma once
 
 #include "sidecar/backup/named_files.hpp"

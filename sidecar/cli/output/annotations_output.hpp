@@ -1,4 +1,5 @@
-// The marks of a backup (repository/annotations.hpp) as the commands show and write them.
+// Annotation output: how the commands print and write a backup's annotations
+// (repository/annotations.hpp).
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

@@ -1,4 +1,4 @@
-// What create, list and show say of a backup of a whole cluster.
+// Cluster backup output: describes a cluster backup for `create`, `list` and `show`.
 #pragma once
 
 #include "sidecar/base/json.hpp"

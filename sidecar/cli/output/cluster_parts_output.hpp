@@ -1,4 +1,5 @@
-// The parts of a cluster backup, and where they are, as list and show print them.
+// Cluster parts output: prints the parts of a cluster backup and their locations for `list` and
+// `show`.
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

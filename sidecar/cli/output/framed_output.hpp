@@ -1,9 +1,9 @@
-// Frames on standard output, each only when it was asked for: for a program that starts this one
-// and cannot make it wait otherwise, such as the broker through a port. docs/json.md, "archive
-// --framed".
+// Framed output: writes frames to standard output, each only on request. It provides flow control
+// for a parent process that has no other, such as the broker reading a port. docs/json.md,
+// "archive --framed".
 //
-// A frame is `Length:32`, big-endian, and that many bytes, at most 256 KiB. Each byte that is read
-// from standard input asks for one more.
+// A frame is `Length:32`, big-endian, and that many bytes, at most 256 KiB. Each byte read from
+// standard input requests one more frame.
 #pragma once
 
 #include <string_view>

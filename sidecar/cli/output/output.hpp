@@ -1,7 +1,7 @@
-// What the operator sees: lines and a progress line on a terminal, or JSON lines for programs.
+// Output: prints text and a progress line for a terminal, or JSON lines for programs.
 //
-// Results go to standard output; errors, and the progress line, to standard error. With --json
-// everything, errors too, is one JSON object a line on standard output, told apart by
+// Results go to standard output; errors and the progress line go to standard error. With --json
+// everything, including errors, is one JSON object per line on standard output, distinguished by
 // "message_type": "status", "summary", "damage" or "error".
 #pragma once
 

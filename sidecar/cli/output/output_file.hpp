@@ -1,4 +1,4 @@
-// A file that the operator named for a command's result.
+// Output file: writes a command's result to a file that the operator named.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"

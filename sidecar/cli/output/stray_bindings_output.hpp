@@ -1,4 +1,4 @@
-// How commands name the bindings that a restored node has no longer.
+// Stray bindings output: reports the bindings that a restored node no longer has.
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

@@ -1,5 +1,5 @@
-// Whether nodes may be restored although they are not all of their cluster: not beside members that
-// run and have gone on.
+// Neighbour check: refuses to restore only some nodes of a cluster while other members are running
+// with newer state.
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"

@@ -1,5 +1,5 @@
-// `restore --as-node`: a node gets another name only when a drill has shown that it serves all
-// under it.
+// Verified rename: `restore --as-node` renames a node only after a drill has shown that it serves
+// all its data under the new name.
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"

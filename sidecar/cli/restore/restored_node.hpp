@@ -1,5 +1,5 @@
-// What `restore --target-dir` says of a node that it has restored: where its files are now, what
-// they need besides, and the commands that start the node.
+// Output of `restore --target-dir`: reports where a restored node's files are, what else they need,
+// and the commands that start the node.
 #pragma once
 
 #include "sidecar/backup/named_files.hpp"

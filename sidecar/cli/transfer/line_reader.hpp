@@ -1,4 +1,4 @@
-// Reads lines that come when they come, while something else has to be looked after.
+// Line reader: reads lines as they arrive, while the caller keeps attending to other work.
 #pragma once
 
 #include <cstddef>

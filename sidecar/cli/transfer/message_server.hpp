@@ -1,5 +1,5 @@
-// `messages --serve`: many looks into the queues of a backup, for one boot. docs/json.md has the
-// questions and the answers.
+// Message server: `messages --serve` answers many requests for a backup's queues with one sandbox
+// boot. docs/json.md specifies the requests and replies.
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

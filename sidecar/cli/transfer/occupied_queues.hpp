@@ -1,5 +1,5 @@
-// Queues that have messages already: what is restored comes behind them, and where they are the
-// same messages, everybody gets them twice.
+// Non-empty queues: target queues that already have messages. Restored messages are appended to
+// them, so consumers receive duplicates if they are the same messages.
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

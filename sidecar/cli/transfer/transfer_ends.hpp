@@ -1,4 +1,4 @@
-// The two ends of what brings messages: the live node, and the backup that was booted.
+// Transfer endpoints: the live node and the booted backup between which messages are transferred.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

@@ -1,4 +1,4 @@
-// What `restore --into` says: what is going to happen, what happened, and what did not.
+// Output of `restore --into`: reports the plan, what was done, and what was not.
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

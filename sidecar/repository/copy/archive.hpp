@@ -1,7 +1,7 @@
-// A backup as one stream: a tar archive of a repository that holds just this backup and whether it
-// is protected. Packs of earlier backups are cut down to what this one needs. A part of a cluster
-// backup takes the manifest of the whole along. Unpacked anywhere, it is verified and restored as
-// any other.
+// Archive: streams a backup as a tar archive of a repository that holds only this backup and its
+// protection status. Packs of earlier backups are trimmed to the extents it needs. A part of a
+// cluster backup includes the cluster manifest. Unpacked anywhere, it is verified and restored like
+// any other backup.
 #pragma once
 
 #include "sidecar/repository/format/needed_extents.hpp"

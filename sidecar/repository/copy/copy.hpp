@@ -1,15 +1,14 @@
-// Copies backups from one repository into another: docs/format.md, "Copies".
+// Backup copy: copies backups from one repository to another. docs/format.md, "Copies".
 //
 //     BackupCopy copy(source, target, lock);
-//     for (id : ids) copy.add(id);   // the oldest first: then a pack is written once
+//     for (id : ids) copy.add(id);   // oldest first, so that each pack is written once
 //     copy.finish();
 //
-// A manifest is the same there, byte by byte. So packs keep their names and extents their places;
-// what of a pack no backup of the target needs is a hole, which a later copy may fill. What was
-// copied of a backup before it was cut off is found again, until another writer of the target
-// sweeps it away.
+// Manifests are copied byte for byte, so packs keep their names and extents their offsets. Ranges
+// of a pack that no backup in the target needs are holes, which a later copy may fill. An
+// interrupted copy resumes, unless another writer has garbage-collected the target since.
 //
-// The source is only read, and may change meanwhile.
+// The source is only read, and may change during the copy.
 #pragma once
 
 #include "sidecar/repository/format/needed_extents.hpp"

@@ -1,5 +1,5 @@
-// The parts of a tar archive (POSIX.1-2001, "pax"): regular files and directories of root's, which
-// only their owner may read. What lies between the parts is the caller's.
+// Tar format: the parts of an archive (POSIX.1-2001, "pax") for regular files and directories,
+// owned by root and readable only by the owner. The caller writes the content between the parts.
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"

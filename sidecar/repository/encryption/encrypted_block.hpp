@@ -1,8 +1,8 @@
-// The blocks that encrypted files consist of: docs/format.md, "Encrypted files".
+// Encrypted block: the unit that encrypted files consist of. docs/format.md, "Encrypted files".
 //
-// Each block says of itself what is needed to read it, so a damaged one takes nothing else along.
-// Anybody can tell whether its bytes are what was written; only who has the key can read it, and
-// knows that it was written by somebody who had it, for this place in this file.
+// Each block is self-describing, so damage to one affects no other. Its integrity can be checked
+// without a key. The key is needed to read it, and proves that a key holder wrote it for this
+// position in this file.
 #pragma once
 
 #include "sidecar/repository/encryption/master_keys.hpp"

@@ -1,4 +1,4 @@
-// Which bytes of a pack are needed, and which are not.
+// Byte ranges: tracks which bytes of a pack are needed and which are not.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"

@@ -1,8 +1,8 @@
-// Sealed text: lines whose last one holds the digest of all before it. docs/format.md, "Sealed
-// text".
+// Checksummed text: lines whose last one holds the digest of all before it. docs/format.md,
+// "Sealed text".
 //
-// Neither side holds more than a line and a buffer. The reader checks the seal before it hands out
-// the first line, so nobody parses bytes that are not what was written.
+// Reader and writer hold at most a line and a buffer. The reader verifies the checksum before it
+// returns the first line, so corrupt bytes are never parsed.
 #pragma once
 
 #include "sidecar/base/checksum.hpp"

@@ -1,8 +1,8 @@
-// A cluster manifest: the nodes' parts that are one backup of a cluster, at one instant, and where
-// each of them lies. docs/format.md, "CID.cluster".
+// Cluster manifest: lists the nodes' parts that form one point-in-time backup of a cluster, and the
+// location of each. docs/format.md, "CID.cluster".
 //
-// There is a copy in each repository that has a part. It is written when all parts are durable, so
-// with it, and only with it, the parts are a backup. The reader is as strict as that of a manifest.
+// Each repository that holds a part has a copy. It is written when all parts are durable, so the
+// parts are a backup if and only if it exists. The reader is as strict as the manifest reader.
 #pragma once
 
 #include "sidecar/repository/format/manifest.hpp"

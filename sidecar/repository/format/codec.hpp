@@ -1,7 +1,7 @@
-// How an extent is stored where that takes fewer bytes than its content: docs/format.md, "Extents".
-// The one place that knows zstd.
+// Extent codec: compresses an extent if that makes it smaller. docs/format.md, "Extents". The only
+// place that uses zstd.
 //
-// Safe in any thread: each keeps what the library needs, and one buffer, for all of its extents.
+// Thread-safe: each thread keeps its own library context and one buffer for all of its extents.
 #pragma once
 
 #include <cstdint>

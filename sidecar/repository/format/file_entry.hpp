@@ -1,4 +1,4 @@
-// One file of a backup: what it is and where its bytes lie. docs/format.md, "ID.manifest".
+// File entry: the attributes and extents of one file of a backup. docs/format.md, "ID.manifest".
 #pragma once
 
 #include "sidecar/base/checksum.hpp"

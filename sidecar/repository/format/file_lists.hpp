@@ -1,8 +1,8 @@
-// The files of a backup, in lists: docs/format.md, "Lists of files".
+// File lists: record the files of a backup. docs/format.md, "Lists of files".
 //
-// A list has lines of files in order of path. A backup names several, the oldest first, and of a
-// path the last line counts. So a backup writes down what changed, and shares the rest with the one
-// before it. No list is longer than a quarter of the one before it, so there are few.
+// A list has file lines sorted by path. A backup names several lists, oldest first, and the last
+// line for a path wins. So a backup records what changed and shares the rest with its parent. No
+// list is longer than a quarter of the one before it, so there are few.
 #pragma once
 
 #include "sidecar/repository/format/file_line.hpp"

@@ -1,5 +1,5 @@
-// Backup IDs, such as 20261122T073241.512Z: docs/format.md, "Names". Their order as text is their
-// order in time.
+// Backup IDs: names such as 20261122T073241.512Z, whose lexical order is chronological.
+// docs/format.md, "Names".
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"

@@ -1,7 +1,8 @@
-// A manifest: what one backup holds and where it lies. docs/format.md, "ID.manifest".
+// Manifest: describes the contents of one backup and where they are stored. docs/format.md,
+// "ID.manifest".
 //
-// The reader is strict: it accepts what the format allows and nothing else, except for keys that it
-// does not know, which it ignores. Both sides hold one file's line at a time.
+// The reader is strict: it accepts only what the format allows, except that it ignores unknown
+// keys. Reader and writer hold one file's line at a time.
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"

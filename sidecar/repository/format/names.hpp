@@ -1,4 +1,4 @@
-// The names of a repository and of the files in it: docs/format.md.
+// Repository names: the names of a repository and of the files in it. docs/format.md.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"

@@ -1,4 +1,4 @@
-// What a backup needs of packs: the extents of its files, and of the lists of these.
+// Needed extents: the ranges of packs that a backup needs for its files and its file lists.
 #pragma once
 
 #include "sidecar/repository/format/manifest.hpp"

@@ -1,7 +1,7 @@
-// The name of a pack, ID.NNNN, as extents hold it.
+// Pack name: ID.NNNN, in the shared form that extents hold.
 //
-// A backup of many queues has a million extents in a few packs, and all of them are in memory until
-// it is published: so they share one copy of the name. Immutable, and safe to copy in any thread.
+// A backup of many queues has a million extents in a few packs, all in memory until it is
+// published, so they share one copy of the name. Immutable, and safe to copy in any thread.
 #pragma once
 
 #include <cstdint>

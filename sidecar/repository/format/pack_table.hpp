@@ -1,7 +1,8 @@
-// What of its original bytes a pack still has: docs/format.md, "Packs that were cut down".
+// Pack table: records which of its original bytes a trimmed pack still has. docs/format.md,
+// "Packs that were cut down".
 //
-// An archive takes along what one backup needs. The rest of a pack is left out, and each extent
-// keeps its offset, so manifests stay as they are.
+// An archive includes only the extents that one backup needs. The rest of a pack is omitted and
+// each extent keeps its offset, so manifests stay unchanged.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"

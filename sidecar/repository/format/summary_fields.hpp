@@ -1,4 +1,4 @@
-// What a manifest of a backup and one of a cluster backup say in the same words, as JSON.
+// Summary fields: the JSON fields common to a backup's manifest and a cluster manifest.
 // docs/format.md, "ID.manifest".
 #pragma once
 

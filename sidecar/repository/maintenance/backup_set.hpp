@@ -1,5 +1,5 @@
-// A backup with all its nodes, for who needs all of their files: the node of a node's backup, or
-// the parts of a cluster's, each with the repository that has it.
+// Backup set: all nodes of a backup, for callers that need all their files. It is the one node of a
+// node backup or the parts of a cluster backup, each with the repository that holds it.
 #pragma once
 
 #include "sidecar/repository/maintenance/cluster_parts.hpp"

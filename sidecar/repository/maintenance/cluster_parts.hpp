@@ -1,5 +1,5 @@
-// Where the parts of a cluster backup are, seen from the repositories that are at hand: this one,
-// and what of the others is mounted or was copied here.
+// Cluster parts: locates the parts of a cluster backup in the available repositories: this one, and
+// others that are mounted or were copied here.
 #pragma once
 
 #include "sidecar/repository/maintenance/verify.hpp"

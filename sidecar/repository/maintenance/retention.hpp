@@ -1,11 +1,10 @@
-// Which backups `prune` keeps: a function of what is known of them, and of nothing else.
+// Retention policy: selects the backups that `prune` keeps, as a pure function of their metadata.
 //
-// Backups of different nodes have nothing to do with each other, and neither have those of a
-// cluster, which count as of a node "cluster/NAME". Of each node, a rule "daily 7"
-// keeps the newest backup of each of the last seven days that have one, and so on; a backup that
-// one rule keeps is kept. "Newest" is the order in which the backups were made, which is that of
-// their IDs; the day is that of the instant, in the calendar that the caller gives. The rule
-// "within" keeps all that are younger than that.
+// Each node's backups are considered separately; those of a cluster count as the node
+// "cluster/NAME". For each node, the rule "daily 7" keeps the newest backup of each of the last
+// seven days that have one, and so on. A backup is kept if any rule keeps it. "Newest" is by
+// creation order, which is ID order; the day is that of the backup's instant, in the caller's
+// calendar. The rule "within" keeps all backups newer than the given age.
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"

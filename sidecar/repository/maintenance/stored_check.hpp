@@ -1,5 +1,5 @@
-// What can be proven of an encrypted repository without a key: that the stored bytes are what was
-// written.
+// Keyless check: verifies, without a key, that the stored bytes of an encrypted repository are
+// those that were written.
 #pragma once
 
 #include "sidecar/repository/maintenance/verify.hpp"

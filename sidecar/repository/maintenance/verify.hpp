@@ -1,6 +1,5 @@
-// Proves that a backup can be read: every byte of it is read again, from the disk rather than the
-// page cache where the system lets us, and compared with its digest; what is compressed is also
-// decompressed.
+// Verification: proves that a backup is readable. Rereads every byte, bypassing the page cache
+// where the system allows, compares it with its digest, and decompresses compressed extents.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"

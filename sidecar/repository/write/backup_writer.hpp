@@ -1,5 +1,5 @@
-// Writes one backup into a repository: files into packs, and a manifest last. docs/format.md,
-// "Invariants".
+// Backup writer: writes one backup to a repository, files into packs and the manifest last.
+// docs/format.md, "Invariants".
 //
 //     Lock lock(repository.file_system(), repository.directory(), "create");
 //     BackupWriter writer(repository, lock);
@@ -8,17 +8,17 @@
 //     snapshot.close();
 //     const Summary summary = writer.publish(std::move(what_the_node_said));
 //
-// Nobody sees the backup before publish() has returned. Any call may throw Error; then the backup
-// cannot be published any more, and the destructor removes what was written. What it cannot remove,
-// the next writer sweeps.
+// The backup is invisible until publish() returns. Any call may throw Error; the backup then cannot
+// be published, and the destructor removes what was written. The next writer garbage-collects
+// whatever it cannot remove.
 //
-// A part of a cluster backup is written in the same way, but what publish() makes visible is in
-// doubt until Repository::publish_cluster(): withdraw() takes it back when the cluster backup is
-// known to have failed, and nothing else does.
+// A part of a cluster backup is written in the same way, but after publish() it is in doubt until
+// Repository::publish_cluster(). Only withdraw() removes it, when the cluster backup is known to
+// have failed.
 //
-// One thread uses a writer at a time, but for store(). Memory: a buffer of
-// a pack, one of each thread that stores, and the list of files and extents (about 500 bytes a file
-// and 64 an extent, 150 when it is compressed).
+// One thread uses a writer at a time, except for store(). Memory: one pack buffer, one buffer for
+// each storing thread, and the list of files and extents (about 500 bytes per file and 64 per
+// extent, 150 if compressed).
 #pragma once
 
 #include "sidecar/repository/format/codec.hpp"

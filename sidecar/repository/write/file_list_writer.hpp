@@ -1,5 +1,5 @@
-// Writes down the files of a new backup: what changed since the one before it, and as much of that
-// one's short lists as keeps the number of lists small.
+// File list writer: records the files that changed since the parent backup, merged with as many of
+// the parent's short lists as keeps the number of lists small.
 #pragma once
 
 #include "sidecar/repository/write/parent_files.hpp"

@@ -1,8 +1,9 @@
-// The files of an earlier backup of the same node: what a new one need not store again.
+// Parent files: the files of an earlier backup of the same node, which a new one need not store
+// again.
 //
-// A backup takes extents only from the newest backup of its node that is in the repository when it
-// begins. So whoever names an extent is one of a run of consecutive backups of that node, and what
-// a deletion sets free can be told from the next one.
+// A backup reuses extents only from its parent: the newest backup of its node in the repository
+// when it begins. So the users of an extent are consecutive backups of that node, and the next
+// backup shows which extents a deletion frees.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"

@@ -1,7 +1,7 @@
-// What was read of objects, in blocks: for objects what the page cache of the kernel is for files.
+// Block cache: caches blocks read from objects, as the kernel's page cache does for files.
 //
-// A repository reads extents of some kilobytes, and a request takes as long for one as for a
-// megabyte. Each block is asked for once, also when several threads want it at the same time.
+// A repository reads extents of a few kilobytes, and a request for one takes as long as for a
+// megabyte. Each block is fetched once, even if several threads need it at the same time.
 #pragma once
 
 #include "sidecar/storage/s3/object_store.hpp"

@@ -1,7 +1,7 @@
-// An object that is written from its beginning to its end. There is none before publish().
+// Object writer: writes an object sequentially. The object does not exist until publish().
 //
-// A small one waits here and goes as a whole. Of a larger one some parts are on their way while the
-// next one is written, so it takes the memory of some parts, however long it is.
+// A small object is buffered and sent whole. For a larger one some parts upload while the next is
+// written, so memory is bounded by a few parts, whatever its size.
 #pragma once
 
 #include "sidecar/storage/s3/object_store.hpp"

@@ -1,4 +1,4 @@
-// The files that an ObjectFileSystem opens: one that is read, and one that is locked.
+// Object files: the two kinds of file that an ObjectFileSystem opens, for reading and for locking.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"

@@ -1,11 +1,12 @@
-// A store of objects as a FileSystem, for one repository: docs/format.md, "In a store".
+// Object file system: presents object storage as a FileSystem, for one repository. docs/format.md,
+// "In a store".
 //
-// A path below the root is a key. A directory is what keys have in common; make_directory() puts an
-// empty object that stands for it. A file becomes an object when it is synced, as a whole; one that
-// is called `.tmp` only when it is renamed. So nobody ever sees half of something, and what a
-// process that died had begun is no object: the next writer lets the store forget it.
+// A path below the root is a key. A directory is a key prefix; make_directory() puts an empty
+// object to represent it. A file becomes an object atomically when it is synced, or for a `.tmp`
+// file when it is renamed. So partial files are never visible, and the unfinished upload of a dead
+// process is not an object: the next writer aborts it.
 //
-// Objects do not change. What replaces one, replaces all of it.
+// Objects are immutable and can only be replaced whole.
 #pragma once
 
 #include "sidecar/storage/object/new_object.hpp"

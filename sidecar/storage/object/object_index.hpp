@@ -1,8 +1,8 @@
-// What a store has said of its objects a moment ago.
+// Object index: a short-lived cache of the object storage's listings.
 //
-// A repository asks for many small things: is this backup there, has it that mark. One list answers
-// them for a thousand backups. It counts for half a second. Whoever needs to know better forgets it
-// first: who has just got a lock, and who looked for something that should be there.
+// A repository makes many small queries, such as whether a backup or an annotation exists. One
+// listing answers them for a thousand backups, and is valid for half a second. Callers that need
+// fresh data invalidate it first: after acquiring a lock, and after missing an expected object.
 #pragma once
 
 #include "sidecar/storage/s3/object_store.hpp"

@@ -1,12 +1,13 @@
-// A lock in a store of objects, which knows none: docs/format.md, "Locks in a store".
+// Store lock: mutual exclusion on object storage, which has no locks. docs/format.md,
+// "Locks in a store".
 //
-// Who wants it puts an object of its own beside those of all others who do, and then asks for the
-// list. A list has all that was written before. So of two who want it, the second one sees the
-// first: both may give up, and never have both of them got it.
+// Each contender puts its own object beside those of the others, then lists them. A listing
+// includes all earlier writes, so the second of two contenders sees the first: both may give up,
+// but both never hold the lock.
 //
-// A claim is renewed by a thread. One that was not for long is dead, by the clock of the store; so
-// is one whose process was on this machine and is no more. Whoever holds a claim knows by a clock
-// of its own, long before it is dead, that it could not be renewed.
+// A thread renews the lock. A lock is stale if it was not renewed for long, by the storage's clock,
+// or if its process ran on this machine and has ended. The holder detects a failed renewal by its
+// own clock, long before the lock becomes stale.
 #pragma once
 
 #include "sidecar/storage/s3/object_store.hpp"

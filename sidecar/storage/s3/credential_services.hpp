@@ -1,8 +1,8 @@
-// Services that hand out keys for some hours: to a pod with a web identity, to a container, to a
-// machine in the cloud.
+// Credential services: fetch access keys that are valid for some hours, for a pod with a web
+// identity, a container or a cloud instance.
 //
-// Each function gives nothing when the environment does not say that there is such a service. It
-// throws Error when there is one that gives no key; HttpFailure when it does not answer.
+// Each function returns nothing if the environment indicates no such service. It throws Error if
+// the service provides no key, and HttpFailure if it does not respond.
 #pragma once
 
 #include "sidecar/storage/s3/http_client.hpp"

@@ -1,7 +1,7 @@
-// The key that requests are signed with, from the first place that has one: the environment, the
-// profile, and the services that hand out keys.
+// Credentials: provides the access key that signs requests, from the first source that has one: the
+// environment, the profile, then the credential services.
 //
-// Any thread may call it. What ends is renewed some minutes before.
+// Thread-safe. Temporary credentials are renewed some minutes before they expire.
 #pragma once
 
 #include "sidecar/storage/s3/credential_services.hpp"

@@ -1,9 +1,8 @@
-// A client of HTTP/1.1 with and without TLS, for requests and answers that are short or go to and
-// from memory.
+// HTTP client: HTTP/1.1 with or without TLS, for requests and responses that are short or held in
+// memory.
 //
-// It keeps connections open and uses them again. It tries nothing again and follows nothing: who
-// knows what a request means decides. Any thread may call exchange(); each call has a connection
-// for itself.
+// It reuses connections. It neither retries nor follows redirects: the caller, which knows what a
+// request means, decides. Any thread may call exchange(); each call has its own connection.
 #pragma once
 
 #include "sidecar/base/error.hpp"

@@ -1,4 +1,4 @@
-// Addresses of HTTP servers and proxies, and the environment's settings for them.
+// HTTP URLs: the addresses of servers and proxies, and the environment's settings for them.
 #pragma once
 
 #include <cstdint>

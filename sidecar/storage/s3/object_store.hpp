@@ -1,11 +1,11 @@
-// What a store of objects can do: S3 and all that speak its language, seen without their protocol.
+// Object storage interface: the operations of S3-compatible storage, independent of the protocol.
 //
-// A store has no directories, no rename and no lock; an object is there whole or not at all. What
-// was written is there for every later read and listing. What a call cannot do for the moment it
-// tries again for as long as it is allowed to, so it may take minutes; then it throws Error, which
-// names the store, says what it said, and hints at what to do.
+// There are no directories, renames or locks; an object exists completely or not at all. A write is
+// visible to every later read and listing. A call retries transient failures for as long as it is
+// allowed to, so it may take minutes; then it throws Error with the storage's name, its response
+// and a hint.
 //
-// Several threads may use one ObjectStore; one at a time an Upload.
+// Several threads may share an ObjectStore; one at a time may use an Upload.
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,5 @@
-// Settings that the command line tools of AWS keep in ~/.aws/config and ~/.aws/credentials.
+// AWS profile: reads the settings of the AWS command line tools from ~/.aws/config and
+// ~/.aws/credentials.
 #pragma once
 
 #include <map>

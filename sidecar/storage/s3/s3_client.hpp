@@ -1,7 +1,7 @@
-// Requests to one bucket: signed, tried again while that makes sense, sent on to the region where
-// the bucket is; what the store refuses becomes an Error that says what to do.
+// S3 client: sends signed requests to one bucket, retries transient failures and follows redirects
+// to the bucket's region. A rejected request becomes an Error with a hint.
 //
-// Any thread may call it.
+// Thread-safe.
 #pragma once
 
 #include "sidecar/storage/s3/credentials.hpp"

@@ -1,7 +1,7 @@
-// A bucket with versions, as it was at an earlier time.
+// S3 point-in-time view: reads a versioned bucket as it was at an earlier time.
 //
-// Object lock keeps versions, not names: whoever has the keys can still hide a locked object behind
-// a newer version or a delete marker. This is the way back to it.
+// Object lock protects versions, not names: anyone with the access keys can still hide a locked
+// object behind a newer version or a delete marker. This view recovers it.
 #pragma once
 
 #include "sidecar/storage/s3/s3_store.hpp"

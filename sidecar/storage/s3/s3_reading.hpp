@@ -1,4 +1,4 @@
-// Reads objects and their lists, of a bucket as it is and as it was.
+// S3 reads: fetches objects and listings, from a bucket's current or earlier state.
 #pragma once
 
 #include "sidecar/storage/s3/s3_client.hpp"

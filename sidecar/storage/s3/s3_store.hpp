@@ -1,8 +1,9 @@
-// A store that speaks the language of S3: AWS, Ceph, MinIO, SeaweedFS and many others.
+// S3 store: implements ObjectStore for S3-compatible storage: AWS, Ceph, MinIO, SeaweedFS and
+// others.
 //
-// The credentials are found where other tools find them, in this order: AWS_ACCESS_KEY_ID and
+// Credentials are searched as other tools do, in this order: AWS_ACCESS_KEY_ID and
 // AWS_SECRET_ACCESS_KEY, the profile in ~/.aws, a web identity, the container, the instance.
-// Those that end are renewed in time. No message has a secret in it.
+// Temporary ones are renewed before they expire. No message contains a secret.
 #pragma once
 
 #include "sidecar/storage/s3/object_store.hpp"

@@ -1,4 +1,4 @@
-// An object that goes to a store of S3 in parts.
+// S3 upload: sends an object as a multipart upload.
 #pragma once
 
 #include "sidecar/storage/s3/object_store.hpp"

@@ -1,4 +1,4 @@
-// Signatures of requests to AWS and its like, version 4:
+// Request signing: AWS Signature Version 4, for AWS and compatible services:
 // https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
 #pragma once
 

@@ -1,8 +1,9 @@
-// The few answers in XML that a store gives: elements and their text, nothing else.
+// XML parser: reads the few XML responses of object storage, as elements and their text only.
 //
-// Attributes, comments, instructions and a document type are skipped, names lose their namespace.
-// No entity is followed but the five of XML itself and numbers, so no answer grows beyond its own
-// size. Character references may name what XML forbids: some stores write keys like that.
+// Attributes, comments, processing instructions and the document type are skipped, and names lose
+// their namespace. Only XML's five predefined entities and numeric references are expanded, so a
+// response never grows beyond its own size. Character references may name characters that XML
+// forbids, because some servers write keys that way.
 #pragma once
 
 #include <string>
