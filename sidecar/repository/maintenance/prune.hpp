@@ -1,0 +1,52 @@
+// Prune: applies the retention rules to a repository. Planning changes nothing and needs no lock.
+//
+//     const auto plan = plan_prune(repository, {.rules = rules});
+//     const auto result = prune(repository, lock, plan);
+//
+// A plan that is carried out must have been made under the same lock.
+#pragma once
+
+#include "sidecar/repository/maintenance/retention.hpp"
+#include "sidecar/repository/repository.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+struct PruneRequest {
+    RetentionRules rules = {};
+    bool utc = false;        // days begin in UTC; otherwise in local time
+    Timestamp time = now();  // what `rules.within` counts back from
+};
+
+// One backup and the decision about it.
+struct PruneDecision {
+    RetentionBackup backup;
+    std::uint64_t pack_bytes = 0;        // what it added to the repository
+    std::vector<std::string> manifests;  // its own, or those of its parts in this repository
+    std::string problem;                 // why its manifest cannot be read
+    RetentionReasons reasons;            // why it is kept
+
+    bool kept() const noexcept { return !reasons.empty(); }
+};
+
+// Every backup of the repository, oldest first.
+using PrunePlan = std::vector<PruneDecision>;
+
+struct PruneResult {
+    std::vector<std::string> removed;  // oldest first
+    std::uint64_t bytes_freed = 0;
+};
+
+PrunePlan plan_prune(const Repository& repository, const PruneRequest& request);
+
+// What prune() would return. Needs no lock.
+PruneResult predict_prune(const Repository& repository, const PrunePlan& plan);
+
+// Deletes what the plan does not keep, except backups that were protected since, and collects
+// garbage, including that of an interrupted earlier run.
+PruneResult prune(const Repository& repository, const Lock& lock, const PrunePlan& plan);
+
+}  // namespace hot_backup
