@@ -60,9 +60,6 @@ std::uint64_t big_endian(const char* bytes) noexcept {
 // when it is not a finite number.
 std::optional<double> parse_old_float(std::string_view digits) noexcept;
 
-// Nothing when the bytes are not valid UTF-8 (overlong forms and surrogates are not).
-std::optional<std::size_t> count_utf8_characters(std::string_view bytes) noexcept;
-
 // Throws the error that tells of bytes which are not a term.
 [[noreturn]] void malformed_term(std::string_view what, std::size_t offset);
 

@@ -3,11 +3,18 @@
 #include "erlang_port/external_bytes.hpp"
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <vector>
 
 namespace erlang {
 namespace {
+
+// Nothing when the bytes are not UTF-8.
+std::optional<std::size_t> count_characters(std::string_view bytes) noexcept {
+    return hot_backup::is_utf8(bytes) ? std::optional(hot_backup::count_code_points(bytes))
+                                      : std::nullopt;
+}
 
 class Checker {
 public:
@@ -166,7 +173,7 @@ private:
         const auto start = position_;
         skip(length);
         const auto characters =
-            utf8 ? count_utf8_characters(bytes_.substr(start, length)) : std::optional(length);
+            utf8 ? count_characters(bytes_.substr(start, length)) : std::optional(length);
         if (!characters) {
             fail("an atom that is not UTF-8", at);
         }

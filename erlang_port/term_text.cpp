@@ -1,6 +1,7 @@
 // Terms as text. Only for people: nothing reads it back.
 #include "erlang_port/external_bytes.hpp"
 #include "erlang_port/term.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -29,9 +30,9 @@ bool is_control(char c) {
 }
 
 bool is_text(std::string_view bytes) {
-    return count_utf8_characters(bytes).has_value() &&
-           std::none_of(bytes.begin(), bytes.end(),
-                        [](char c) { return is_control(c) && c != '\n' && c != '\t'; });
+    return hot_backup::is_utf8(bytes) && std::none_of(bytes.begin(), bytes.end(), [](char c) {
+               return is_control(c) && c != '\n' && c != '\t';
+           });
 }
 
 class Printer {

@@ -1,5 +1,6 @@
 #include "sidecar/base/checksum.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/base/xxh3.h"
 
 #include <cstddef>
@@ -17,47 +18,16 @@ const xxh3_functions& xxh3() {
 #endif
 }
 
-constexpr std::string_view hex_digits = "0123456789abcdef";
-
-// By a table: the digits of a digest are random, and a branch on them is mispredicted.
-int hex_value(char digit) {
-    static constexpr auto values = [] {
-        std::array<int, 256> table{};
-        table.fill(-1);
-        for (std::size_t value = 0; value < hex_digits.size(); ++value) {
-            table[static_cast<unsigned char>(hex_digits[value])] = static_cast<int>(value);
-        }
-        return table;
-    }();
-    return values[static_cast<unsigned char>(digit)];
-}
-
 }  // namespace
 
 std::string Digest::hex() const {
-    std::string text;
-    text.reserve(2 * bytes.size());
-    for (const unsigned byte : bytes) {
-        text += hex_digits[byte >> 4U];
-        text += hex_digits[byte & 15U];
-    }
-    return text;
+    return to_hex({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
 }
 
 std::optional<Digest> Digest::from_hex(std::string_view text) {
     Digest digest;
-    if (text.size() != 2 * digest.bytes.size()) {
-        return std::nullopt;
-    }
-    for (std::size_t i = 0; i < digest.bytes.size(); ++i) {
-        const int high = hex_value(text[2 * i]);
-        const int low = hex_value(text[2 * i + 1]);
-        if (high < 0 || low < 0) {
-            return std::nullopt;
-        }
-        digest.bytes[i] = static_cast<std::uint8_t>(high * 16 + low);
-    }
-    return digest;
+    const std::span decoded(reinterpret_cast<char*>(digest.bytes.data()), digest.bytes.size());
+    return decode_hex(text, decoded) ? std::optional(digest) : std::nullopt;
 }
 
 Digest checksum(std::string_view bytes) {

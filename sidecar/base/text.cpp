@@ -1,6 +1,7 @@
 #include "sidecar/base/text.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 
 namespace hot_backup {
@@ -9,6 +10,21 @@ namespace {
 constexpr std::string_view base64_alphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 constexpr std::size_t base64_line = 76;
+constexpr std::string_view hex_digits = "0123456789abcdef";
+constexpr std::string_view upper_hex_digits = "0123456789ABCDEF";
+
+// By a table: the digits of a digest are random, and a branch on them is mispredicted.
+int hex_value(char digit) {
+    static constexpr auto values = [] {
+        std::array<int, 256> table{};
+        table.fill(-1);
+        for (std::size_t value = 0; value < hex_digits.size(); ++value) {
+            table[static_cast<unsigned char>(hex_digits[value])] = static_cast<int>(value);
+        }
+        return table;
+    }();
+    return values[static_cast<unsigned char>(digit)];
+}
 
 std::uint32_t code_unit_at(std::string_view bytes, std::size_t n) noexcept {
     return static_cast<unsigned char>(bytes[n]);
@@ -41,7 +57,7 @@ std::size_t sequence_length(std::string_view bytes) noexcept {
         return 0;
     }
     for (std::size_t n = 2; n < length; ++n) {
-        if ((code_unit_at(bytes, n) & 0xC0U) != 0x80) {
+        if (!is_utf8_continuation(bytes[n])) {
             return 0;
         }
     }
@@ -62,6 +78,34 @@ std::size_t valid_utf8_prefix(std::string_view bytes) noexcept {
     return valid;
 }
 
+bool is_utf8(std::string_view bytes) noexcept {
+    return valid_utf8_prefix(bytes) == bytes.size();
+}
+
+std::size_t count_code_points(std::string_view text) noexcept {
+    return text.size() -
+           static_cast<std::size_t>(std::ranges::count_if(text, is_utf8_continuation));
+}
+
+void append_utf8(std::string& text, std::uint32_t code_point) {
+    const auto byte = [&](std::uint32_t value) { text += static_cast<char>(value); };
+    if (code_point < 0x80) {
+        byte(code_point);
+    } else if (code_point < 0x800) {
+        byte(0xC0U | code_point >> 6);
+        byte(0x80U | (code_point & 0x3FU));
+    } else if (code_point < 0x10000) {
+        byte(0xE0U | code_point >> 12);
+        byte(0x80U | (code_point >> 6 & 0x3FU));
+        byte(0x80U | (code_point & 0x3FU));
+    } else {
+        byte(0xF0U | code_point >> 18);
+        byte(0x80U | (code_point >> 12 & 0x3FU));
+        byte(0x80U | (code_point >> 6 & 0x3FU));
+        byte(0x80U | (code_point & 0x3FU));
+    }
+}
+
 std::string replace_invalid_utf8(std::string_view bytes) {
     std::string text;
     while (!bytes.empty()) {
@@ -74,6 +118,32 @@ std::string replace_invalid_utf8(std::string_view bytes) {
         }
     }
     return text;
+}
+
+std::string to_hex(std::string_view bytes, LetterCase letters) {
+    const auto digits = letters == LetterCase::lower ? hex_digits : upper_hex_digits;
+    std::string text;
+    text.reserve(2 * bytes.size());
+    for (std::size_t n = 0; n < bytes.size(); ++n) {
+        text += digits[code_unit_at(bytes, n) >> 4U];
+        text += digits[code_unit_at(bytes, n) & 15U];
+    }
+    return text;
+}
+
+bool decode_hex(std::string_view text, std::span<char> bytes) noexcept {
+    if (text.size() != 2 * bytes.size()) {
+        return false;
+    }
+    for (std::size_t n = 0; n < bytes.size(); ++n) {
+        const int high = hex_value(text[2 * n]);
+        const int low = hex_value(text[2 * n + 1]);
+        if (high < 0 || low < 0) {
+            return false;
+        }
+        bytes[n] = static_cast<char>(high * 16 + low);
+    }
+    return true;
 }
 
 std::string to_base64(std::string_view bytes) {
@@ -121,7 +191,7 @@ std::optional<std::string> from_base64(std::string_view text) {
 }
 
 std::string exported_argument(std::string_view bytes) {
-    if (valid_utf8_prefix(bytes) == bytes.size()) {
+    if (is_utf8(bytes)) {
         return std::string(bytes);
     }
     std::string text = "Not UTF-8, base64 is: ";

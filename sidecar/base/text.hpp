@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -11,10 +13,23 @@ namespace hot_backup {
 // How many bytes at the start of `bytes` are well-formed UTF-8 (RFC 3629: no overlong forms, no
 // surrogates).
 std::size_t valid_utf8_prefix(std::string_view bytes) noexcept;
+bool is_utf8(std::string_view bytes) noexcept;
+constexpr bool is_utf8_continuation(char byte) noexcept {
+    return (static_cast<unsigned char>(byte) & 0xC0U) == 0x80U;
+}
+// The number of code points in well-formed UTF-8.
+std::size_t count_code_points(std::string_view text) noexcept;
+void append_utf8(std::string& text, std::uint32_t code_point);
 
 inline constexpr std::string_view replacement_character = "\xEF\xBF\xBD";  // U+FFFD
 // The text with that in the place of each byte that is no part of well-formed UTF-8.
 std::string replace_invalid_utf8(std::string_view bytes);
+
+// Two hexadecimal digits for each byte.
+enum class LetterCase { lower, upper };
+std::string to_hex(std::string_view bytes, LetterCase letters = LetterCase::lower);
+// Fills `bytes`; false unless `text` is exactly that many bytes in lower-case digits.
+bool decode_hex(std::string_view text, std::span<char> bytes) noexcept;
 
 // RFC 4648 with padding, on one line.
 std::string to_base64(std::string_view bytes);

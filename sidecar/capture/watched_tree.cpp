@@ -1,5 +1,7 @@
 #include "sidecar/capture/watched_tree.hpp"
 
+#include "sidecar/base/text.hpp"
+
 #include <algorithm>
 #include <cerrno>
 
@@ -8,14 +10,13 @@ namespace {
 
 // For people, who shall see which bytes a name has that no text has.
 std::string printable(std::string_view name) {
-    constexpr std::string_view digits = "0123456789abcdef";
     std::string text;
     for (const char character : name) {
         const auto byte = static_cast<unsigned char>(character);
         if (byte >= 0x20 && byte < 0x7f) {
             text += character;
         } else {
-            text += {'\\', 'x', digits[byte >> 4], digits[byte & 15U]};
+            text += "\\x" + to_hex({&character, 1});
         }
     }
     return text;

@@ -169,7 +169,6 @@ void JsonWriter::before_value() {
 }
 
 void JsonWriter::quoted(std::string_view text) {
-    static constexpr std::string_view hex = "0123456789abcdef";
     out_ += '"';
     bool replaced = false;
     while (!text.empty()) {
@@ -180,9 +179,7 @@ void JsonWriter::quoted(std::string_view text) {
                 out_ += '\\';
                 out_ += c;
             } else if (code < 0x20) {
-                out_ += "\\u00";
-                out_ += hex[code >> 4U];
-                out_ += hex[code & 15U];
+                out_ += "\\u00" + to_hex({&c, 1});
             } else {
                 out_ += c;
             }

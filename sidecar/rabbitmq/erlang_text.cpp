@@ -1,6 +1,7 @@
 #include "sidecar/rabbitmq/erlang_text.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -21,25 +22,6 @@ bool is_digit(char c) {
 
 bool is_atom_character(char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) || c == '_' || c == '@';
-}
-
-void append_utf8(std::string& text, std::uint32_t character) {
-    const auto byte = [&](std::uint32_t value) { text += static_cast<char>(value); };
-    if (character < 0x80) {
-        byte(character);
-    } else if (character < 0x800) {
-        byte(0xC0U | character >> 6);
-        byte(0x80U | (character & 0x3FU));
-    } else if (character < 0x10000) {
-        byte(0xE0U | character >> 12);
-        byte(0x80U | (character >> 6 & 0x3FU));
-        byte(0x80U | (character & 0x3FU));
-    } else {
-        byte(0xF0U | character >> 18);
-        byte(0x80U | (character >> 12 & 0x3FU));
-        byte(0x80U | (character >> 6 & 0x3FU));
-        byte(0x80U | (character & 0x3FU));
-    }
 }
 
 // The characters of UTF-8; a byte that is none counts for itself.
@@ -199,14 +181,13 @@ std::vector<ErlangPart> parts_of_erlang_text(std::string_view text) {
 }
 
 std::string in_ascii(std::string_view text) {
-    constexpr std::string_view digits = "0123456789ABCDEF";
     std::string result;
     for (const char c : text) {
         const auto byte = static_cast<std::uint8_t>(c);
         if (byte < 0x80) {
             result += c;
         } else {
-            result.append("\\x{").append({digits[byte >> 4], digits[byte & 0xFU]}).append("}");
+            result.append("\\x{").append(to_hex({&c, 1}, LetterCase::upper)).append("}");
         }
     }
     return result;

@@ -1,6 +1,7 @@
 #include "sidecar/repository/backup_log.hpp"
 
 #include "sidecar/base/json_fields.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/annotation_file.hpp"
 
 #include <algorithm>
@@ -14,7 +15,7 @@ void cut(std::string& text) {
         return;
     }
     auto size = longest_log_text;
-    while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xC0U) == 0x80U) {
+    while (size > 0 && is_utf8_continuation(text[size])) {
         --size;
     }
     text.resize(size);

@@ -165,8 +165,7 @@ OrderedJson rows_json(std::string_view table, unsigned depth) {
     bool is_object = true;
     for (FieldReader reader(table); !reader.at_end();) {
         const auto name = reader.short_string();
-        is_object =
-            is_object && names.insert(name).second && valid_utf8_prefix(name) == name.size();
+        is_object = is_object && names.insert(name).second && is_utf8(name);
         rows.emplace_back(name, value_json(reader, depth));
     }
     if (is_object && !(rows.size() == 1 && rows.front().first.starts_with('$'))) {
@@ -365,8 +364,7 @@ void append_rows(const OrderedJson& json, unsigned depth, std::string& out) {
 }  // namespace
 
 OrderedJson text_json(std::string_view bytes) {
-    return valid_utf8_prefix(bytes) == bytes.size() ? OrderedJson(bytes)
-                                                    : typed("$base64", to_base64(bytes));
+    return is_utf8(bytes) ? OrderedJson(bytes) : typed("$base64", to_base64(bytes));
 }
 
 std::string text_of(const OrderedJson& json, std::size_t longest) {

@@ -1,5 +1,6 @@
 #include "sidecar/transfer/queue_pages.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/transfer/message_choice.hpp"
 #include "sidecar/transfer/message_json.hpp"
 
@@ -21,7 +22,7 @@ OrderedJson preview(std::uint64_t number, Message message) {
     if (bytes > shown_of_body) {
         // Not within a character of UTF-8, or a text would look like none.
         auto end = shown_of_body;
-        while (end > shown_of_body - 3 && (message.body[end] & 0xC0) == 0x80) {
+        while (end > shown_of_body - 3 && is_utf8_continuation(message.body[end])) {
             --end;
         }
         message.body.resize(end);

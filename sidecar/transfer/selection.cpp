@@ -76,10 +76,6 @@ void choose_pattern(const std::set<QueueName>& queues, QueueHome home, const std
     std::ranges::copy_if(queues, std::inserter(chosen, chosen.end()), matches);
 }
 
-bool is_utf8(const std::string& text) {
-    return valid_utf8_prefix(text) == text.size();
-}
-
 }  // namespace
 
 ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection, QueueHome home) {

@@ -9,22 +9,19 @@ namespace text_cases {
 using namespace hot_backup;
 
 TEST_CASE("UTF-8 is told from what only looks like it") {
-    const auto valid = [](const std::string& text) {
-        return valid_utf8_prefix(text) == text.size();
-    };
-    CHECK(valid(""));
-    CHECK(valid(std::string("a\0z", 3)));
-    CHECK(valid("\xC3\xA9 \xE2\x82\xAC \xF0\x9F\x90\x87"));
-    CHECK(valid("\xED\x9F\xBF\xEE\x80\x80\xF4\x8F\xBF\xBF"));
-    CHECK_FALSE(valid("\x80"));              // a continuation on its own
-    CHECK_FALSE(valid("\xC0\x80"));          // overlong
-    CHECK_FALSE(valid("\xE0\x9F\xBF"));      // overlong
-    CHECK_FALSE(valid("\xF0\x8F\xBF\xBF"));  // overlong
-    CHECK_FALSE(valid("\xED\xA0\x80"));      // a surrogate
-    CHECK_FALSE(valid("\xF4\x90\x80\x80"));  // beyond U+10FFFF
-    CHECK_FALSE(valid("\xF5\x80\x80\x80"));
-    CHECK_FALSE(valid("\xE2\x82"));  // cut off
-    CHECK_FALSE(valid("\xE2(\xA1"));
+    CHECK(is_utf8(""));
+    CHECK(is_utf8(std::string("a\0z", 3)));
+    CHECK(is_utf8("\xC3\xA9 \xE2\x82\xAC \xF0\x9F\x90\x87"));
+    CHECK(is_utf8("\xED\x9F\xBF\xEE\x80\x80\xF4\x8F\xBF\xBF"));
+    CHECK_FALSE(is_utf8("\x80"));              // a continuation on its own
+    CHECK_FALSE(is_utf8("\xC0\x80"));          // overlong
+    CHECK_FALSE(is_utf8("\xE0\x9F\xBF"));      // overlong
+    CHECK_FALSE(is_utf8("\xF0\x8F\xBF\xBF"));  // overlong
+    CHECK_FALSE(is_utf8("\xED\xA0\x80"));      // a surrogate
+    CHECK_FALSE(is_utf8("\xF4\x90\x80\x80"));  // beyond U+10FFFF
+    CHECK_FALSE(is_utf8("\xF5\x80\x80\x80"));
+    CHECK_FALSE(is_utf8("\xE2\x82"));  // cut off
+    CHECK_FALSE(is_utf8("\xE2(\xA1"));
     CHECK(valid_utf8_prefix("ab\xC3\xA9\xFFzz") == 4);
 }
 
@@ -51,6 +48,26 @@ TEST_CASE("an argument that is not UTF-8 becomes a text that holds its base64") 
           "Not UTF-8, base64 is: " + std::string(76, '/') + "\n");
     CHECK(exported_argument(std::string(58, '\xFF')) ==
           "Not UTF-8, base64 is: " + std::string(76, '/') + "\n/w==");
+}
+
+TEST_CASE("code points are encoded and counted") {
+    std::string text;
+    for (const std::uint32_t code_point : {0x61U, 0xE9U, 0x20ACU, 0x1F407U}) {
+        append_utf8(text, code_point);
+    }
+    CHECK(text == "a\xC3\xA9\xE2\x82\xAC\xF0\x9F\x90\x87");
+    CHECK(count_code_points(text) == 4);
+}
+
+TEST_CASE("hexadecimal digits are read only as they are written") {
+    CHECK(to_hex("\x01\xAB\xFF") == "01abff");
+    CHECK(to_hex("\x01\xAB\xFF", LetterCase::upper) == "01ABFF");
+    std::string bytes(3, '\0');
+    CHECK(decode_hex("01abff", bytes));
+    CHECK(bytes == "\x01\xAB\xFF");
+    for (const char* other : {"01ABFF", "01abf", "01abff00", "01abfg", ""}) {
+        CHECK_FALSE(decode_hex(other, bytes));
+    }
 }
 
 }  // namespace text_cases

@@ -50,7 +50,6 @@ TEST_CASE("requests are signed as AWS does it") {
 
 TEST_CASE("digests are written as the headers want them") {
     CHECK(md5_base64("") == "1B2M2Y8AsgTpgAmY7PhCfg==");
-    CHECK(base64("ab") == "YWI=");
     CHECK(hexadecimal(sha256("")) ==
           "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
 }

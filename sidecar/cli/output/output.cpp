@@ -1,5 +1,6 @@
 #include "sidecar/cli/output/output.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
 
 #include <poll.h>
@@ -249,10 +250,7 @@ std::string plural(std::uint64_t count, std::string_view one, std::string_view m
 }
 
 std::string pad(std::string_view text, std::size_t width) {
-    std::size_t columns = 0;
-    for (const char byte : text) {
-        columns += (static_cast<unsigned char>(byte) & 0xC0U) != 0x80U;
-    }
+    const std::size_t columns = count_code_points(text);
     std::string padded(text);
     padded.append(width > columns ? width - columns : 0, ' ');
     return padded;
@@ -263,9 +261,7 @@ std::string printable(std::string_view text) {
     for (const char byte : text) {
         const auto code = static_cast<unsigned char>(byte);
         if (code < 0x20 || code == 0x7F) {
-            std::array<char, 8> escaped{};
-            std::snprintf(escaped.data(), escaped.size(), "\\x%02x", static_cast<unsigned>(code));
-            result += escaped.data();
+            result += "\\x" + to_hex({&byte, 1});
         } else {
             result += byte;
         }

@@ -1,6 +1,7 @@
 #include "sidecar/repository/encryption/key_ring.hpp"
 
 #include "sidecar/base/json_fields.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/encryption/key_wrapping.hpp"
 #include "sidecar/repository/format/checksummed_text.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -19,28 +20,11 @@ constexpr std::size_t password_salt_size = 16;
 // What a ring that somebody else has written may cost at the most: a gigabyte for some seconds.
 constexpr ScryptCost most_cost{std::uint64_t{1} << 20, 8, 16};
 
-std::string to_hex(std::string_view bytes) {
-    constexpr std::string_view digits = "0123456789abcdef";
-    std::string text;
-    for (const char byte : bytes) {
-        const auto value = static_cast<std::uint8_t>(byte);
-        text += digits[value >> 4U];
-        text += digits[value & 15U];
-    }
-    return text;
-}
-
 std::string bytes_field(const Fields& fields, const char* key, std::size_t size) {
-    constexpr std::string_view digits = "0123456789abcdef";
-    const std::string text = fields.text(key);
-    if (text.size() != 2 * size ||
-        text.find_first_not_of(digits.data(), 0, digits.size()) != std::string::npos) {
+    std::string bytes(size, '\0');
+    if (!decode_hex(fields.text(key), bytes)) {
         throw BadField("\"" + std::string(key) + "\" has not " + std::to_string(2 * size) +
                        " hexadecimal digits");
-    }
-    std::string bytes;
-    for (std::size_t at = 0; at < text.size(); at += 2) {
-        bytes += static_cast<char>(16 * digits.find(text[at]) + digits.find(text[at + 1]));
     }
     return bytes;
 }

@@ -1,6 +1,6 @@
 #include "sidecar/repository/format/file_entry.hpp"
 
-#include "sidecar/base/json.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/pack.hpp"
 
@@ -8,19 +8,6 @@
 
 namespace hot_backup {
 namespace {
-
-// JSON is UTF-8, so its writer knows. Most names are ASCII, and there may be a million.
-bool is_utf8(std::string_view text) {
-    if (std::ranges::none_of(text, [](char byte) { return (byte & 0x80) != 0; })) {
-        return true;
-    }
-    try {
-        static_cast<void>(Json(text).dump());
-        return true;
-    } catch (const Json::type_error&) {
-        return false;
-    }
-}
 
 std::string problem_of_kind(const FileEntry& entry) {
     const bool symlink = entry.kind == "symlink";

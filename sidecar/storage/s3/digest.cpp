@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/digest.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -51,26 +52,11 @@ std::string md5_base64(std::string_view bytes) {
     std::array<char, 16> digest{};
     check(EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(digest.data()),
                      nullptr, EVP_md5(), nullptr) == 1);
-    return base64({digest.data(), digest.size()});
-}
-
-std::string base64(std::string_view bytes) {
-    // OpenSSL ends it with a zero.
-    std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
-    EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()), unsigned_bytes(bytes),
-                    static_cast<int>(bytes.size()));
-    text.pop_back();
-    return text;
+    return to_base64({digest.data(), digest.size()});
 }
 
 std::string hexadecimal(const Sha256& digest) {
-    static constexpr std::string_view digits = "0123456789abcdef";
-    std::string text;
-    for (const unsigned char byte : digest) {
-        text += digits[byte >> 4];
-        text += digits[byte & 15];
-    }
-    return text;
+    return to_hex({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 }  // namespace hot_backup

@@ -22,7 +22,6 @@ Sha256 hmac_sha256(std::string_view key, std::string_view bytes);
 // In base64, as the header Content-MD5 has it.
 std::string md5_base64(std::string_view bytes);
 
-std::string base64(std::string_view bytes);
 std::string hexadecimal(const Sha256& digest);
 
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/http_client.hpp"
 
 #include "sidecar/base/name_services.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/storage/s3/digest.hpp"
 
 #include <utility>  // which Asio 1.74 forgets
@@ -226,7 +227,7 @@ private:
     template <class Body>
     void add_proxy_user(http::request<Body>& message) const {
         if (!proxy_->user_info.empty()) {
-            message.set(http::field::proxy_authorization, "Basic " + base64(proxy_->user_info));
+            message.set(http::field::proxy_authorization, "Basic " + to_base64(proxy_->user_info));
         }
     }
 

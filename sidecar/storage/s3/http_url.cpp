@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/http_url.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <array>
@@ -155,7 +156,6 @@ std::optional<HttpUrl> proxy_for(const HttpUrl& server) {
 
 std::string percent_encode(std::string_view text, bool keep_slashes) {
     static constexpr std::string_view kept = "-_.~";
-    static constexpr std::string_view digits = "0123456789ABCDEF";
     std::string encoded;
     for (const char letter : text) {
         const auto byte = static_cast<unsigned char>(letter);
@@ -163,9 +163,7 @@ std::string percent_encode(std::string_view text, bool keep_slashes) {
             (keep_slashes && letter == '/')) {
             encoded += letter;
         } else {
-            encoded += '%';
-            encoded += digits[byte >> 4];
-            encoded += digits[byte & 15];
+            encoded += '%' + to_hex({&letter, 1}, LetterCase::upper);
         }
     }
     return encoded;

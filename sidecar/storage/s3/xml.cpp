@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/xml.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <array>
@@ -15,26 +16,6 @@ constexpr std::string_view blanks = " \t\r\n";
 
 [[noreturn]] void refuse_xml(const char* what) {
     throw Error(ErrorCode::damaged, std::string("the answer is no XML: ") + what);
-}
-
-void append_utf8(std::string& text, std::uint32_t code) {
-    const auto byte = [&text](std::uint32_t value) { text += static_cast<char>(value); };
-    const auto rest = [&byte, code](unsigned shift) { byte(0x80 | ((code >> shift) & 0x3f)); };
-    if (code < 0x80) {
-        byte(code);
-    } else if (code < 0x800) {
-        byte(0xc0 | (code >> 6));
-        rest(0);
-    } else if (code < 0x10000) {
-        byte(0xe0 | (code >> 12));
-        rest(6);
-        rest(0);
-    } else {
-        byte(0xf0 | (code >> 18));
-        rest(12);
-        rest(6);
-        rest(0);
-    }
 }
 
 // Between & and ;.
