@@ -1,5 +1,6 @@
 #include "erlang_port/tls_tunnel.hpp"
 
+#include "sidecar/base/crypto.hpp"
 #include "sidecar/base/error.hpp"
 
 #include <openssl/err.h>
@@ -51,8 +52,7 @@ int tell_password(char* buffer, int size, int, void* password) {
 }
 
 Context make_context(const TlsOptions& options) {
-    // A configuration of this machine could want modules, which a static program cannot load.
-    ::OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
+    hot_backup::start_openssl();
     Context context(::SSL_CTX_new(::TLS_client_method()), ::SSL_CTX_free);
     if (!context) {
         throw Error(ErrorCode::failed, "cannot use TLS: " + reason());

@@ -1,7 +1,8 @@
 // The examples of AWS:
 // https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
 #include "sidecar/storage/s3/signature.hpp"
-#include "sidecar/storage/s3/digest.hpp"
+#include "sidecar/base/crypto.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/storage/s3/http_url.hpp"
 #include "sidecar/storage/s3/times.hpp"
 
@@ -18,7 +19,7 @@ std::string signature_of(SignedRequest request, std::string_view payload = {}) {
     const auto time =
         std::chrono::floor<std::chrono::seconds>(*parse_iso_time("2013-05-24T00:00:00Z"));
     request.headers["host"] = "examplebucket.s3.amazonaws.com";
-    sign(request, key, "us-east-1", hexadecimal(sha256(payload)), time);
+    sign(request, key, "us-east-1", to_hex(sha256(payload)), time);
     const std::string& header = request.headers.at("authorization");
     return header.substr(header.rfind('=') + 1);
 }
@@ -46,12 +47,6 @@ TEST_CASE("requests are signed as AWS does it") {
                         .query = {{"max-keys", "2"}, {"prefix", "J"}},
                         .headers = {}}) ==
           "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
-}
-
-TEST_CASE("digests are written as the headers want them") {
-    CHECK(md5_base64("") == "1B2M2Y8AsgTpgAmY7PhCfg==");
-    CHECK(hexadecimal(sha256("")) ==
-          "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
 }
 
 TEST_CASE("times of stores are read") {

@@ -5,7 +5,7 @@
 // types it in again is told which line is wrong.
 #pragma once
 
-#include "sidecar/repository/encryption/crypto.hpp"
+#include "sidecar/base/crypto.hpp"
 
 #include <stdexcept>
 #include <string>

@@ -2,7 +2,7 @@
 // one is made by `key rotate`, and counts for all files that are made from then on.
 #pragma once
 
-#include "sidecar/repository/encryption/crypto.hpp"
+#include "sidecar/base/crypto.hpp"
 
 #include <cstdint>
 #include <map>

@@ -1,8 +1,8 @@
 #include "sidecar/storage/s3/http_client.hpp"
 
+#include "sidecar/base/crypto.hpp"
 #include "sidecar/base/name_services.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/storage/s3/digest.hpp"
 
 #include <utility>  // which Asio 1.74 forgets
 

@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/s3_client.hpp"
 
-#include "sidecar/storage/s3/digest.hpp"
+#include "sidecar/base/crypto.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/storage/s3/times.hpp"
 #include "sidecar/storage/s3/xml.hpp"
 
@@ -247,7 +248,7 @@ HttpAnswer S3Client::call(const S3Request& request) {
 }
 
 HttpAnswer S3Client::call(const S3Request& request, std::chrono::milliseconds patience) {
-    const std::string digest = hexadecimal(sha256(request.body));
+    const std::string digest = to_hex(sha256(request.body));
     Pauses pauses(place_.while_waiting);
     const auto may_wait = [&] {
         return pauses.wait(has_answered_

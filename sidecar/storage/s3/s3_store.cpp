@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/s3_store.hpp"
 
-#include "sidecar/storage/s3/digest.hpp"
+#include "sidecar/base/crypto.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "sidecar/storage/s3/s3_point_in_time.hpp"
 #include "sidecar/storage/s3/s3_reading.hpp"
@@ -76,7 +77,7 @@ void S3Store::put_retained(const std::string& key, std::string_view bytes, Store
     client_.call({.purpose = "write and lock",
                   .method = "PUT",
                   .key = key,
-                  .headers = {{"content-md5", md5_base64(bytes)},
+                  .headers = {{"content-md5", to_base64(md5(bytes))},
                               {"x-amz-object-lock-mode", "COMPLIANCE"},
                               {"x-amz-object-lock-retain-until-date",
                                iso_time(std::chrono::ceil<std::chrono::seconds>(until))}},
@@ -95,13 +96,13 @@ std::vector<std::string> S3Store::remove_together(std::span<const std::string> k
     names += "</Delete>";
     std::vector<std::string> left;
     try {
-        const HttpAnswer answer = client_.call(
-            {.purpose = "delete objects in",
-             .method = "POST",
-             .is_bucket = true,
-             .query = {{"delete", ""}},
-             .headers = {{"content-md5", md5_base64(names)}, {"content-type", "application/xml"}},
-             .body = names});
+        const HttpAnswer answer = client_.call({.purpose = "delete objects in",
+                                                .method = "POST",
+                                                .is_bucket = true,
+                                                .query = {{"delete", ""}},
+                                                .headers = {{"content-md5", to_base64(md5(names))},
+                                                            {"content-type", "application/xml"}},
+                                                .body = names});
         for (const XmlElement& element : parse_xml(answer.body).children) {
             if (element.name == "Error" && element["Code"] != "NoSuchKey") {
                 left.push_back(own_key(element["Key"]));
@@ -148,7 +149,7 @@ void S3Store::retain(const std::string& key, StoreTime until) {
                       .method = "PUT",
                       .key = key,
                       .query = {{"retention", ""}},
-                      .headers = {{"content-md5", md5_base64(retention)},
+                      .headers = {{"content-md5", to_base64(md5(retention))},
                                   {"content-type", "application/xml"}},
                       .body = retention});
     } catch (const S3Refusal& refusal) {

@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/s3_upload.hpp"
 
-#include "sidecar/storage/s3/digest.hpp"
+#include "sidecar/base/crypto.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/storage/s3/times.hpp"
 #include "sidecar/storage/s3/xml.hpp"
 
@@ -114,7 +115,7 @@ std::map<std::string, std::string> headers_of_content(const S3Place& place,
     // A bucket that locks objects by itself takes none without this digest.
     return place.lock.count() == 0
                ? std::map<std::string, std::string>()
-               : std::map<std::string, std::string>{{"content-md5", md5_base64(bytes)}};
+               : std::map<std::string, std::string>{{"content-md5", to_base64(md5(bytes))}};
 }
 
 }  // namespace hot_backup

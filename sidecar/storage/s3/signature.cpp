@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/signature.hpp"
 
-#include "sidecar/storage/s3/digest.hpp"
+#include "sidecar/base/crypto.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/storage/s3/http_url.hpp"
 
 #include <array>
@@ -18,10 +19,6 @@ std::string compact_time(std::chrono::sys_seconds time) {
     ::gmtime_r(&seconds, &utc);
     std::array<char, 32> text{};
     return {text.data(), std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &utc)};
-}
-
-std::string_view as_key(const Sha256& digest) {
-    return {reinterpret_cast<const char*>(digest.data()), digest.size()};
 }
 
 }  // namespace
@@ -54,16 +51,16 @@ void sign(SignedRequest& request, const AccessKey& key, std::string_view region,
     const std::string day = now.substr(0, 8);
     const std::string scope = day + '/' + std::string(region) + "/s3/aws4_request";
     const std::string to_sign =
-        std::string(algorithm) + '\n' + now + '\n' + scope + '\n' + hexadecimal(sha256(canonical));
+        std::string(algorithm) + '\n' + now + '\n' + scope + '\n' + to_hex(sha256(canonical));
 
-    Sha256 signing_key = hmac_sha256("AWS4" + key.secret, day);
+    std::string signing_key = hmac_sha256("AWS4" + key.secret, day);
     for (const std::string_view part :
          {region, std::string_view("s3"), std::string_view("aws4_request")}) {
-        signing_key = hmac_sha256(as_key(signing_key), part);
+        signing_key = hmac_sha256(signing_key, part);
     }
-    request.headers["authorization"] =
-        std::string(algorithm) + " Credential=" + key.id + '/' + scope + ",SignedHeaders=" + names +
-        ",Signature=" + hexadecimal(hmac_sha256(as_key(signing_key), to_sign));
+    request.headers["authorization"] = std::string(algorithm) + " Credential=" + key.id + '/' +
+                                       scope + ",SignedHeaders=" + names +
+                                       ",Signature=" + to_hex(hmac_sha256(signing_key, to_sign));
 }
 
 }  // namespace hot_backup

@@ -1,4 +1,4 @@
-#include "sidecar/repository/encryption/crypto.hpp"
+#include "sidecar/base/crypto.hpp"
 
 #include "sidecar/base/error.hpp"
 
@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
+#include <openssl/ssl.h>
 
 #include <algorithm>
 #include <climits>
@@ -24,13 +25,6 @@ void require(bool success, const char* work) {
     }
 }
 
-// The system's openssl.cnf may name modules, and a program without shared libraries must not load
-// any: so the library is begun by us, before it begins by itself.
-void begin_library() {
-    static const bool begun = OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr) == 1;
-    require(begun, "start");
-}
-
 const unsigned char* octets(std::string_view bytes) {
     return reinterpret_cast<const unsigned char*>(bytes.data());
 }
@@ -44,14 +38,15 @@ int length_of(std::string_view bytes) {
     return static_cast<int>(bytes.size());
 }
 
-std::string hmac_sha256(std::string_view key, std::string_view text) {
-    std::string code(Secret::size, '\0');
+std::string message_digest(const EVP_MD* algorithm, std::string_view bytes) {
+    start_openssl();
+    std::string digest(EVP_MAX_MD_SIZE, '\0');
     unsigned size = 0;
-    require(HMAC(EVP_sha256(), key.data(), length_of(key), octets(text), text.size(),
-                 octets(code.data()), &size) != nullptr &&
-                size == code.size(),
-            "compute a message authentication code");
-    return code;
+    require(EVP_Digest(bytes.data(), bytes.size(), octets(digest.data()), &size, algorithm,
+                       nullptr) == 1,
+            "compute a digest");
+    digest.resize(size);
+    return digest;
 }
 
 struct FreeKey {
@@ -61,7 +56,7 @@ struct FreeKey {
 using KeyPair = std::unique_ptr<EVP_PKEY, FreeKey>;
 
 KeyPair key_pair(const Secret& own) {
-    begin_library();
+    start_openssl();
     KeyPair pair(
         EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, nullptr, octets(own.bytes()), Secret::size));
     require(pair != nullptr, "make a pair of keys");
@@ -78,6 +73,12 @@ bool add_context(EVP_CIPHER_CTX* cipher, std::string_view context,
 
 }  // namespace
 
+void start_openssl() {
+    static const bool started = OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr) == 1 &&
+                                OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr) == 1;
+    require(started, "start");
+}
+
 Secret::Secret(std::string_view bytes) {
     require(bytes.size() >= size, "make a key of so few bytes");
     std::copy_n(bytes.begin(), size, bytes_.begin());
@@ -92,31 +93,40 @@ Secret Secret::random() {
 }
 
 std::string random_bytes(std::size_t size) {
-    begin_library();
+    start_openssl();
     std::string bytes(size, '\0');
     require(RAND_bytes(octets(bytes.data()), length_of(bytes)) == 1, "get random numbers");
     return bytes;
 }
 
 std::string sha256(std::string_view bytes) {
-    begin_library();
-    std::string digest(32, '\0');
-    require(EVP_Digest(bytes.data(), bytes.size(), octets(digest.data()), nullptr, EVP_sha256(),
-                       nullptr) == 1,
-            "compute a digest");
-    return digest;
+    return message_digest(EVP_sha256(), bytes);
+}
+
+std::string hmac_sha256(std::string_view key, std::string_view text) {
+    start_openssl();
+    std::string code(Secret::size, '\0');
+    unsigned size = 0;
+    require(HMAC(EVP_sha256(), key.data(), length_of(key), octets(text), text.size(),
+                 octets(code.data()), &size) != nullptr &&
+                size == code.size(),
+            "compute a message authentication code");
+    return code;
+}
+
+std::string md5(std::string_view bytes) {
+    return message_digest(EVP_md5(), bytes);
 }
 
 // One block of output is all that a key needs.
 Secret derive_key(std::string_view material, std::string_view salt, std::string_view purpose) {
-    begin_library();
     const std::string no_salt(Secret::size, '\0');
     const Secret extracted(hmac_sha256(salt.empty() ? no_salt : salt, material));
     return Secret(hmac_sha256(extracted.bytes(), std::string(purpose) + '\1'));
 }
 
 Secret stretch_password(std::string_view password, std::string_view salt, const ScryptCost& cost) {
-    begin_library();
+    start_openssl();
     // Without a limit of ours the library refuses what takes more than 32 MiB.
     const std::uint64_t memory = 128 * cost.r * (cost.n + cost.p + 2) + (std::uint64_t{1} << 20);
     std::string key(Secret::size, '\0');
@@ -164,7 +174,7 @@ struct AuthenticatedCipher::Contexts {
 
 AuthenticatedCipher::AuthenticatedCipher(const Secret& key)
     : contexts_(std::make_unique<Contexts>()) {
-    begin_library();
+    start_openssl();
     const unsigned char* bytes = octets(key.bytes());
     require(
         contexts_->seal != nullptr && contexts_->open != nullptr &&

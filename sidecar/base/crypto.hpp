@@ -1,8 +1,8 @@
-// The cryptography of encrypted repositories: docs/format.md, "Encryption". Only crypto.cpp knows
-// the OpenSSL library.
+// Cryptography: the wrapper of OpenSSL's libcrypto, for encrypted repositories (docs/format.md,
+// "Encryption") and for the signatures of S3 requests.
 //
-// Byte strings are std::string and std::string_view. What a function throws is Error failed: the
-// library could not do its work.
+// Byte strings are std::string and std::string_view. Any thread may call the functions. They throw
+// Error failed when the library cannot do its work.
 #pragma once
 
 #include <array>
@@ -13,6 +13,10 @@
 #include <string_view>
 
 namespace hot_backup {
+
+// Initializes OpenSSL without its configuration file, which may name modules that a static program
+// must not load. Code that uses TLS calls it first; the functions below do so themselves.
+void start_openssl();
 
 // 32 bytes that only those may know who may read the backups. Wiped from memory at its end.
 class Secret {
@@ -36,6 +40,9 @@ private:
 
 std::string random_bytes(std::size_t size);
 std::string sha256(std::string_view bytes);
+std::string hmac_sha256(std::string_view key, std::string_view text);
+// Only for the header Content-MD5.
+std::string md5(std::string_view bytes);
 
 // HKDF-SHA256 (RFC 5869).
 Secret derive_key(std::string_view material, std::string_view salt, std::string_view purpose);
