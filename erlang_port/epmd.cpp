@@ -2,7 +2,7 @@
 // `Length:16 Bytes`; the answer ends where epmd closes the connection.
 #include "erlang_port/epmd.hpp"
 
-#include "erlang_port/external_bytes.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/name_services.hpp"
 
@@ -70,8 +70,7 @@ std::string ask(const std::string& request, const std::string& host, in_addr add
         throw NoEpmd(host);
     }
     fail_unless_zero(error, host);
-    std::string framed{static_cast<char>(request.size() >> 8),
-                       static_cast<char>(request.size() & 0xff)};
+    std::string framed = hot_backup::to_big_endian(request.size(), 2);
     framed += request;
     // So few bytes always fit into the buffer of a new socket.
     if (::send(socket.fd(), framed.data(), framed.size(), MSG_NOSIGNAL) !=
@@ -148,7 +147,7 @@ std::uint16_t epmd_port_of(const std::string& name, const std::string& host, in_
     if (answer.size() < port_response_length) {
         fail(host, "its answer is cut off");
     }
-    return static_cast<std::uint16_t>(big_endian<2>(answer.data() + 2));
+    return static_cast<std::uint16_t>(hot_backup::load_big_endian<2>(answer.data() + 2));
 }
 
 bool is_registered(const std::string& name, const std::string& host, in_addr address,

@@ -47,15 +47,6 @@ inline constexpr std::size_t max_atom_characters = 255;
 inline constexpr std::size_t max_reference_words = 5;
 inline constexpr std::size_t max_string_length = 65'535;
 
-template <std::size_t length>
-std::uint64_t big_endian(const char* bytes) noexcept {
-    std::uint64_t value = 0;
-    for (std::size_t i = 0; i < length; ++i) {
-        value = (value << 8) | static_cast<unsigned char>(bytes[i]);
-    }
-    return value;
-}
-
 // A float printed with "%.20e" and padded with zero bytes, as nodes before OTP 17 sent it; nothing
 // when it is not a finite number.
 std::optional<double> parse_old_float(std::string_view digits) noexcept;

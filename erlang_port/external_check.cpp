@@ -2,6 +2,7 @@
 // proportion to a number that the bytes claim.
 #include "erlang_port/external_bytes.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 
@@ -265,7 +266,7 @@ private:
     std::uint64_t number() {
         const auto at = position_;
         skip(length);
-        return big_endian<length>(bytes_.data() + at);
+        return hot_backup::load_big_endian<length>(bytes_.data() + at);
     }
 
     [[noreturn]] static void fail(const char* what, std::size_t offset) {

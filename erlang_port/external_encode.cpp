@@ -1,5 +1,6 @@
 #include "erlang_port/external_bytes.hpp"
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 
 #include <algorithm>
@@ -143,9 +144,7 @@ private:
 
     template <std::size_t length>
     void number(std::uint64_t value) {
-        for (std::size_t i = length; i > 0; --i) {
-            out_.push_back(static_cast<char>((value >> (8 * (i - 1))) & 0xff));
-        }
+        hot_backup::append_big_endian(out_, value, length);
     }
 
     static std::size_t length(std::size_t value) {

@@ -1,6 +1,7 @@
 #include "erlang_port/external_term.hpp"
 
 #include "erlang_port/external_bytes.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 
 #include <array>
@@ -212,7 +213,7 @@ private:
 
     template <std::size_t length>
     std::uint64_t number() {
-        return big_endian<length>(take(length).data());
+        return hot_backup::load_big_endian<length>(take(length).data());
     }
 
     std::string_view bytes_;
@@ -263,10 +264,10 @@ ListReader::ListReader(std::string_view message) : message_(message) {
         malformed_term("cut off", message.size());
     }
     if (tag == Tag::list) {
-        remaining_ = big_endian<4>(message.data() + 2);
+        remaining_ = hot_backup::load_big_endian<4>(message.data() + 2);
         needs_tail_ = true;
     } else if (tag == Tag::string) {
-        remaining_ = big_endian<2>(message.data() + 2);
+        remaining_ = hot_backup::load_big_endian<2>(message.data() + 2);
         string_ = true;
     } else if (tag != Tag::nil) {
         malformed_term("not a list where one must be", 1);

@@ -1,6 +1,6 @@
 #include "erlang_port/frame.hpp"
 
-#include "erlang_port/external_bytes.hpp"
+#include "sidecar/base/big_endian.hpp"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -144,7 +144,7 @@ Frames::Progress Frames::fill(std::string& buffer, std::size_t goal) {
 }
 
 void Frames::check_length() {
-    length_ = big_endian<header_length>(header_.data());
+    length_ = hot_backup::load_big_endian<header_length>(header_.data());
     if (length_ > cap_) {
         fail(peer_ + " sent a message of " + std::to_string(length_) +
                  " bytes, which is more than the " + std::to_string(cap_) + " allowed",
@@ -173,9 +173,7 @@ void Frames::write(std::string_view body, Clock::time_point deadline) {
     }
     std::string bytes;
     bytes.reserve(header_length + body.size());
-    for (int shift = 24; shift >= 0; shift -= 8) {
-        bytes.push_back(static_cast<char>((body.size() >> shift) & 0xff));
-    }
+    hot_backup::append_big_endian(bytes, body.size(), header_length);
     bytes += body;
     write_all(bytes, deadline);
 }

@@ -1,5 +1,6 @@
 #include "sidecar/backup/parent_backup.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
 
@@ -68,11 +69,7 @@ std::shared_ptr<const ParentFiles> read_what_is_of_use(const Repository& reposit
 }  // namespace
 
 bool ScrubSchedule::includes(std::string_view path) const {
-    const auto digest = checksum(path).bytes;
-    std::uint64_t number = 0;
-    for (std::size_t index = 0; index < sizeof number; ++index) {
-        number = number << 8 | digest.at(index);
-    }
+    const std::uint64_t number = load_big_endian<8>(checksum(path).bytes.data());
     constexpr auto whole = std::chrono::microseconds(day);
     const std::chrono::microseconds turn(number % static_cast<std::uint64_t>(whole.count()));
     const auto since = (turn - from_.time_since_epoch() % whole + whole) % whole;

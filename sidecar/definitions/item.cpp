@@ -1,6 +1,7 @@
 #include "sidecar/definitions/item.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 
 #include <array>
@@ -35,11 +36,10 @@ unsigned char byte_at(std::string_view bytes, std::size_t n) {
 }
 
 std::uint64_t number_at(std::string_view bytes, std::size_t at, std::size_t length) {
-    std::uint64_t number = 0;
-    for (std::size_t n = at; n < at + length; ++n) {
-        number = number << 8U | byte_at(bytes, n);
+    if (at + length > bytes.size()) {
+        no_item("cut off");
     }
-    return number;
+    return from_big_endian(bytes.substr(at, length));
 }
 
 // Takes the elements of a tuple or a list one after the other; of anything else there are none.

@@ -1,6 +1,7 @@
 #include "sidecar/definitions/snapshot_reader.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 
 #include <algorithm>
@@ -51,10 +52,7 @@ public:
         if (header.size() < length_size) {
             damaged(offset_, "the length is cut off");
         }
-        std::size_t length = 0;
-        for (const char byte : header) {
-            length = length << 8U | static_cast<unsigned char>(byte);
-        }
+        const std::size_t length = from_big_endian(header);
         if (length > max_chunk) {
             damaged(offset_, "it claims " + std::to_string(length) + " bytes");
         }
@@ -102,11 +100,7 @@ private:
 }  // namespace
 
 std::string chunk_header(std::string_view payload) {
-    std::string header(length_size, '\0');
-    for (std::size_t n = 0; n < length_size; ++n) {
-        header[n] = static_cast<char>((payload.size() >> (8 * (length_size - 1 - n))) & 0xFFU);
-    }
-    return header;
+    return to_big_endian(payload.size(), length_size);
 }
 
 void SnapshotIndex::add(std::string_view payload, const std::function<void(const Item&)>& consume) {

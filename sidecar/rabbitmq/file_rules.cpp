@@ -1,5 +1,7 @@
 #include "sidecar/rabbitmq/file_rules.hpp"
 
+#include "sidecar/base/big_endian.hpp"
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -101,11 +103,6 @@ const Rule* find_rule(std::string_view image_path) {
     return none ? nullptr : found;
 }
 
-std::uint64_t big_endian_16(std::string_view bytes, std::size_t at) {
-    return static_cast<std::uint64_t>(static_cast<unsigned char>(bytes[at])) << 8 |
-           static_cast<unsigned char>(bytes[at + 1]);
-}
-
 }  // namespace
 
 Area area_of_directory(std::string_view name) {
@@ -161,11 +158,11 @@ std::optional<std::uint64_t> raft_index_end(std::string_view header) {
     if (header.size() < raft_header_size || !header.starts_with(magic)) {
         return {};
     }
-    const std::uint64_t version = big_endian_16(header, 4);
+    const std::uint64_t version = from_big_endian(header.substr(4, 2));
     if (version != 1 && version != 2) {
         return {};
     }
-    return raft_header_size + big_endian_16(header, 6) * record_size;
+    return raft_header_size + from_big_endian(header.substr(6, 2)) * record_size;
 }
 
 }  // namespace hot_backup

@@ -1,16 +1,15 @@
 #include "sidecar/rabbitmq/mnesia_log.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/storage/mapped_file.hpp"
 #include "sidecar/storage/target_file.hpp"
 
-#include <endian.h>
 #include <fcntl.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 #include <string>
 #include <string_view>
 
@@ -28,9 +27,7 @@ constexpr std::size_t shortest_with_digest = 65528;
 constexpr std::size_t digest_size = 16;
 
 std::uint32_t length_at(std::string_view content, std::size_t at) {
-    std::uint32_t length = 0;
-    std::memcpy(&length, content.data() + at, record_length_size);
-    return be32toh(length);
+    return static_cast<std::uint32_t>(load_big_endian<record_length_size>(content.data() + at));
 }
 
 struct Entry {
@@ -61,9 +58,7 @@ Entry entry_at(std::string_view content, std::size_t at) {
 std::string entry_of(const erlang::Term& term) {
     std::string message;
     erlang::encode_message(term, message);
-    const std::uint32_t length = htobe32(static_cast<std::uint32_t>(message.size()));
-    std::string entry(record_length_size, '\0');
-    std::memcpy(entry.data(), &length, record_length_size);
+    std::string entry = to_big_endian(message.size(), record_length_size);
     entry += message.size() < shortest_with_digest ? mark : old_mark;
     return entry + message;
 }

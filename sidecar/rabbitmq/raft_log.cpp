@@ -1,5 +1,7 @@
 #include "sidecar/rabbitmq/raft_log.hpp"
 
+#include "sidecar/base/big_endian.hpp"
+
 #include <algorithm>
 
 namespace hot_backup {
@@ -13,14 +15,6 @@ constexpr std::uint64_t window_size = std::uint64_t{64} << 10;
 constexpr std::uint64_t checked_header_size = 16;
 // No entry is shorter than this and ten bytes; Ra writes up to ten beyond what it allocated.
 constexpr std::uint64_t least_room = 16;
-
-std::uint64_t big_endian(std::string_view bytes) {
-    std::uint64_t value = 0;
-    for (const char byte : bytes) {
-        value = value << 8 | static_cast<unsigned char>(byte);
-    }
-    return value;
-}
 
 class Adler32 {
 public:
@@ -77,20 +71,20 @@ struct WalEntry {
 std::optional<WalEntry> entry_at(WalWindow& window, std::uint64_t offset) {
     constexpr std::uint64_t known = 0x400000;
     std::uint64_t at = offset + 3;
-    if ((big_endian(window.bytes(offset, 3)) & known) == 0) {
-        const std::uint64_t uid_size = big_endian(window.bytes(at, 2));
+    if ((from_big_endian(window.bytes(offset, 3)) & known) == 0) {
+        const std::uint64_t uid_size = from_big_endian(window.bytes(at, 2));
         if (uid_size == 0) {
             return {};
         }
         at += 2 + uid_size;
     }
     const std::string_view head = window.bytes(at, 8);
-    const std::uint64_t data_size = head.size() < 8 ? 0 : big_endian(head.substr(4));
+    const std::uint64_t data_size = head.size() < 8 ? 0 : from_big_endian(head.substr(4));
     if (data_size == 0) {
         return {};
     }
     return WalEntry{at + 8, at + 8 + checked_header_size + data_size,
-                    static_cast<std::uint32_t>(big_endian(head.substr(0, 4)))};
+                    static_cast<std::uint32_t>(from_big_endian(head.substr(0, 4)))};
 }
 
 bool is_whole(WalWindow& window, const WalEntry& entry) {

@@ -1,11 +1,9 @@
 #include "sidecar/rabbitmq/stored_messages.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 
-#include <endian.h>
-
-#include <cstring>
 #include <unordered_set>
 
 namespace hot_backup {
@@ -50,9 +48,7 @@ std::size_t next_candidate(std::string_view content, std::size_t at) {
 }  // namespace
 
 std::uint64_t stored_length(const char* bytes) {
-    std::uint64_t value = 0;
-    std::memcpy(&value, bytes, length_size);
-    return be64toh(value);
+    return load_big_endian<length_size>(bytes);
 }
 
 std::vector<FilePart> stored_messages(std::string_view content) {

@@ -1,14 +1,12 @@
 #include "sidecar/restore/queue_index_repair.hpp"
 
-#include "erlang_port/external_bytes.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/storage/file_parts.hpp"
 #include "sidecar/storage/mapped_file.hpp"
 #include "sidecar/storage/target_file.hpp"
 
-#include <endian.h>
 #include <fcntl.h>
 
-#include <cstring>
 #include <map>
 #include <string>
 #include <string_view>
@@ -32,7 +30,7 @@ std::size_t whole_entry(std::string_view rest, std::size_t head, bool is_message
     if (is_message) {
         size += message_properties + message_length;
         if (size <= rest.size()) {
-            size += erlang::big_endian<message_length>(rest.data() + size - message_length);
+            size += load_big_endian<message_length>(rest.data() + size - message_length);
         }
     }
     return size <= rest.size() ? size : 0;
@@ -84,17 +82,14 @@ void for_each_entry(std::string_view journal, const Visit& visit) {
         if (size == 0) {
             return;
         }
-        const std::uint64_t head = erlang::big_endian<journal_head>(rest.data());
+        const std::uint64_t head = load_big_endian<journal_head>(rest.data());
         visit(FilePart{at, size}, kind, head - (kind << number_bits));
         at += size;
     }
 }
 
 std::string delivery_of(std::uint64_t number) {
-    const std::uint64_t head = htobe64(journal_delivery << number_bits | number);
-    std::string entry(journal_head, '\0');
-    std::memcpy(entry.data(), &head, journal_head);
-    return entry;
+    return to_big_endian(journal_delivery << number_bits | number, journal_head);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "sidecar/transfer/field_bytes.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 
 namespace hot_backup {
@@ -19,21 +20,11 @@ std::string_view FieldReader::take(std::size_t count) {
 }
 
 std::uint64_t FieldReader::number(std::size_t bytes) {
-    std::uint64_t value = 0;
-    for (const char byte : take(bytes)) {
-        value = value << 8U | static_cast<std::uint8_t>(byte);
-    }
-    return value;
-}
-
-void append_number(std::string& out, std::uint64_t value, unsigned bytes) {
-    for (unsigned n = bytes; n-- > 0;) {
-        out.push_back(static_cast<char>(value >> (8U * n) & 0xFFU));
-    }
+    return from_big_endian(take(bytes));
 }
 
 void append_long_string(std::string& out, std::string_view bytes) {
-    append_number(out, bytes.size(), 4);
+    append_big_endian(out, bytes.size(), 4);
     out += bytes;
 }
 

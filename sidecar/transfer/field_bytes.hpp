@@ -28,7 +28,6 @@ private:
     std::string_view rest_;
 };
 
-void append_number(std::string& out, std::uint64_t value, unsigned bytes);
 // With its length before it, which is a number of four bytes.
 void append_long_string(std::string& out, std::string_view bytes);
 

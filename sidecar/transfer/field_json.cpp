@@ -1,5 +1,6 @@
 #include "sidecar/transfer/field_json.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/transfer/field_bytes.hpp"
@@ -226,7 +227,7 @@ void append_whole(const OrderedJson& json, const WholeType& type, std::string& o
         refuse(json, std::string("no number of the type ") + type.name);
     }
     out += type.code;
-    append_number(out, number->bits, type.bytes);
+    append_big_endian(out, number->bits, type.bytes);
 }
 
 void append_real(const OrderedJson& json, bool is_float, std::string& out) {
@@ -237,9 +238,9 @@ void append_real(const OrderedJson& json, bool is_float, std::string& out) {
     }
     out += is_float ? 'f' : 'd';
     if (is_float) {
-        append_number(out, std::bit_cast<std::uint32_t>(less), 4);
+        append_big_endian(out, std::bit_cast<std::uint32_t>(less), 4);
     } else {
-        append_number(out, std::bit_cast<std::uint64_t>(number), 8);
+        append_big_endian(out, std::bit_cast<std::uint64_t>(number), 8);
     }
 }
 
@@ -256,8 +257,8 @@ void append_decimal(const OrderedJson& json, std::string& out) {
         refuse(json, "no $decimal: write it as \"12.50\"");
     }
     out += 'D';
-    append_number(out, places, 1);
-    append_number(out, value->bits, 4);
+    append_big_endian(out, places, 1);
+    append_big_endian(out, value->bits, 4);
 }
 
 void append_rows(const OrderedJson& json, unsigned depth, std::string& out);
@@ -299,7 +300,7 @@ void append_value(const OrderedJson& json, unsigned depth, std::string& out) {
             return;
         case OrderedJson::value_t::boolean:
             out += 't';
-            append_number(out, json.get<bool>() ? 1 : 0, 1);
+            append_big_endian(out, json.get<bool>() ? 1 : 0, 1);
             return;
         case OrderedJson::value_t::string:
             out += 'S';
@@ -334,7 +335,7 @@ void append_value(const OrderedJson& json, unsigned depth, std::string& out) {
 }
 
 void append_row(std::string_view name, const OrderedJson& value, unsigned depth, std::string& out) {
-    append_number(out, name.size(), 1);
+    append_big_endian(out, name.size(), 1);
     out += name;
     append_value(value, depth, out);
 }

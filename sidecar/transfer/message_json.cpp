@@ -1,5 +1,6 @@
 #include "sidecar/transfer/message_json.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/transfer/field_bytes.hpp"
 #include "sidecar/transfer/field_json.hpp"
@@ -71,7 +72,7 @@ void append_property(const Property& property, const OrderedJson& value, std::st
             if (property.name == std::string_view("expiration")) {
                 check_expiration(text);
             }
-            append_number(out, text.size(), 1);
+            append_big_endian(out, text.size(), 1);
             out += text;
             break;
         }
@@ -84,12 +85,12 @@ void append_property(const Property& property, const OrderedJson& value, std::st
             if (property.name == std::string_view("delivery_mode") && number != 1 && number != 2) {
                 refuse_message("delivery_mode is to be 2 (outlives a restart) or 1");
             }
-            append_number(out, number, 1);
+            append_big_endian(out, number, 1);
             break;
         }
         case PropertyType::timestamp:
-            append_number(out, whole_number_of(value, std::numeric_limits<std::uint64_t>::max()),
-                          8);
+            append_big_endian(out,
+                              whole_number_of(value, std::numeric_limits<std::uint64_t>::max()), 8);
             break;
     }
 }
@@ -113,7 +114,7 @@ std::string properties_of(const OrderedJson& json) {
         }
     }
     std::string properties;
-    append_number(properties, flags, 2);
+    append_big_endian(properties, flags, 2);
     return properties + fields;
 }
 

@@ -1,5 +1,6 @@
 #include "sidecar/transfer/message_properties.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/transfer/field_bytes.hpp"
 
 #include <algorithm>
@@ -87,7 +88,7 @@ std::string without_headers(std::string_view properties,
         return std::string(properties);
     }
     std::string result;
-    append_number(result, kept.empty() ? flags & ~std::uint64_t{headers_flag} : flags, 2);
+    append_big_endian(result, kept.empty() ? flags & ~std::uint64_t{headers_flag} : flags, 2);
     result += before;
     if (!kept.empty()) {
         append_long_string(result, kept);

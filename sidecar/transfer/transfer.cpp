@@ -1,5 +1,6 @@
 #include "sidecar/transfer/transfer.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rate_limiter.hpp"
@@ -52,10 +53,8 @@ public:
         }
         const auto digest = checksum_.digest();
         MessageSum sum;
-        for (std::size_t n = 0; n < 8; ++n) {
-            sum.high = sum.high << 8U | digest.bytes[n];
-            sum.low = sum.low << 8U | digest.bytes[n + 8];
-        }
+        sum.high = load_big_endian<8>(digest.bytes.data());
+        sum.low = load_big_endian<8>(digest.bytes.data() + 8);
         return sum;
     }
 

@@ -1,6 +1,6 @@
 // Backups of classic queues of version 1 that were flushing their journals: RabbitMQ does not come
 // up on such files as they are (sidecar/restore/queue_index_repair.hpp).
-#include "erlang_port/external_bytes.hpp"
+#include "sidecar/base/big_endian.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"
@@ -45,10 +45,10 @@ fs::path directory_of(const Broker& broker, const std::string& queue) {
 std::map<std::uint64_t, std::string> messages_in(std::string_view segment) {
     std::map<std::uint64_t, std::string> found;
     while (!segment.empty()) {
-        const auto head = erlang::big_endian<2>(segment.data());
+        const auto head = hot_backup::load_big_endian<2>(segment.data());
         segment.remove_prefix(2);
         if (head >= 0x8000U) {
-            const auto size = 28 + 4 + erlang::big_endian<4>(segment.data() + 28);
+            const auto size = 28 + 4 + hot_backup::load_big_endian<4>(segment.data() + 28);
             found[head & 0x3FFFU] = segment.substr(0, size);
             segment.remove_prefix(size);
         }

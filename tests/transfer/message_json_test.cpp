@@ -1,6 +1,7 @@
 // Messages as lines of JSON, and exactly back.
 #include "sidecar/transfer/message_json.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/transfer/field_bytes.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -16,8 +17,8 @@ namespace message_json_cases {
 namespace {
 
 using namespace std::string_literals;
+using hot_backup::append_big_endian;
 using hot_backup::append_long_string;
-using hot_backup::append_number;
 using hot_backup::Error;
 using hot_backup::Message;
 using hot_backup::OrderedJson;
@@ -35,7 +36,7 @@ std::string row(const std::string& name, const std::string& value) {
 
 std::string number(char type, std::uint64_t value, unsigned bytes) {
     std::string out(1, type);
-    append_number(out, value, bytes);
+    append_big_endian(out, value, bytes);
     return out;
 }
 
@@ -196,7 +197,7 @@ public:
             }
         }
         std::string properties;
-        append_number(properties, flags, 2);
+        append_big_endian(properties, flags, 2);
         return {bytes(20), bytes(20), properties + fields, bytes(300)};
     }
 

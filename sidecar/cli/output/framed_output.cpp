@@ -1,5 +1,6 @@
 #include "sidecar/cli/output/framed_output.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
 
@@ -63,12 +64,7 @@ void FramedOutput::write(std::string_view bytes) {
 
 void FramedOutput::write_frame(std::string_view bytes) {
     wait_for_demand();
-    const auto size = static_cast<std::uint32_t>(bytes.size());
-    std::array<char, 4> header{};
-    for (std::size_t i = 0; i < header.size(); ++i) {
-        header[i] = static_cast<char>((size >> (24 - 8 * i)) & 0xFFU);
-    }
-    write_all({header.data(), header.size()});
+    write_all(to_big_endian(bytes.size(), 4));
     write_all(bytes);
 }
 

@@ -1,5 +1,6 @@
 #include "sidecar/repository/encryption/encrypted_block.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
 
@@ -23,23 +24,13 @@ constexpr std::size_t content_offset = nonce_offset + AuthenticatedCipher::nonce
 constexpr std::size_t block_digest_size = 16;
 static_assert(content_offset + AuthenticatedCipher::tag_size + block_digest_size == block_overhead);
 
-void append_number(std::string& bytes, std::uint64_t number, int size) {
-    for (int shift = 8 * (size - 1); shift >= 0; shift -= 8) {
-        bytes += static_cast<char>((number >> shift) & 0xFFU);
-    }
-}
-
 std::uint32_t number_in(std::string_view bytes, std::size_t offset) {
-    std::uint32_t number = 0;
-    for (const char byte : bytes.substr(offset, 4)) {
-        number = (number << 8U) | static_cast<std::uint8_t>(byte);
-    }
-    return number;
+    return static_cast<std::uint32_t>(from_big_endian(bytes.substr(offset, 4)));
 }
 
 std::string context_of(std::string_view head, std::uint64_t number) {
     std::string context(head.substr(0, nonce_offset));
-    append_number(context, number, 8);
+    append_big_endian(context, number, 8);
     return context;
 }
 
@@ -103,9 +94,9 @@ BlockCipher::BlockCipher(const MasterKeys& masters, FileKey key)
 void BlockCipher::seal(std::uint64_t number, bool last, std::string_view content,
                        std::string& stored) {
     stored = block_magic;
-    append_number(stored, block_version, 4);
-    append_number(stored, last ? last_flag : 0, 4);
-    append_number(stored, key_.master, 4);
+    append_big_endian(stored, block_version, 4);
+    append_big_endian(stored, last ? last_flag : 0, 4);
+    append_big_endian(stored, key_.master, 4);
     stored += key_.salt;
     const std::string context = context_of(stored, number);
     const std::string nonce = random_bytes(AuthenticatedCipher::nonce_size);

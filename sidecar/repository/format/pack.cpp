@@ -1,5 +1,6 @@
 #include "sidecar/repository/format/pack.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 
@@ -19,22 +20,6 @@ constexpr std::size_t write_buffer_size = std::size_t{1} << 20;
 // disk do not queue up behind ours.
 constexpr std::uint64_t unwritten_window = std::uint64_t{16} << 20;
 
-std::string big_endian(std::uint32_t number) {
-    std::string bytes;
-    for (int shift = 24; shift >= 0; shift -= 8) {
-        bytes += static_cast<char>((number >> shift) & 0xFFU);
-    }
-    return bytes;
-}
-
-std::uint32_t from_big_endian(std::string_view bytes) {
-    std::uint32_t number = 0;
-    for (const char byte : bytes) {
-        number = (number << 8) | static_cast<std::uint8_t>(byte);
-    }
-    return number;
-}
-
 std::string raw(const Digest& digest) {
     return {digest.bytes.begin(), digest.bytes.end()};
 }
@@ -43,8 +28,8 @@ std::string raw(const Digest& digest) {
 
 std::string pack_header(std::string_view name, std::size_t ranges) {
     std::string header(magic);
-    header += big_endian(ranges == 0 ? whole_version : cut_down_version);
-    header += big_endian(static_cast<std::uint32_t>(ranges));
+    append_big_endian(header, ranges == 0 ? whole_version : cut_down_version, 4);
+    append_big_endian(header, ranges, 4);
     header += name;
     header.resize(digest_offset, '\0');
     return header + raw(checksum(header));
@@ -157,7 +142,8 @@ void PackReader::check_header() {
                     path_.string() + " has format version " + std::to_string(found) +
                         ", and this program knows up to " + std::to_string(cut_down_version),
                     "Upgrade rabbitmq-hot-backup: a newer one wrote this.");
-    } else if (const auto ranges = from_big_endian(view.substr(ranges_offset, 4));
+    } else if (const auto ranges =
+                   static_cast<std::uint32_t>(from_big_endian(view.substr(ranges_offset, 4)));
                header == pack_header(name_, ranges)) {
         read_table(ranges);
     } else {

@@ -1,5 +1,6 @@
 #include "sidecar/repository/format/pack_table.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/checksum.hpp"
 
 #include <algorithm>
@@ -10,18 +11,8 @@ namespace {
 constexpr std::size_t number_size = 8;
 constexpr std::size_t digest_size = 16;
 
-void append(std::string& text, std::uint64_t number) {
-    for (int shift = 56; shift >= 0; shift -= 8) {
-        text += static_cast<char>((number >> shift) & 0xFFU);
-    }
-}
-
 std::uint64_t number_at(std::string_view text, std::size_t index) {
-    std::uint64_t number = 0;
-    for (const char byte : text.substr(index * number_size, number_size)) {
-        number = (number << 8) | static_cast<std::uint8_t>(byte);
-    }
-    return number;
+    return from_big_endian(text.substr(index * number_size, number_size));
 }
 
 std::string digest_of(std::string_view text) {
@@ -46,10 +37,10 @@ std::uint64_t PackTable::text_size(std::size_t ranges) {
 
 std::string PackTable::text() const {
     std::string text;
-    append(text, original_size_);
+    append_big_endian(text, original_size_, number_size);
     for (const ByteRange& range : ranges_) {
-        append(text, range.offset);
-        append(text, range.size);
+        append_big_endian(text, range.offset, number_size);
+        append_big_endian(text, range.size, number_size);
     }
     return text + digest_of(text);
 }

@@ -1,5 +1,6 @@
 #include "sidecar/storage/object/object_file_system.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/checksum.hpp"
 
 #include <algorithm>
@@ -268,10 +269,7 @@ std::chrono::nanoseconds ObjectFileSystem::names_changed(const Path& directory) 
     if (found.files.empty()) {
         return newest;
     }
-    std::uint64_t number = 0;
-    for (std::size_t index = 0; index < sizeof number; ++index) {
-        number = number << 8 | names.digest().bytes.at(index);
-    }
+    const std::uint64_t number = load_big_endian<8>(names.digest().bytes.data());
     return newest + std::chrono::nanoseconds(number % 1'000'000'000);
 }
 
