@@ -1,7 +1,8 @@
 #include "sidecar/rabbitmq/compressed_batches.hpp"
 
-#include <algorithm>
-#include <filesystem>
+#include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/stream_files.hpp"
+
 #include <memory>
 #include <span>
 #include <vector>
@@ -9,25 +10,10 @@
 namespace hot_backup {
 namespace {
 
-// osiris_log: a segment begins with "OSIL" and a version. A chunk has a header, with its type at 1,
-// its number of entries at 2, the offset of its first message at 24, the lengths of its data and of
-// its trailer at 36 and 40 and that of a filter, which comes before the data, at 44.
-constexpr std::uint64_t segment_header = 8;
-constexpr std::uint64_t chunk_header = 48;
-constexpr std::uint64_t chunk_magic = 5;
-constexpr std::uint64_t chunk_of_messages = 0;
 // An entry of one message is `0:1, Length:31`, a batch of them `1:1, Compression:3, _:4,
 // Messages:16, _:32, Length:32`; so many bytes follow.
 constexpr std::uint64_t message_header = 4;
 constexpr std::uint64_t batch_header = 11;
-
-std::uint64_t number(std::span<const char> bytes, std::size_t offset, std::size_t size) {
-    std::uint64_t value = 0;
-    for (const char byte : bytes.subspan(offset, size)) {
-        value = value << 8U | static_cast<unsigned char>(byte);
-    }
-    return value;
-}
 
 // Looks at a few bytes here and there, on and on, of a large file.
 class Window {
@@ -56,17 +42,21 @@ class Search {
 public:
     void look_into(const Path& segment) {
         Window window(segment);
-        auto position = segment_header;
+        auto position = stream_file_header;
         for (;;) {
-            const auto header = window.at(position, chunk_header);
+            const auto bytes = window.at(position, StreamChunkHeader::size);
             // The last chunk may be one that is just being written.
-            if (header.empty() || number(header, 0, 1) >> 4U != chunk_magic) {
+            if (bytes.empty()) {
                 return;
             }
-            const auto data = position + chunk_header + number(header, 44, 1);
-            position = data + number(header, 36, 4) + number(header, 40, 4);
-            if (number(header, 1, 1) == chunk_of_messages) {
-                look_at_entries(window, data, number(header, 2, 2), number(header, 24, 8));
+            const StreamChunkHeader chunk(bytes.first<StreamChunkHeader::size>());
+            if (!chunk.has_magic) {
+                return;
+            }
+            const auto data = position + StreamChunkHeader::size + chunk.filter_size;
+            position = data + chunk.data_size + chunk.trailer_size;
+            if (chunk.has_messages) {
+                look_at_entries(window, data, chunk.entries, chunk.first_offset);
             }
         }
     }
@@ -83,7 +73,7 @@ private:
             if (message.empty()) {
                 return;
             }
-            const auto length = number(message, 0, message_header);
+            const auto length = load_big_endian<message_header>(&message[0]);
             if (length >> 31U == 0) {
                 position += message_header + length;
                 ++offset;
@@ -93,11 +83,11 @@ private:
             if (batch.empty()) {
                 return;
             }
-            const auto messages = number(batch, 1, 2);
-            if ((number(batch, 0, 1) >> 4U & 7U) != 0) {
+            const auto messages = load_big_endian<2>(&batch[1]);
+            if ((load_big_endian<1>(&batch[0]) >> 4U & 7U) != 0) {
                 add(messages, offset);
             }
-            position += batch_header + number(batch, 7, 4);
+            position += batch_header + load_big_endian<4>(&batch[7]);
             offset += messages;
         }
     }
@@ -115,16 +105,8 @@ private:
 }  // namespace
 
 std::optional<CompressedBatches> find_compressed_batches(const Path& stream) {
-    // Their names are the offsets of their first messages, of twenty digits.
-    std::vector<Path> segments;
-    for (const auto& entry : std::filesystem::directory_iterator(stream)) {
-        if (entry.path().extension() == ".segment") {
-            segments.push_back(entry.path());
-        }
-    }
-    std::ranges::sort(segments);
     Search search;
-    for (const auto& segment : segments) {
+    for (const auto& segment : stream_segments(stream)) {
         search.look_into(segment);
     }
     return search.found();

@@ -1,5 +1,7 @@
 #include "sidecar/rabbitmq/stream_files.hpp"
 
+#include "sidecar/base/big_endian.hpp"
+
 #include <algorithm>
 
 namespace hot_backup {
@@ -17,6 +19,18 @@ std::vector<Path> files_of(const Path& directory, const char* extension) {
 }
 
 }  // namespace
+
+// `Magic:4, Version:4, Type:8, Entries:16, Records:32, Timestamp:64, Epoch:64, Id:64, Crc:32,
+// DataSize:32, TrailerSize:32, FilterSize:8, _:24`, where Magic is 5 and Type is 0 for messages.
+StreamChunkHeader::StreamChunkHeader(std::span<const char, size> bytes)
+    : has_magic(load_big_endian<1>(&bytes[0]) >> 4U == 5),
+      has_messages(bytes[1] == 0),
+      entries(load_big_endian<2>(&bytes[2])),
+      records(load_big_endian<4>(&bytes[4])),
+      first_offset(load_big_endian<8>(&bytes[24])),
+      data_size(load_big_endian<4>(&bytes[36])),
+      trailer_size(load_big_endian<4>(&bytes[40])),
+      filter_size(load_big_endian<1>(&bytes[44])) {}
 
 std::vector<Path> stream_indexes(const Path& directory) {
     return files_of(directory, ".index");

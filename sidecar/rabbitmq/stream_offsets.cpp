@@ -1,10 +1,10 @@
 #include "sidecar/rabbitmq/stream_offsets.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/stream_files.hpp"
 
 #include <array>
 #include <memory>
-#include <span>
 #include <system_error>
 #include <vector>
 
@@ -12,18 +12,6 @@ namespace hot_backup {
 namespace {
 
 namespace fs = std::filesystem;
-
-// A chunk's header has its number of records at 4, its ID at 24 and the lengths of its data and of
-// its trailer at 36 and 40.
-constexpr std::uint64_t chunk_header_size = 48;
-
-std::uint64_t read_number(std::span<const char> bytes, std::size_t offset, std::size_t size) {
-    std::uint64_t value = 0;
-    for (const char byte : bytes.subspan(offset, size)) {
-        value = value << 8U | static_cast<unsigned char>(byte);
-    }
-    return value;
-}
 
 class Segment {
 public:
@@ -37,18 +25,20 @@ public:
     }
 
     std::optional<std::uint64_t> first() const {
-        return records_ == 0 ? std::nullopt : std::optional(read_number(record(0), 0, 8));
+        return records_ == 0 ? std::nullopt : std::optional(load_big_endian<8>(record(0).data()));
     }
 
     // Of the last record whose chunk is whole.
     std::optional<std::uint64_t> last() const {
         for (auto n = records_; n > 0; --n) {
             const auto entry = record(n - 1);
-            const auto chunk = read<chunk_header_size>(*chunks_, read_number(entry, 24, 4));
-            const auto end = read_number(entry, 24, 4) + chunk_header_size +
-                             read_number(chunk, 36, 4) + read_number(chunk, 40, 4);
-            if (read_number(chunk, 24, 8) == read_number(entry, 0, 8) && end <= chunks_size_) {
-                return read_number(entry, 0, 8) + read_number(chunk, 4, 4) - 1;
+            const auto id = load_big_endian<8>(entry.data());
+            const auto position = load_big_endian<4>(entry.data() + 24);
+            const StreamChunkHeader chunk(read<StreamChunkHeader::size>(*chunks_, position));
+            const auto end =
+                position + StreamChunkHeader::size + chunk.data_size + chunk.trailer_size;
+            if (chunk.first_offset == id && end <= chunks_size_) {
+                return id + chunk.records - 1;
             }
         }
         return std::nullopt;
