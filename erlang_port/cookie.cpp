@@ -1,9 +1,10 @@
 #include "erlang_port/cookie.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
 #include <fstream>
 #include <iterator>
@@ -11,12 +12,8 @@
 namespace erlang {
 namespace {
 
-std::string trimmed(const std::string& text) {
-    constexpr const char* white = " \t\r\n";
-    const auto first = text.find_first_not_of(white);
-    return first == std::string::npos
-               ? std::string()
-               : text.substr(first, text.find_last_not_of(white) - first + 1);
+std::string cookie_in(const std::string& text) {
+    return std::string(hot_backup::trimmed(text, " \t\r\n"));
 }
 
 // The cookie of a file, or nothing and the reason in `problem`.
@@ -33,7 +30,7 @@ std::optional<std::string> read_cookie(const std::filesystem::path& file, std::s
         problem = std::strerror(errno);
         return std::nullopt;
     }
-    auto cookie = trimmed({std::istreambuf_iterator<char>(stream), {}});
+    auto cookie = cookie_in({std::istreambuf_iterator<char>(stream), {}});
     if (cookie.empty()) {
         problem = "it is empty";
         return std::nullopt;
@@ -52,8 +49,8 @@ std::optional<std::string> read_cookie(const std::filesystem::path& file, std::s
 
 std::vector<std::filesystem::path> usual_cookie_files() {
     std::vector<std::filesystem::path> files;
-    if (const char* home = std::getenv("HOME"); home != nullptr && *home != '\0') {
-        files.emplace_back(std::filesystem::path(home) / ".erlang.cookie");
+    if (const auto home = hot_backup::environment_value("HOME")) {
+        files.emplace_back(std::filesystem::path(*home) / ".erlang.cookie");
     }
     files.emplace_back("/var/lib/rabbitmq/.erlang.cookie");
     return files;
@@ -76,8 +73,8 @@ std::string find_cookie(const std::optional<std::filesystem::path>& file,
         }
         not_found(tried);
     }
-    if (const char* variable = std::getenv("RABBITMQ_ERLANG_COOKIE")) {
-        if (auto cookie = trimmed(variable); !cookie.empty()) {
+    if (const auto variable = hot_backup::environment_value("RABBITMQ_ERLANG_COOKIE")) {
+        if (auto cookie = cookie_in(*variable); !cookie.empty()) {
             return cookie;
         }
     }

@@ -3,6 +3,7 @@
 #include "erlang_port/epmd.hpp"
 
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/name_services.hpp"
 
@@ -13,7 +14,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
-#include <cstdlib>
 #include <cstring>
 #include <memory>
 
@@ -31,8 +31,8 @@ constexpr std::size_t longest_answer = 1UL << 20;
 
 std::uint16_t epmd_port() {
     std::uint16_t port = 4369;
-    if (const char* variable = std::getenv("ERL_EPMD_PORT")) {
-        std::from_chars(variable, variable + std::strlen(variable), port);
+    if (const auto variable = hot_backup::environment_value("ERL_EPMD_PORT")) {
+        std::from_chars(variable->data(), variable->data() + variable->size(), port);
     }
     return port;
 }

@@ -1,5 +1,7 @@
 #include "sidecar/backup/named_files.hpp"
 
+#include "sidecar/base/text.hpp"
+
 #include <algorithm>
 #include <regex>
 #include <sstream>
@@ -9,12 +11,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string trimmed(const std::string& text) {
-    constexpr const char* around = " \t\r'\"";
-    const auto first = text.find_first_not_of(around);
-    return first == std::string::npos
-               ? std::string()
-               : text.substr(first, text.find_last_not_of(around) - first + 1);
+std::string unquoted(std::string_view text) {
+    return std::string(trimmed(text, " \t\r'\""));
 }
 
 bool names_definitions(const std::string& setting) {
@@ -42,9 +40,10 @@ std::vector<NamedFile> in_settings(const std::string& text) {
     std::istringstream lines(text);
     for (std::string line; std::getline(lines, line);) {
         const auto equals = line.find('=');
-        const auto key = trimmed(line.substr(0, equals));
+        const auto key = unquoted(line.substr(0, equals));
         if (equals != std::string::npos && !key.starts_with('#')) {
-            add(files, key, trimmed(line.substr(equals + 1, line.find(" #", equals) - equals - 1)));
+            add(files, key,
+                unquoted(line.substr(equals + 1, line.find(" #", equals) - equals - 1)));
         }
     }
     return files;

@@ -1,6 +1,7 @@
 #include "sidecar/backup/node_files.hpp"
 
 #include "sidecar/base/process_identity.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/names.hpp"
 
 #include <sys/stat.h>

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <cstdio>
 
 namespace hot_backup {
 namespace {
@@ -201,6 +202,39 @@ std::string exported_argument(std::string_view bytes) {
         text.append(encoded, n, base64_line).push_back('\n');
     }
     return text.append(encoded, n);
+}
+
+std::string_view trimmed(std::string_view text, std::string_view around) noexcept {
+    text.remove_prefix(std::min(text.find_first_not_of(around), text.size()));
+    return text.substr(0, text.find_last_not_of(around) + 1);
+}
+
+std::string joined(const std::vector<std::string>& texts, std::string_view separator) {
+    std::string all;
+    for (std::size_t n = 0; n < texts.size(); ++n) {
+        all.append(n == 0 ? "" : separator).append(texts[n]);
+    }
+    return all;
+}
+
+std::string format_bytes(std::uint64_t bytes) {
+    constexpr std::array units{"B", "kB", "MB", "GB", "TB", "PB", "EB"};
+    if (bytes < 1000) {
+        return std::to_string(bytes) + " B";
+    }
+    double value = static_cast<double>(bytes);
+    std::size_t unit = 0;
+    while (value >= 999.95 && unit + 1 < units.size()) {
+        value /= 1000;
+        ++unit;
+    }
+    std::array<char, 32> text{};
+    std::snprintf(text.data(), text.size(), "%.1f %s", value, units[unit]);
+    return text.data();
+}
+
+std::string megabytes(std::uint64_t bytes) {
+    return std::to_string(bytes / 1'000'000) + " MB";
 }
 
 }  // namespace hot_backup

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace hot_backup {
 
@@ -39,5 +40,14 @@ std::optional<std::string> from_base64(std::string_view text);
 // The string that RabbitMQ exports for the value of an AMQP argument (rabbit_misc:utf8_safe/1): the
 // text itself, or "Not UTF-8, base64 is: ..." with a line feed after each 76 characters of base64.
 std::string exported_argument(std::string_view bytes);
+
+// `text` without the characters of `around` at both ends; a view into it.
+std::string_view trimmed(std::string_view text, std::string_view around = " \t\r") noexcept;
+std::string joined(const std::vector<std::string>& texts, std::string_view separator);
+
+// "41.2 MB", "812 B": powers of 1,000, at most four digits.
+std::string format_bytes(std::uint64_t bytes);
+// "5012 MB": one unit for sizes that a message compares, such as free and needed space.
+std::string megabytes(std::uint64_t bytes);
 
 }  // namespace hot_backup

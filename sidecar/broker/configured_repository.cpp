@@ -1,5 +1,7 @@
 #include "sidecar/broker/configured_repository.hpp"
 
+#include "sidecar/base/environment.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/names.hpp"
 
 #include <fcntl.h>
@@ -8,7 +10,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <fstream>
 #include <iterator>
 #include <sstream>
@@ -17,14 +18,6 @@ namespace hot_backup {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr std::string_view blanks = " \t\r";
-
-std::string trimmed(std::string_view text) {
-    const auto first = std::min(text.find_first_not_of(blanks), text.size());
-    text.remove_prefix(first);
-    return std::string(text.substr(0, text.find_last_not_of(blanks) + 1));
-}
 
 bool is_file(const fs::path& path) {
     std::error_code error;
@@ -107,15 +100,11 @@ public:
     std::vector<fs::path> unread;
 };
 
-std::string from_environment(const char* name) {
-    const char* value = std::getenv(name);
-    return value != nullptr ? value : "";
-}
-
 // Where RabbitMQ reads its configuration.
 class Places {
 public:
-    explicit Places(Reader& reader) : directory_(from_environment("SYS_PREFIX") + "/etc/rabbitmq") {
+    explicit Places(Reader& reader)
+        : directory_(environment_value("SYS_PREFIX").value_or("") + "/etc/rabbitmq") {
         // place() looks into it.
         script_ = reader.read(script());
     }
@@ -124,7 +113,7 @@ public:
 
     // What a variable says, or else the default in RabbitMQ's directory.
     fs::path place(const std::string& variable, const char* name) const {
-        auto value = from_environment(variable.c_str());
+        auto value = environment_value(variable.c_str()).value_or("");
         if (value.empty()) {
             value = assigned(script_, variable.substr(std::string_view("RABBITMQ_").size()));
         }
@@ -221,7 +210,7 @@ std::string value_in_settings(const std::string& rabbitmq_conf, const std::strin
         if (equals == std::string::npos || trimmed(line.substr(0, equals)) != name) {
             continue;
         }
-        const auto value = trimmed(line.substr(equals + 1));
+        const auto value = trimmed(std::string_view(line).substr(equals + 1));
         found = value.starts_with('\'') ? value.substr(1, value.find('\'', 1) - 1)
                                         : trimmed(value.substr(0, value.find('#')));
     }
@@ -258,8 +247,10 @@ std::string assigned(const std::string& script, const std::string& variable) {
     std::string found;
     std::istringstream lines(script);
     for (std::string line; std::getline(lines, line);) {
-        line = trimmed(line);
-        line = line.starts_with("export ") ? trimmed(line.substr(7)) : line;
+        line = std::string(trimmed(line));
+        if (line.starts_with("export ")) {
+            line = trimmed(line.substr(7));
+        }
         const auto equals = line.find('=');
         const auto name = line.substr(0, equals);
         if (equals == std::string::npos || (name != variable && name != "RABBITMQ_" + variable)) {

@@ -1,12 +1,12 @@
 #include "sidecar/broker/node_access.hpp"
 
 #include "erlang_port/cookie.hpp"
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/rabbitmq/erlang_text.hpp"
 
-#include <cstdlib>
 #include <fstream>
 #include <iterator>
 #include <map>
@@ -38,8 +38,8 @@ std::string active_lines(const std::string& script) {
 
 std::string configured_tls_file() {
     for (const char* variable : variables) {
-        const char* value = std::getenv(variable);
-        if (const auto file = tls_file_in(value != nullptr ? value : ""); !file.empty()) {
+        if (const auto file = tls_file_in(environment_value(variable).value_or(""));
+            !file.empty()) {
             return file;
         }
     }

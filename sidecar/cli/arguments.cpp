@@ -1,5 +1,6 @@
 #include "sidecar/cli/arguments.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/cli/argument_checks.hpp"
@@ -10,16 +11,10 @@
 #include <unistd.h>
 
 #include <array>
-#include <cstdlib>
 #include <iostream>
 
 namespace hot_backup {
 namespace {
-
-std::string from_environment(const char* name, std::string otherwise) {
-    const char* value = std::getenv(name);
-    return value && *value ? value : std::move(otherwise);
-}
 
 // rabbit@ and this host's name: short, as RabbitMQ itself names its node by default.
 std::string default_node() {
@@ -39,9 +34,9 @@ void add_commands(Parser& parser) {
     app.footer(help_footer(""));
     app.require_subcommand(1);
     app.fallthrough(false);
-    arguments.repository = from_environment("RABBITMQ_HOT_BACKUP_REPOSITORY", "");
+    arguments.repository = environment_value("RABBITMQ_HOT_BACKUP_REPOSITORY").value_or("");
     arguments.repository_given = !arguments.repository.empty();
-    arguments.node = from_environment("RABBITMQ_NODENAME", default_node());
+    arguments.node = environment_value("RABBITMQ_NODENAME").value_or(default_node());
     add_create(parser);
     add_list(parser);
     add_show(parser);
@@ -98,8 +93,9 @@ std::optional<Arguments> parse_arguments(int argc, const char* const* argv) {
         throw usage_error(known_commands(parser.app), {argv + 1, argv + argc}, error.what());
     }
     if (arguments.key_file.empty() && arguments.password_file.empty()) {
-        arguments.key_file = from_environment("RABBITMQ_HOT_BACKUP_KEY_FILE", "");
-        arguments.password_file = from_environment("RABBITMQ_HOT_BACKUP_PASSWORD_FILE", "");
+        arguments.key_file = environment_value("RABBITMQ_HOT_BACKUP_KEY_FILE").value_or("");
+        arguments.password_file =
+            environment_value("RABBITMQ_HOT_BACKUP_PASSWORD_FILE").value_or("");
     }
     if (arguments.json && arguments.output_file.empty()) {
         if (arguments.command == Arguments::Command::definitions) {

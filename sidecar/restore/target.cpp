@@ -1,5 +1,6 @@
 #include "sidecar/restore/target.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/restore/running_node.hpp"
 

@@ -1,5 +1,6 @@
 #include "sidecar/sandbox/rabbitmq_installation.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
 
 #include <unistd.h>
@@ -67,8 +68,8 @@ std::vector<Path> candidates() {
         homes.push_back(program.parent_path().parent_path());
     }
     // The plugin names the one that it runs in, which need be neither a package nor in PATH.
-    if (const char* running = std::getenv("RABBITMQ_HOME"); running != nullptr) {
-        homes.emplace_back(running);
+    if (const auto running = environment_value("RABBITMQ_HOME")) {
+        homes.emplace_back(*running);
     }
     return homes;
 }

@@ -1,5 +1,7 @@
 #include "sidecar/sandbox/scratch_directory.hpp"
 
+#include "sidecar/base/environment.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/storage/target_file.hpp"
 
 #include <fcntl.h>
@@ -70,8 +72,7 @@ void throw_unless_enough(const Path& parent, std::uint64_t needed) {
 
 Path default_scratch_parent() {
     const auto variable = [](const char* name) {
-        const char* value = std::getenv(name);
-        return value != nullptr ? Path(value) : Path();
+        return Path(environment_value(name).value_or(""));
     };
     if (auto chosen = variable("TMPDIR"); !chosen.empty()) {
         return chosen;

@@ -83,10 +83,6 @@ bool is_within(std::string_view path, std::string_view directory) {
            (path.size() == directory.size() || path[directory.size()] == '/' || directory == "/");
 }
 
-std::string megabytes(std::uint64_t bytes) {
-    return std::to_string(bytes / 1'000'000) + " MB";
-}
-
 SystemError::SystemError(int number, std::string_view action, const Path& path)
     : Error(number == ENOENT ? ErrorCode::not_found : ErrorCode::failed,
             "cannot " + std::string(action) + ' ' + path.string() + ": " +

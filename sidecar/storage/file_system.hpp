@@ -64,9 +64,6 @@ struct ByteRange {
     bool operator==(const ByteRange&) const = default;
 };
 
-// "17 MB", for people.
-std::string megabytes(std::uint64_t bytes);
-
 // Closed by its destructor. A writer calls sync() before: closing reports nothing.
 class OpenFile {
 public:

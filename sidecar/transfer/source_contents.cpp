@@ -2,6 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/random_uuid.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/compressed_batches.hpp"
 
 #include <algorithm>
@@ -89,14 +90,6 @@ std::vector<QueueName> queues_to_read(const TransferPlan& plan) {
     return queues;
 }
 
-std::string joined(const std::vector<std::string>& names) {
-    std::string list;
-    for (const auto& name : names) {
-        list += (list.empty() ? "" : ", ") + name;
-    }
-    return list;
-}
-
 }  // namespace
 
 AllContents list_contents(const TransferPlan& plan, const TransferSource& source) {
@@ -129,7 +122,7 @@ AllContents list_contents(const std::vector<QueueName>& queues, const TransferSo
 std::optional<Obstacle> find_obstacle(const Contents& contents) {
     if (!contents.out_of_reach.empty()) {
         return Obstacle{
-            "too few of its nodes are in the backup (" + joined(contents.out_of_reach) + ")",
+            "too few of its nodes are in the backup (" + joined(contents.out_of_reach, ", ") + ")",
             "Bring it from a backup that has them."};
     }
     if (contents.type != "stream") {

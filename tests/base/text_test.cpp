@@ -70,4 +70,22 @@ TEST_CASE("hexadecimal digits are read only as they are written") {
     }
 }
 
+TEST_CASE("sizes are formatted in powers of 1,000") {
+    CHECK(format_bytes(0) == "0 B");
+    CHECK(format_bytes(999) == "999 B");
+    CHECK(format_bytes(1000) == "1.0 kB");
+    CHECK(format_bytes(41'234'567) == "41.2 MB");
+    CHECK(format_bytes(999'960) == "1.0 MB");
+    CHECK(format_bytes(UINT64_MAX) == "18.4 EB");
+    CHECK(megabytes(5'012'999'999) == "5012 MB");
+}
+
+TEST_CASE("texts are trimmed and joined") {
+    CHECK(trimmed(" \ta b\r") == "a b");
+    CHECK(trimmed("  ").empty());
+    CHECK(trimmed("' a'", "'") == " a");
+    CHECK(joined({}, ", ").empty());
+    CHECK(joined({"a", "b", "c"}, ", ") == "a, b, c");
+}
+
 }  // namespace text_cases

@@ -7,15 +7,6 @@ namespace output_cases {
 using namespace hot_backup;
 using namespace std::chrono_literals;
 
-TEST_CASE("bytes are shown in powers of a thousand") {
-    CHECK(format_bytes(0) == "0 B");
-    CHECK(format_bytes(999) == "999 B");
-    CHECK(format_bytes(1000) == "1.0 kB");
-    CHECK(format_bytes(41'234'567) == "41.2 MB");
-    CHECK(format_bytes(999'960) == "1.0 MB");
-    CHECK(format_bytes(UINT64_MAX) == "18.4 EB");
-}
-
 TEST_CASE("durations are shown in the unit that fits") {
     CHECK(format_duration(0) == "0 ms");
     CHECK(format_duration(0.0134) == "13 ms");

@@ -192,22 +192,6 @@ void Output::clear_progress() {
     }
 }
 
-std::string format_bytes(std::uint64_t bytes) {
-    constexpr std::array units{"B", "kB", "MB", "GB", "TB", "PB", "EB"};
-    if (bytes < 1000) {
-        return std::to_string(bytes) + " B";
-    }
-    double value = static_cast<double>(bytes);
-    std::size_t unit = 0;
-    while (value >= 999.95 && unit + 1 < units.size()) {
-        value /= 1000;
-        ++unit;
-    }
-    std::array<char, 32> text{};
-    std::snprintf(text.data(), text.size(), "%.1f %s", value, units[unit]);
-    return text.data();
-}
-
 double compression_ratio(std::uint64_t bytes, std::uint64_t stored_bytes) {
     if (stored_bytes == 0) {
         return 1;

@@ -7,6 +7,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/json.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -87,8 +88,6 @@ private:
 // The line that an Error is for programs, without its line feed: docs/json.md.
 std::string error_line(const Error& error);
 
-// "41.2 MB", "812 B": powers of 1,000, at most four digits.
-std::string format_bytes(std::uint64_t bytes);
 // How many bytes of content there are to each that is stored, to two decimals. 1 without any.
 double compression_ratio(std::uint64_t bytes, std::uint64_t stored_bytes);
 // "41.2 MB stored (3.9 to 1), 812 kB new": what a backup takes, and what it added.

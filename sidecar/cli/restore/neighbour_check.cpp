@@ -2,6 +2,7 @@
 
 #include "erlang_port/cookie.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/repository/backup_log.hpp"
@@ -120,14 +121,6 @@ std::vector<std::string> names_of(const std::vector<Neighbour>& neighbours,
         }
     }
     return names;
-}
-
-std::string joined(const std::vector<std::string>& texts, std::string_view between) {
-    std::string text;
-    for (const auto& one : texts) {
-        text += (text.empty() ? "" : std::string(between)) + one;
-    }
-    return text;
 }
 
 [[noreturn]] void refuse(const std::vector<std::string>& running,

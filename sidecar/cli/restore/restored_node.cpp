@@ -1,5 +1,6 @@
 #include "sidecar/cli/restore/restored_node.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 
@@ -82,14 +83,6 @@ void print_recovery(const RecoveryForecast& recovery, Output& output) {
                 "they have.");
 }
 
-std::string joined(const std::vector<std::string>& lines) {
-    std::string text;
-    for (const std::string& line : lines) {
-        text += (text.empty() ? "" : "\n") + line;
-    }
-    return text;
-}
-
 void add_start(const Restored& restored, OrderedJson& json) {
     json["environment"] = OrderedJson::object();
     for (const auto& [name, value] : environment_of(restored.node)) {
@@ -97,7 +90,7 @@ void add_start(const Restored& restored, OrderedJson& json) {
     }
     const auto& steps = restored.start;
     json["before_start"] = steps.before;
-    json["start"] = joined(steps.command);
+    json["start"] = joined(steps.command, "\n");
 }
 
 }  // namespace

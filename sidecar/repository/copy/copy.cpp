@@ -1,5 +1,6 @@
 #include "sidecar/repository/copy/copy.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/copy_packs.hpp"
 #include "sidecar/repository/format/identifier.hpp"

@@ -1,5 +1,6 @@
 #include "sidecar/storage/s3/credential_services.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/storage/s3/times.hpp"
 #include "sidecar/storage/s3/xml.hpp"

@@ -1,5 +1,6 @@
 #include "sidecar/storage/s3/credentials.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/storage/s3/profile.hpp"
 
 namespace hot_backup {

@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/http_client.hpp"
 
 #include "sidecar/base/crypto.hpp"
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/name_services.hpp"
 #include "sidecar/base/text.hpp"
 

@@ -1,5 +1,6 @@
 #include "sidecar/storage/s3/http_url.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 
@@ -7,7 +8,6 @@
 #include <array>
 #include <cctype>
 #include <charconv>
-#include <cstdlib>
 
 namespace hot_backup {
 namespace {
@@ -123,11 +123,6 @@ std::optional<HttpUrl> parse_http_url(std::string_view text) {
         authority.remove_prefix(at + 1);
     }
     return read_authority(authority, url) ? std::optional(url) : std::nullopt;
-}
-
-std::optional<std::string> environment_value(const char* name) {
-    const char* value = std::getenv(name);
-    return value == nullptr || *value == '\0' ? std::nullopt : std::optional<std::string>(value);
 }
 
 std::optional<HttpUrl> proxy_for(const HttpUrl& server) {

@@ -24,9 +24,6 @@ struct HttpUrl {
 // Nothing unless it is an address that begins with http:// or https://.
 std::optional<HttpUrl> parse_http_url(std::string_view text);
 
-// Of a variable that is there and not empty.
-std::optional<std::string> environment_value(const char* name);
-
 // The proxy on the way to a server, as HTTPS_PROXY, https_proxy, HTTP_PROXY, http_proxy and
 // NO_PROXY have it. Throws Error (usage) for one that cannot be used.
 std::optional<HttpUrl> proxy_for(const HttpUrl& server);

@@ -1,6 +1,8 @@
 #include "sidecar/storage/s3/profile.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/storage/s3/http_url.hpp"
 
 #include <algorithm>
@@ -9,12 +11,6 @@
 
 namespace hot_backup {
 namespace {
-
-std::string_view trimmed(std::string_view text) {
-    const auto begin = text.find_first_not_of(" \t\r");
-    return begin == text.npos ? std::string_view()
-                              : text.substr(begin, text.find_last_not_of(" \t\r") + 1 - begin);
-}
 
 std::string settings_file(const char* variable, const char* name) {
     if (auto named = environment_value(variable)) {

@@ -1,3 +1,4 @@
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/storage/s3/http_url.hpp"
 #include "sidecar/storage/s3/profile.hpp"
