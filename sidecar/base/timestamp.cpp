@@ -126,6 +126,19 @@ std::optional<Timestamp> parse_timestamp(std::string_view text) {
     return *date + *clock + *fraction;
 }
 
+std::string iso_time(std::chrono::sys_seconds time) {
+    const std::string text = to_text(time);
+    return text.substr(0, text.find('.')) + 'Z';
+}
+
+std::optional<Timestamp> parse_http_date(const std::string& text) {
+    std::tm utc{};
+    if (::strptime(text.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &utc) == nullptr) {
+        return std::nullopt;
+    }
+    return Timestamp{std::chrono::seconds{::timegm(&utc)}};
+}
+
 std::chrono::seconds local_offset(Timestamp time) {
     const auto seconds = static_cast<std::time_t>(
         std::chrono::floor<std::chrono::seconds>(time).time_since_epoch().count());

@@ -20,6 +20,10 @@ std::string to_text(Timestamp time);
 // Nothing unless `text` is a date and time of that form; a fraction has up to nine digits or is
 // left out.
 std::optional<Timestamp> parse_timestamp(std::string_view text);
+// The same form without a fraction.
+std::string iso_time(std::chrono::sys_seconds time);
+// Parses the form of HTTP headers: Thu, 24 Dec 2026 18:00:00 GMT.
+std::optional<Timestamp> parse_http_date(const std::string& text);
 
 // How far the local time of this machine (TZ, /etc/localtime) is ahead of UTC at that time.
 std::chrono::seconds local_offset(Timestamp time);

@@ -1,4 +1,4 @@
 # Tests of sidecar/base.
-foreach(name IN ITEMS big_endian crypto json_value rabbitmq_version text)
+foreach(name IN ITEMS big_endian crypto json_value rabbitmq_version text timestamp)
     add_hot_backup_test(base.${name} LABEL unit SOURCES ${name}_test.cpp LIBRARIES hot_backup_base)
 endforeach()

@@ -1,7 +1,7 @@
 // Where the key comes from, and that it is renewed in time. The services are stand-ins on loopback.
 #include "sidecar/storage/s3/credentials.hpp"
 
-#include "sidecar/storage/s3/times.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/s3/stand_in.hpp"
 #include "tests/s3/variables.hpp"

@@ -3,8 +3,8 @@
 #include "sidecar/storage/s3/signature.hpp"
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/s3/http_url.hpp"
-#include "sidecar/storage/s3/times.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -17,7 +17,7 @@ namespace {
 std::string signature_of(SignedRequest request, std::string_view payload = {}) {
     const AccessKey key{"AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", ""};
     const auto time =
-        std::chrono::floor<std::chrono::seconds>(*parse_iso_time("2013-05-24T00:00:00Z"));
+        std::chrono::floor<std::chrono::seconds>(*parse_timestamp("2013-05-24T00:00:00Z"));
     request.headers["host"] = "examplebucket.s3.amazonaws.com";
     sign(request, key, "us-east-1", to_hex(sha256(payload)), time);
     const std::string& header = request.headers.at("authorization");
@@ -47,17 +47,6 @@ TEST_CASE("requests are signed as AWS does it") {
                         .query = {{"max-keys", "2"}, {"prefix", "J"}},
                         .headers = {}}) ==
           "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
-}
-
-TEST_CASE("times of stores are read") {
-    const auto time = parse_http_date("Thu, 24 Dec 2026 18:00:01 GMT");
-    REQUIRE(time);
-    CHECK(parse_iso_time("2026-12-24T18:00:01Z") == time);
-    CHECK(parse_iso_time("2026-12-24T18:00:01.25Z") == *time + std::chrono::milliseconds(250));
-    CHECK(iso_time(std::chrono::floor<std::chrono::seconds>(*time)) == "2026-12-24T18:00:01Z");
-    CHECK(!parse_http_date(""));
-    CHECK(!parse_iso_time("2026-12-24"));
-    CHECK(!parse_iso_time("2026-12-24T18:00:01.5"));
 }
 
 }  // namespace signature_cases

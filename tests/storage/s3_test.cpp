@@ -1,6 +1,6 @@
 // Backups in a real store: the whole story, by the command line and by the plugin.
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
-#include "sidecar/storage/s3/times.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/s3_server.hpp"

@@ -2,7 +2,7 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/json.hpp"
-#include "sidecar/storage/s3/times.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/s3/xml.hpp"
 
 #include <algorithm>
@@ -40,7 +40,7 @@ HttpAnswer ask_service(HttpClient& http, const HttpRequest& request, const std::
 }
 
 IssuedKey issued_key(AccessKey key, const std::string& end, const std::string& service) {
-    const auto time = parse_iso_time(end);
+    const auto time = parse_timestamp(end);
     if (key.id.empty() || key.secret.empty() || (!end.empty() && !time)) {
         throw Error(ErrorCode::failed, "the answer of " + service + " has no credentials in it");
     }

@@ -8,6 +8,8 @@
 // Several threads may share an ObjectStore; one at a time may use an Upload.
 #pragma once
 
+#include "sidecar/base/timestamp.hpp"
+
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -20,7 +22,7 @@
 namespace hot_backup {
 
 // By the clock of the store.
-using StoreTime = std::chrono::sys_time<std::chrono::milliseconds>;
+using StoreTime = Timestamp;
 
 struct StoredObject {
     std::string key;

@@ -2,7 +2,7 @@
 
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/storage/s3/times.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/s3/xml.hpp"
 
 #include <algorithm>

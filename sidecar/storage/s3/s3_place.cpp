@@ -1,10 +1,10 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/s3/http_url.hpp"
 #include "sidecar/storage/s3/profile.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
-#include "sidecar/storage/s3/times.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -112,8 +112,8 @@ void read_lock(S3Place& place) {
 
 void read_as_of(S3Place& place) {
     if (const auto value = environment_value("HOT_BACKUP_S3_AS_OF")) {
-        place.as_of = parse_iso_time(*value);
-        if (!place.as_of || !value->ends_with('Z')) {
+        place.as_of = parse_timestamp(*value);
+        if (!place.as_of) {
             throw Error(ErrorCode::usage, "HOT_BACKUP_S3_AS_OF is " + *value,
                         "It is a time in UTC, such as 2026-12-18T14:05:00Z.");
         }

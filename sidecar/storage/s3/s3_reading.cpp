@@ -1,7 +1,7 @@
 #include "sidecar/storage/s3/s3_reading.hpp"
 
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/s3/s3_upload.hpp"
-#include "sidecar/storage/s3/times.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -50,7 +50,7 @@ std::string listed_key(const XmlElement& page, std::string text) {
 
 StoredObject listed_object(std::string key, const XmlElement& entry) {
     StoredObject object{std::move(key), 0, tag_in(entry["ETag"]),
-                        parse_iso_time(entry["LastModified"]).value_or(StoreTime())};
+                        parse_timestamp(entry["LastModified"]).value_or(StoreTime())};
     const std::string& size = entry["Size"];
     std::from_chars(size.data(), size.data() + size.size(), object.size);
     return object;

@@ -2,11 +2,11 @@
 
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "sidecar/storage/s3/s3_point_in_time.hpp"
 #include "sidecar/storage/s3/s3_reading.hpp"
 #include "sidecar/storage/s3/s3_upload.hpp"
-#include "sidecar/storage/s3/times.hpp"
 #include "sidecar/storage/s3/xml.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/storage/s3/times.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/s3/xml.hpp"
 
 #include <charconv>
@@ -106,7 +106,7 @@ std::optional<StoredObject> find_object(S3Client& client, const std::string& key
     object.tag = tag_in(answer.header("etag"));
     object.written = parse_http_date(answer.header("last-modified")).value_or(StoreTime());
     object.retained_until =
-        parse_iso_time(answer.header("x-amz-object-lock-retain-until-date")).value_or(StoreTime());
+        parse_timestamp(answer.header("x-amz-object-lock-retain-until-date")).value_or(StoreTime());
     return object;
 }
 

@@ -2,10 +2,8 @@
 
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/s3/http_url.hpp"
-
-#include <array>
-#include <ctime>
 
 namespace hot_backup {
 namespace {
@@ -14,11 +12,9 @@ constexpr std::string_view algorithm = "AWS4-HMAC-SHA256";
 
 // 20130524T000000Z
 std::string compact_time(std::chrono::sys_seconds time) {
-    const std::time_t seconds = std::chrono::system_clock::to_time_t(time);
-    std::tm utc{};
-    ::gmtime_r(&seconds, &utc);
-    std::array<char, 32> text{};
-    return {text.data(), std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &utc)};
+    std::string text = iso_time(time);
+    std::erase_if(text, [](char c) { return c == '-' || c == ':'; });
+    return text;
 }
 
 }  // namespace
