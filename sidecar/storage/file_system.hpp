@@ -46,6 +46,7 @@ struct FileStatus {
     // When it was written or got its name last; of a directory when a name in it came or went.
     std::chrono::nanoseconds changed{};  // since 1970
     std::uint64_t holes = 0;             // of `size`, bytes that take no space
+    bool archived = false;  // in the cold storage of an object store: unreadable for now
 
     std::uint64_t taken() const noexcept { return size > holes ? size - holes : 0; }
 };

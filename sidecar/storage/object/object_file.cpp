@@ -18,8 +18,12 @@ FileIdentity identity_of(const StoredObject& object) {
 }
 
 FileStatus status_of(const StoredObject& object) {
-    return {FileStatus::Type::file, object.size, identity_of(object),
-            object.written.time_since_epoch()};
+    return {FileStatus::Type::file,
+            object.size,
+            identity_of(object),
+            object.written.time_since_epoch(),
+            0,
+            object.archived};
 }
 
 void UnchangingFile::append(std::string_view bytes) {

@@ -30,6 +30,7 @@ struct StoredObject {
     std::string tag;  // another one when the content is another one
     StoreTime written{};
     StoreTime retained_until{};  // by object lock; only find() knows
+    bool archived = false;       // in cold storage: it cannot be read until it is restored
 };
 
 // An object that is written in parts. Without complete() there is none; its destructor lets the
