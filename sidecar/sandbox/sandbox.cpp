@@ -1,6 +1,7 @@
 #include "sidecar/sandbox/sandbox.hpp"
 
 #include "sidecar/base/random_uuid.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <fstream>
@@ -38,14 +39,6 @@ std::uint64_t needed_space(const BackupSet& backup) {
         bytes += node.summary.bytes + node.summary.bytes / 20 + leeway;
     }
     return bytes;
-}
-
-std::string list_of(const std::vector<std::string>& names) {
-    std::string list;
-    for (const auto& name : names) {
-        list += (list.empty() ? "" : ", ") + name;
-    }
-    return list;
 }
 
 std::string everything_in(const Path& directory, const std::string& node) {
@@ -225,8 +218,8 @@ void Sandbox::wait_until_serving(std::chrono::seconds timeout) {
         keep_running();
         if (Clock::now() >= deadline) {
             throw Error(ErrorCode::failed,
-                        "the sandbox broker of " + list_of(waited_for) + " did not boot within " +
-                            std::to_string(timeout.count()) + " s",
+                        "the sandbox broker of " + joined(waited_for, ", ") +
+                            " did not boot within " + std::to_string(timeout.count()) + " s",
                         "Large stores take minutes to recover: allow more with --boot-timeout.");
         }
         std::this_thread::sleep_for(poll_interval);
