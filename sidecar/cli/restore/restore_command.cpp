@@ -2,7 +2,8 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
-#include "sidecar/cli/restore/neighbour_check.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
+#include "sidecar/cli/restore/neighbour_output.hpp"
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/cli/restore/restored_node.hpp"
 #include "sidecar/repository/open.hpp"
@@ -35,7 +36,8 @@ Restored restore(const Repository& repository, const std::string& id, const std:
     auto node = restore_node(repository, id, options, callbacks);
     const std::chrono::duration<double> time = std::chrono::steady_clock::now() - start;
     if (!cluster.empty()) {
-        log_restore(repository, cluster, node.node, node.data_directory, output);
+        log_or_warn(repository, cluster,
+                    restore_event(node.node, printable(node.data_directory.string())), output);
     }
     auto start_here = start_steps(node);
     return {std::move(node),
@@ -44,6 +46,15 @@ Restored restore(const Repository& repository, const std::string& id, const std:
             std::move(start_here),
             absent_files(repository, id),
             forecast_recovery(repository, id, cluster)};
+}
+
+std::vector<Neighbour> checked_neighbours(const Repository& repository, const std::string& cluster,
+                                          const std::vector<NodeToRestore>& nodes,
+                                          const Arguments& arguments, Output& output) {
+    const auto check = check_neighbours(repository, cluster, nodes, arguments.credentials,
+                                        arguments.cluster.beside);
+    report_neighbours(check, nodes, output);
+    return check.neighbours;
 }
 
 void throw_if_lost(std::size_t files) {
@@ -77,8 +88,8 @@ void add_others(const Repository& repository, const std::string& cluster, const 
 ExitCode restore_one(const Repository& repository, const std::string& id,
                      const std::string& cluster, const Arguments& arguments, Output& output) {
     const auto node = repository.read_manifest(id).summary().node;
-    const auto neighbours = check_neighbours(repository, cluster,
-                                             {{node, id, arguments.target_dir}}, arguments, output);
+    const auto neighbours = checked_neighbours(
+        repository, cluster, {{node, id, arguments.target_dir}}, arguments, output);
     if (!arguments.as_node.empty() && !neighbours.empty()) {
         throw no_renaming_in_cluster();
     }
@@ -156,7 +167,7 @@ ExitCode restore_cluster(const Repository& repository, const std::string& cluste
     for (const auto& part : parts.here) {
         nodes.push_back({part.node, part.backup, target_of(base, part.node)});
     }
-    const auto neighbours = check_neighbours(repository, cluster, nodes, arguments, output);
+    const auto neighbours = checked_neighbours(repository, cluster, nodes, arguments, output);
     OrderedJson json{{"backup", cluster}, {"kind", "cluster"}};
     json["parts"] = OrderedJson::array();
     std::size_t lost = 0;

@@ -1,0 +1,147 @@
+#include "sidecar/restore/neighbour_check.hpp"
+
+#include "erlang_port/cookie.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/repository/backup_log.hpp"
+#include "sidecar/repository/file_reader.hpp"
+
+#include <algorithm>
+#include <fstream>
+#include <iterator>
+#include <set>
+
+namespace hot_backup {
+namespace {
+
+using Names = std::set<std::string>;
+
+constexpr std::string_view cluster_file = "cluster_nodes.config";
+constexpr std::string_view restored_event = "restored";
+
+void add(Names& names, const std::vector<std::string>& more) {
+    names.insert(more.begin(), more.end());
+}
+
+void add_members(Names& names, const ClusterManifest& manifest) {
+    for (const auto& part : manifest.parts) {
+        names.insert(part.node);
+    }
+    for (const auto& missing : manifest.missing) {
+        names.insert(missing.node);
+    }
+}
+
+// As the node itself had written them down.
+void add_from_backup(Names& names, const Repository& repository, const std::string& backup) {
+    const auto path = "data/" + std::string(cluster_file);
+    auto manifest = repository.read_manifest(backup);
+    while (const auto entry = manifest.next_file()) {
+        if (entry->path == path) {
+            FileReader content(repository, *entry, backup);
+            std::string text;
+            while (const auto piece = content.next()) {
+                text += *piece;
+            }
+            add(names, nodes_in(text));
+            return;
+        }
+    }
+}
+
+// The last cluster that the repository knows the node in.
+void add_from_later_backups(Names& names, const Repository& repository, const std::string& node) {
+    const auto clusters = repository.clusters();
+    for (auto id = clusters.rbegin(); id != clusters.rend(); ++id) {
+        Names members;
+        try {
+            add_members(members, repository.read_cluster(*id));
+        } catch (const Error&) {
+            continue;  // another backup says as much
+        }
+        if (members.contains(node)) {
+            names.merge(members);
+            return;
+        }
+    }
+}
+
+Names other_nodes(const Repository& repository, const std::string& cluster_backup,
+                  const std::vector<NodeToRestore>& nodes) {
+    Names names;
+    if (!cluster_backup.empty()) {
+        add_members(names, repository.read_cluster(cluster_backup));
+    }
+    for (const auto& node : nodes) {
+        try {
+            add_from_backup(names, repository, node.backup);
+        } catch (const Error&) {
+            // What is damaged the restore itself will name.
+        }
+        std::ifstream replaced(node.target / cluster_file, std::ios::binary);
+        add(names, nodes_in(std::string(std::istreambuf_iterator<char>(replaced), {})));
+        add_from_later_backups(names, repository, node.node);
+    }
+    for (const auto& node : nodes) {
+        names.erase(node.node);
+    }
+    return names;
+}
+
+std::string log_text(const std::string& node) {
+    return node + " to ";
+}
+
+std::optional<Timestamp> last_restore(const Repository& repository,
+                                      const std::string& cluster_backup,
+                                      const std::vector<NodeToRestore>& nodes) {
+    std::optional<Timestamp> last;
+    if (cluster_backup.empty()) {
+        return last;
+    }
+    for (const auto& event : read_later_log(repository, cluster_backup)) {
+        const auto is_of = [&](const NodeToRestore& node) {
+            return event.event == restored_event && event.text.starts_with(log_text(node.node));
+        };
+        if (std::ranges::any_of(nodes, is_of)) {
+            last = event.when;
+        }
+    }
+    return last;
+}
+
+}  // namespace
+
+NeighbourCheck check_neighbours(const Repository& repository, const std::string& cluster_backup,
+                                const std::vector<NodeToRestore>& nodes,
+                                const NodeCredentials& credentials, bool beside_cluster) {
+    const auto others = other_nodes(repository, cluster_backup, nodes);
+    if (others.empty()) {
+        return {};
+    }
+    NeighbourQuestion question;
+    for (const auto& node : nodes) {
+        question.restored.push_back(node.node);
+    }
+    question.cluster_backup = cluster_backup;
+    question.restored_before = last_restore(repository, cluster_backup, nodes);
+    question.interrupt = throw_if_interrupted;
+    try {
+        question.tls = tls_options(credentials);
+        question.cookie = erlang::find_cookie(credentials.cookie_file);
+    } catch (const Error& error) {
+        if (credentials.cookie_file || credentials.tls_file) {
+            throw;
+        }
+        question.no_cookie = error.what();
+    }
+    auto neighbours = ask_neighbours({others.begin(), others.end()}, question);
+    const bool member_runs =
+        std::ranges::count(neighbours, Neighbour::State::member, &Neighbour::state) > 0;
+    return {std::move(neighbours), member_runs && !beside_cluster};
+}
+
+LogEvent restore_event(const std::string& node, const std::string& target) {
+    return {now(), std::string(restored_event), log_text(node) + target};
+}
+
+}  // namespace hot_backup
