@@ -49,6 +49,17 @@ void join(std::vector<StoredQueue>& queues, QueueStatistics& statistics) {
 
 }  // namespace
 
+std::optional<std::uint64_t> messages_of(const StoredQueue& queue) {
+    const auto& known = queue.statistics;
+    if (known.first_offset && known.last_offset) {
+        return *known.last_offset - *known.first_offset + 1;
+    }
+    if (known.ready) {
+        return *known.ready + known.unacknowledged.value_or(0);
+    }
+    return std::nullopt;
+}
+
 std::vector<StoredVhost> list_queues(Snapshot& snapshot, std::string_view rabbitmq_version,
                                      std::vector<QueueStatistics> statistics) {
     std::map<std::string, std::vector<StoredQueue>> vhosts;

@@ -20,6 +20,9 @@ struct StoredQueue {
     QueueStatistics statistics;       // with its names
 };
 
+// What a queue holds, as far as the node had counted it: of a stream, by its offsets.
+std::optional<std::uint64_t> messages_of(const StoredQueue& queue);
+
 struct StoredVhost {
     std::string name;
     std::vector<StoredQueue> queues;  // by name

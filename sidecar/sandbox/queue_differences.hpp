@@ -15,9 +15,9 @@
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
+#include "sidecar/definitions/difference.hpp"
 #include "sidecar/definitions/queue_inventory.hpp"
 #include "sidecar/rabbitmq/stream_offsets.hpp"
-#include "sidecar/sandbox/difference.hpp"
 #include "sidecar/sandbox/last_writes.hpp"
 
 #include <chrono>

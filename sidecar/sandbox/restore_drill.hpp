@@ -7,7 +7,7 @@
 //     throw away     the brokers and the directory, whatever happens
 #pragma once
 
-#include "sidecar/sandbox/definition_differences.hpp"
+#include "sidecar/definitions/definition_differences.hpp"
 #include "sidecar/sandbox/queue_differences.hpp"
 #include "sidecar/sandbox/sandbox.hpp"
 

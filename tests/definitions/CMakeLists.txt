@@ -2,7 +2,8 @@
 add_library(snapshot_builder STATIC snapshot_builder.cpp)
 target_link_libraries(snapshot_builder PUBLIC erlang_port hot_backup_definitions)
 
-foreach(unit snapshot_reader definitions json_writer queue_statistics queue_inventory stray_bindings)
+foreach(unit snapshot_reader definitions json_writer queue_statistics queue_inventory stray_bindings
+        definition_differences)
     add_hot_backup_test(definitions.${unit} LABEL unit
         SOURCES ${unit}_test.cpp
         LIBRARIES snapshot_builder)

@@ -5,7 +5,6 @@ target_link_libraries(sandbox_support PUBLIC integration_support hot_backup_sand
 add_hot_backup_test(sandbox.parts
     LABEL unit
     SOURCES
-        definition_differences_test.cpp
         last_writes_test.cpp
         queue_differences_test.cpp
         sandbox_configuration_test.cpp

@@ -3,13 +3,12 @@
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/moment.hpp"
+#include "sidecar/definitions/backup_diff.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
-#include "sidecar/sandbox/definition_differences.hpp"
 
 #include <algorithm>
 #include <map>
-#include <tuple>
 
 namespace hot_backup {
 namespace {
@@ -33,30 +32,14 @@ Side side_of(const Repository& repository, const std::string& text, Output& outp
     return side;
 }
 
-// Who compares backups learns that a password has changed, and nothing about it.
-void hide_password(Json& definition) {
-    if (definition.is_object() && definition.contains("password_hash")) {
-        definition["password_hash"] = "***";
-    }
-}
-
-// In order of kind, vhost and name. Both are read as definitions of the later release.
-std::vector<Difference> compare_definitions(const Repository& repository, const Side& from,
-                                            const Side& to) {
+// Both are read as definitions of the later release.
+std::vector<Difference> diff_stored_definitions(const Repository& repository, const Side& from,
+                                                const Side& to) {
     StoredSnapshot stored_before(repository, from.part);
     StoredSnapshot stored_after(repository, to.part);
     Snapshot before(stored_before, SnapshotIndex::scan(stored_before));
     Snapshot after(stored_after, SnapshotIndex::scan(stored_after));
-    std::vector<Difference> differences;
-    find_definition_differences(before, after, to.rabbitmq_version, [&](Difference difference) {
-        hide_password(difference.expected);
-        hide_password(difference.found);
-        differences.push_back(std::move(difference));
-    });
-    std::ranges::sort(differences, {}, [](const Difference& one) {
-        return std::tie(one.kind, one.vhost, one.name);
-    });
-    return differences;
+    return diff_definitions(before, after, to.rabbitmq_version);
 }
 
 const char* change_of(const Difference& difference) {
@@ -87,50 +70,6 @@ void report(const Difference& difference, Output& output) {
 
 // ------------------------------------------------------------------
 // Messages
-
-// A queue in both backups, or in one of them.
-struct QueuePair {
-    std::optional<StoredQueue> before;
-    std::optional<StoredQueue> after;
-
-    const StoredQueue& known() const { return after ? *after : before.value(); }
-    // How many messages more or fewer there are.
-    std::uint64_t distance() const {
-        const auto old = before ? messages_of(*before).value_or(0) : 0;
-        const auto now = after ? messages_of(*after).value_or(0) : 0;
-        return old < now ? now - old : old - now;
-    }
-    bool is_changed() const {
-        const auto counts = [](const std::optional<StoredQueue>& queue) {
-            const auto& known = queue->statistics;
-            return std::tie(known.ready, known.unacknowledged, known.bytes, known.first_offset,
-                            known.last_offset);
-        };
-        return !before || !after || counts(before) != counts(after);
-    }
-};
-
-// By vhost and name.
-std::vector<QueuePair> compare_queues(const Repository& repository, const Side& from,
-                                      const Side& to) {
-    std::map<std::pair<std::string, std::string>, QueuePair> pairs;
-    const auto add = [&](const Side& side, std::optional<StoredQueue> QueuePair::*place) {
-        for (auto& vhost : read_vhosts(repository, side.id, {})) {
-            for (auto& queue : vhost.queues) {
-                pairs[{vhost.name, queue.statistics.name}].*place = std::move(queue);
-            }
-        }
-    };
-    add(from, &QueuePair::before);
-    add(to, &QueuePair::after);
-    std::vector<QueuePair> changed;
-    for (auto& [name, pair] : pairs) {
-        if (pair.is_changed()) {
-            changed.push_back(std::move(pair));
-        }
-    }
-    return changed;
-}
 
 std::string size_text(const std::optional<std::uint64_t>& bytes) {
     return bytes ? format_bytes(*bytes) : "-";
@@ -231,13 +170,14 @@ ExitCode diff_command(const Arguments& arguments, Output& output) {
     const auto to = side_of(repository, arguments.backups.at(1), output);
     print_sides(from, to, output);
 
-    const auto definitions = compare_definitions(repository, from, to);
+    const auto definitions = diff_stored_definitions(repository, from, to);
     std::map<std::string, std::uint64_t> counts{{"added", 0}, {"removed", 0}, {"changed", 0}};
     for (const auto& difference : definitions) {
         ++counts[change_of(difference)];
         report(difference, output);
     }
-    auto queues = compare_queues(repository, from, to);
+    auto queues =
+        diff_queues(read_vhosts(repository, from.id, {}), read_vhosts(repository, to.id, {}));
     const auto changed_queues = queues.size();
     print_queues(std::move(queues), arguments.all, output);
     output.line(plural(definitions.size(), "definition", "definitions") + " and " +

@@ -84,17 +84,6 @@ void print_queue_below_vhost(const StoredQueue& queue, Output& output) {
 
 }  // namespace
 
-std::optional<std::uint64_t> messages_of(const StoredQueue& queue) {
-    const auto& known = queue.statistics;
-    if (known.first_offset && known.last_offset) {
-        return *known.last_offset - *known.first_offset + 1;
-    }
-    if (known.ready) {
-        return *known.ready + known.unacknowledged.value_or(0);
-    }
-    return std::nullopt;
-}
-
 std::string count_text(const std::optional<std::uint64_t>& count) {
     return count ? std::to_string(*count) : "-";
 }

@@ -10,8 +10,6 @@
 
 namespace hot_backup {
 
-// What a queue holds, as far as the node had counted it: of a stream, by its offsets.
-std::optional<std::uint64_t> messages_of(const StoredQueue& queue);
 // "classic v2".
 std::string type_text(const StoredQueue& queue);
 // "1200"; "-" when nobody knows.

@@ -1,4 +1,4 @@
-#include "sidecar/sandbox/definition_differences.hpp"
+#include "sidecar/definitions/definition_differences.hpp"
 
 #include "tests/definitions/snapshot_builder.hpp"
 

@@ -1,4 +1,4 @@
-// What a broker booted from a backup does not serve as the backup says.
+// One difference between two backups, or between a backup and a broker that was booted from it.
 #pragma once
 
 #include "sidecar/base/json.hpp"

@@ -1,9 +1,9 @@
-// Compares the definitions of a backup with those of a broker booted from it: each vhost, user,
-// permission, parameter, policy, queue, exchange and binding.
+// Compares the definitions of two snapshots: each vhost, user, permission, parameter, policy,
+// queue, exchange and binding.
 #pragma once
 
+#include "sidecar/definitions/difference.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/sandbox/difference.hpp"
 
 #include <cstdint>
 #include <map>

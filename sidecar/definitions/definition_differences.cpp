@@ -1,4 +1,4 @@
-#include "sidecar/sandbox/definition_differences.hpp"
+#include "sidecar/definitions/definition_differences.hpp"
 
 #include "sidecar/definitions/definitions.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"

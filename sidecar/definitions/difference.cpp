@@ -1,4 +1,4 @@
-#include "sidecar/sandbox/difference.hpp"
+#include "sidecar/definitions/difference.hpp"
 
 namespace hot_backup {
 namespace {

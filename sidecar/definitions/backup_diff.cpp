@@ -1,0 +1,72 @@
+#include "sidecar/definitions/backup_diff.hpp"
+
+#include "sidecar/definitions/definition_differences.hpp"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+namespace hot_backup {
+namespace {
+
+// Who compares backups learns that a password has changed, and nothing about it.
+void hide_password(Json& definition) {
+    if (definition.is_object() && definition.contains("password_hash")) {
+        definition["password_hash"] = "***";
+    }
+}
+
+bool is_changed(const QueuePair& pair) {
+    const auto counts = [](const StoredQueue& queue) {
+        const auto& known = queue.statistics;
+        return std::tie(known.ready, known.unacknowledged, known.bytes, known.first_offset,
+                        known.last_offset);
+    };
+    return !pair.before || !pair.after || counts(*pair.before) != counts(*pair.after);
+}
+
+}  // namespace
+
+std::vector<Difference> diff_definitions(Snapshot& before, Snapshot& after,
+                                         const std::string& rabbitmq_version) {
+    std::vector<Difference> differences;
+    find_definition_differences(before, after, rabbitmq_version, [&](Difference difference) {
+        hide_password(difference.expected);
+        hide_password(difference.found);
+        differences.push_back(std::move(difference));
+    });
+    std::ranges::sort(differences, {}, [](const Difference& one) {
+        return std::tie(one.kind, one.vhost, one.name);
+    });
+    return differences;
+}
+
+std::uint64_t QueuePair::distance() const {
+    const auto old = before ? messages_of(*before).value_or(0) : 0;
+    const auto now = after ? messages_of(*after).value_or(0) : 0;
+    return old < now ? now - old : old - now;
+}
+
+std::vector<QueuePair> diff_queues(std::vector<StoredVhost> before,
+                                   std::vector<StoredVhost> after) {
+    std::map<std::pair<std::string, std::string>, QueuePair> pairs;
+    const auto add = [&](std::vector<StoredVhost>& vhosts,
+                         std::optional<StoredQueue> QueuePair::*place) {
+        for (auto& vhost : vhosts) {
+            for (auto& queue : vhost.queues) {
+                pairs[{vhost.name, queue.statistics.name}].*place = std::move(queue);
+            }
+        }
+    };
+    add(before, &QueuePair::before);
+    add(after, &QueuePair::after);
+    std::vector<QueuePair> changed;
+    for (auto& [name, pair] : pairs) {
+        if (is_changed(pair)) {
+            changed.push_back(std::move(pair));
+        }
+    }
+    return changed;
+}
+
+}  // namespace hot_backup
