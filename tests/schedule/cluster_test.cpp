@@ -41,7 +41,7 @@ std::vector<std::string> ids(const Broker& node) {
     return found;
 }
 
-// That both nodes have these many backups, the same ones, and have verified the newest.
+// That all nodes have these many backups, the same ones, and have verified the newest.
 void expect_backups(const Cluster& cluster, std::size_t count) {
     for (std::size_t number = 0; number < cluster.size(); ++number) {
         const Broker& node = cluster.at(number);
@@ -74,12 +74,15 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     // The cluster is there before the first, and its backup before the second.
     const auto first = (std::time(nullptr) / minute + 2) * minute;
     const auto second = first + 2 * minute;
-    Cluster cluster(2, {.configuration = "hot_backup.time_zone = utc\nhot_backup.schedule = " +
+    // Three nodes: Khepri needs a majority when one is down.
+    Cluster cluster(3, {.configuration = "hot_backup.time_zone = utc\nhot_backup.schedule = " +
                                          minutes(first, second) +
                                          " * * * *\nhot_backup.retention.keep_last = 2\n"});
     REQUIRE(std::time(nullptr) < first);
-    auto& conducts = cluster.at(cluster.at(0).node() < cluster.at(1).node() ? 0 : 1);
-    auto& follows = cluster.at(cluster.at(0).node() < cluster.at(1).node() ? 1 : 0);
+    std::vector<Broker*> nodes{&cluster.at(0), &cluster.at(1), &cluster.at(2)};
+    std::ranges::sort(nodes, {}, &Broker::node);
+    auto& conducts = *nodes.front();
+    auto& follows = *nodes.back();
 
     wait_until(first);
     expect_backups(cluster, 1);
@@ -91,10 +94,10 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     cluster.kill9();
     REQUIRE(std::time(nullptr) < second);
     wait_until(second);
-    for (auto* node : {&conducts, &follows}) {
+    for (auto* node : nodes) {
         node->start();
     }
-    for (auto* node : {&conducts, &follows}) {
+    for (auto* node : nodes) {
         node->await();
     }
     cluster.wait_until_whole();
