@@ -1,4 +1,5 @@
 # Tests mirror the sources. Labels: unit (with sanitizers), optimized (unit tests that say more without), plugin (Erlang), integration (a real broker), server (a real server of S3), script.
+# A suite that runs on Debian's RabbitMQ instead of the release under test also has the label debian.
 include(watched_test.cmake)
 find_package(Catch2 2.13 REQUIRED)
 
@@ -45,7 +46,7 @@ function(add_hot_backup_test name)
     set(executable ${folder}_${test_LABEL})
     if(NOT TARGET ${executable})
         add_executable(${executable})
-        target_link_libraries(${executable} PRIVATE hot_backup_flags Catch2::Catch2WithMain test_harness)
+        target_link_libraries(${executable} PRIVATE hot_backup_flags test_main test_harness)
         if(test_LABEL STREQUAL "unit")
             set_target_properties(${executable} PROPERTIES EXCLUDE_FROM_ALL TRUE)
             add_dependencies(unit_tests ${executable})

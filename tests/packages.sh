@@ -1,15 +1,38 @@
 #!/bin/sh
-# Installs Debian packages: as root, or with sudo. Does nothing when all are there.
+# Installs Debian packages: as root, or with sudo. Does nothing when all are there. Where there is micromamba, testing also gets
+# RabbitMQ and SeaweedFS from conda-forge.
 #
 #   sh tests/packages.sh build         what `cmake --build` and `cpack` need
 #   sh tests/packages.sh arm64         these, and what builds for ARM64
 #   sh tests/packages.sh quickstart    these, and what tests/quickstart.sh shows them with
 #   sh tests/packages.sh [PACKAGE...]  these, what testing needs, and those that are named
+#   sh tests/packages.sh rabbitmq [VERSION]  only that RabbitMQ, from conda-forge; default: the one in tests/default_rabbitmq
 #   sh tests/packages.sh missing build    only prints those that are not installed; likewise for the others
 #   sh tests/packages.sh libraries        only prints what the program is linked with
 #
 # No service is started, restarted or left enabled: a RabbitMQ that already runs on the machine notices nothing.
 set -eu
+
+cache=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup
+default_rabbitmq=$(cat "$(dirname "$0")/default_rabbitmq")
+
+# from_conda_forge DIRECTORY PACKAGE: installs a program that Debian does not have into the user's cache, unless it is there.
+from_conda_forge() (
+    mkdir -p "$cache"
+    # Other checkouts share the cache.
+    exec 9> "$cache/$1.lock"
+    flock 9
+    [ ! -e "$cache/$1/.complete" ] || exit 0
+    command -v micromamba > /dev/null || { echo "packages.sh: installing $2 needs micromamba" >&2; exit 1; }
+    # An interrupted installation is started over.
+    rm -rf "${cache:?}/$1"
+    micromamba create -y -q -p "$cache/$1" --override-channels -c conda-forge "$2" < /dev/null || { rm -rf "${cache:?}/$1"; exit 1; }
+    touch "$cache/$1/.complete"
+)
+
+install_rabbitmq() {
+    from_conda_forge "rabbitmq-$1" "rabbitmq-server=$1"
+}
 
 only_print=no
 if [ "${1:-}" = missing ]; then
@@ -23,6 +46,15 @@ case ${1:-} in
     build) ;;
     libraries) echo "$libraries"; exit ;;
     arm64) packages="$packages g++-aarch64-linux-gnu mmdebstrap" ;;
+    rabbitmq)
+        version=${2:-$default_rabbitmq}
+        if [ "$only_print" = no ]; then
+            install_rabbitmq "$version"
+        elif [ ! -d "$cache/rabbitmq-$version/lib/rabbitmq" ]; then
+            echo "RabbitMQ $version"
+        fi
+        exit
+        ;;
     quickstart) packages="$packages rabbitmq-server curl" ;;
     *)
         packages="$packages rabbitmq-server erlang-eunit erlang-tools erlang-dialyzer
@@ -30,12 +62,10 @@ case ${1:-} in
             clang-format cppcheck shellcheck lintian $*"
         # For the tests of the management page. Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"
-        # A server of S3 for tests/s3, which Debian does not have. Without it these are skipped, and say so. Not for root alone: the
-        # tests of a user would not find it.
-        seaweedfs=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/seaweedfs
-        if [ "$only_print" = no ] && [ -z "${SUDO_USER:-}" ] && [ ! -x "$seaweedfs/bin/weed" ] && command -v micromamba > /dev/null; then
-            micromamba create -y -q -p "$seaweedfs" --override-channels -c conda-forge seaweedfs < /dev/null ||
-                echo "packages.sh: SeaweedFS was not installed, so the tests of S3 will be skipped" >&2
+        # Not under sudo: the user's tests would not find them in root's cache. tests/run.sh says what it left out without them.
+        if [ "$only_print" = no ] && [ -z "${SUDO_USER:-}" ] && command -v micromamba > /dev/null; then
+            from_conda_forge seaweedfs seaweedfs || echo "packages.sh: SeaweedFS was not installed" >&2
+            install_rabbitmq "$default_rabbitmq" || echo "packages.sh: RabbitMQ $default_rabbitmq was not installed" >&2
         fi
         ;;
 esac

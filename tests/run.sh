@@ -1,23 +1,27 @@
 #!/bin/sh
 # Installs what is needed, asks the linters, builds and runs every test: the unit tests with AddressSanitizer and UndefinedBehaviorSanitizer
-# first, then everything as it ships, on real brokers in temporary directories. Ends with ctest's summary; the exit code says the rest.
+# first, then everything as it ships, on real brokers in temporary directories. Ends with a summary that names what was left out.
 set -eu
 
 usage() {
     cat << 'END'
-usage: sh tests/run.sh [--changed | --fast | --soak | --matrix] [-R REGEX]
+usage: sh tests/run.sh [--changed | --fast | --soak | --matrix] [--strict] [-R REGEX]
 
   --changed  only the tests that your change can touch, by folder
   --fast     only the unit tests, with sanitizers
   --soak     the tests of exactness with ten times the rounds, for an hour or so
-  --matrix   instead: what needs a broker on each other RabbitMQ of Debian's, in a system of its own; and ARM64
+  --matrix   instead: what needs a broker on the other RabbitMQ releases of conda-forge and Debian; and ARM64
+  --strict   fail if anything is left out: the default RabbitMQ, or a case that runs on no broker
   -R REGEX   only tests whose names match
+
+HOT_BACKUP_TEST_RABBITMQ selects another broker than the one in tests/default_rabbitmq: a version, `debian` or a directory.
 END
 }
 
 changed=no
 fast=no
 matrix=no
+strict=
 filter=
 linters=
 while [ $# -gt 0 ]; do
@@ -26,6 +30,7 @@ while [ $# -gt 0 ]; do
         --fast) fast=yes ;;
         --soak) export HOT_BACKUP_SOAK=1 ;;
         --matrix) matrix=yes ;;
+        --strict) strict=--strict ;;
         -R) [ $# -ge 2 ] || { usage >&2; exit 2; }
             filter=$2
             shift ;;
@@ -40,12 +45,41 @@ export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/.."
 processors=$(nproc)
 if [ "$matrix" = yes ]; then
+    [ -z "$strict" ] || { echo "run.sh: --strict does not apply to --matrix" >&2; exit 2; }
     sh tests/packages.sh debootstrap
     cmake --preset release
     cmake --build --preset release -j "$processors" --target all tests/all
     exec sh tests/matrix/run.sh ${filter:+-R "$filter"}
 fi
 sh tests/packages.sh
+
+# Without the default RabbitMQ every suite runs on Debian's (tests/harness/rabbitmq.hpp).
+missing_rabbitmq=
+case ${HOT_BACKUP_TEST_RABBITMQ:-} in
+    '') missing_rabbitmq=$(sh tests/packages.sh missing rabbitmq) ;;
+    [0-9]*) sh tests/packages.sh rabbitmq "$HOT_BACKUP_TEST_RABBITMQ" ;;
+esac
+if [ -n "$missing_rabbitmq" ] && [ -n "$strict" ]; then
+    echo "run.sh: --strict needs $missing_rabbitmq, which tests/packages.sh installs with micromamba" >&2
+    exit 1
+fi
+# A second run on the same broker would prove nothing.
+repetitions=
+[ -z "$missing_rabbitmq" ] && [ "${HOT_BACKUP_TEST_RABBITMQ:-}" != debian ] || repetitions='[.]debian$'
+
+# finish STATUS: prints the summary of the builds that were tested, and exits.
+tested=
+finish() {
+    status=$1
+    echo
+    # The list is meant to be split into words.
+    # shellcheck disable=SC2086
+    sh tests/summary.sh $strict $tested || status=1
+    if [ -n "$missing_rabbitmq" ] && [ "$fast" = no ]; then
+        echo "Left out: $missing_rabbitmq with Khepri, which tests/packages.sh installs with micromamba. All brokers were Debian's."
+    fi
+    exit "$status"
+}
 
 # took STEP: says how long it is since the step before.
 began=$(date +%s)
@@ -61,7 +95,8 @@ target_of() {
         plugin.*) echo hot_backup_plugin_tests ;;
         ui.*) echo throwaway_broker ;;
         install.* | restore.other_host | tools.changed) echo all ;;
-        *) echo "$1" ;;
+        tools.summary) echo summary_sample ;;
+        *) echo "${1%.debian}" ;;
     esac
 }
 
@@ -82,10 +117,10 @@ run_tests() {
     cmake --build --preset "$preset" -j "$processors" --target $targets
     took "the $preset build"
     # Tests wait for a good part of their time. The places of the exactness suites are a share of these.
+    tested="$tested build/$preset"
     ctest --test-dir "build/$preset" -j $((processors * 3)) --output-on-failure --no-tests=error "$@" || {
-        code=$?
         sh tests/failures.sh "build/$preset"
-        return "$code"
+        finish 1
     }
     began=$(date +%s)
 }
@@ -103,4 +138,5 @@ elif [ -z "$filter" ]; then
 fi
 run_tests debug unit_tests -L '^unit$'
 [ -z "$linters" ] || wait "$linters"
-[ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$'
+[ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$' ${repetitions:+-E "$repetitions"}
+finish 0

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Runs a test within a time limit. When it fails, says how busy the machine was meanwhile, and so whether to look at the product
-# or at a time limit first. What it took of the processor is in ctest's log.
+# or at a time limit first. What it took of the processor is in ctest's log, and its result for tests/summary.sh: exit status 77
+# means that every case was skipped.
 # usage: sh tests/watched.sh SECONDS COMMAND [ARGUMENT...]
 set -u
 
@@ -14,7 +15,10 @@ nice -n 8 timeout --kill-after=10 "$limit" "$@"
 code=$?
 echo "time of the processor, user and system, of this shell and of the test:"
 times
-[ "$code" -ne 0 ] || exit 0
+case $code in
+    0) echo "[suite passed]"; exit ;;
+    77) echo "[suite skipped]"; exit "$code" ;;
+esac
 
 seconds=$(($(date +%s) - began))
 [ "$seconds" -lt "$limit" ] || echo "ended by its time limit of $limit s"

@@ -18,5 +18,29 @@ function(add_watched_test name label seconds)
     add_test(NAME ${name} COMMAND sh ${PROJECT_SOURCE_DIR}/tests/watched.sh ${seconds} ${policy} ${ARGN})
     # The limit is watched.sh's; ctest's own would say nothing.
     math(EXPR backstop "${seconds} + 60")
-    set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${backstop} COST ${seconds})
+    set_tests_properties(${name} PROPERTIES
+        LABELS ${label} TIMEOUT ${backstop} COST ${seconds} SKIP_RETURN_CODE 77)
+    set_property(DIRECTORY PROPERTY watched_test_${name} ${label} ${seconds} ${ARGN})
+endfunction()
+
+# only_on_debian(NAME...): these suites need the package rabbitmq-server, whichever release the others run on.
+function(only_on_debian)
+    set_property(TEST ${ARGN} APPEND PROPERTY LABELS debian)
+    set_property(TEST ${ARGN} APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_RABBITMQ=debian)
+endfunction()
+
+# also_on_debian(NAME...): repeats each suite as NAME.debian on that package, which has Mnesia and classic queues of version 1.
+# Call it after the suites' properties are set.
+function(also_on_debian)
+    foreach(name ${ARGN})
+        get_property(arguments DIRECTORY PROPERTY watched_test_${name})
+        add_watched_test(${name}.debian ${arguments})
+        foreach(property COST PROCESSORS RESOURCE_LOCK)
+            get_test_property(${name} ${property} value)
+            if(value)
+                set_tests_properties(${name}.debian PROPERTIES ${property} "${value}")
+            endif()
+        endforeach()
+        only_on_debian(${name}.debian)
+    endforeach()
 endfunction()

@@ -1,5 +1,6 @@
 // All benchmarks are one program: bench NAME [OPTION...]. Exit code 1: a goal is missed; 2: nothing
 // was measured.
+#include <cstdlib>
 #include <exception>
 #include <iostream>
 #include <map>
@@ -53,6 +54,8 @@ int main(int argc, char** argv) {
         }
         return 2;
     }
+    // The figures in docs/benchmarks.md are measured on Debian's package.
+    ::setenv("HOT_BACKUP_TEST_RABBITMQ", "debian", 0);
     try {
         return found->second(argc - 1, argv + 1);
     } catch (const std::exception& error) {

@@ -9,6 +9,7 @@
 #include "sidecar/rabbitmq/file_rules.hpp"
 #include "sidecar/repository/file_reader.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
+#include "tests/harness/skip.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -183,11 +184,10 @@ TEST_CASE("an image is exact where only some directories get a watch") {
         const auto failure = in_user_namespace(
             limit, value, [] { play_all({.expect_unwatched = true}, rounds_here(40)); });
         if (!failure) {
-            WARN("skipped: no user namespace whose " << limit << " can be set");
-        } else {
-            INFO(limit << " is " << value);
-            CHECK(*failure == "");
+            harness::skip("no user namespace whose " + limit + " can be set");
         }
+        INFO(limit << " is " << value);
+        CHECK(*failure == "");
     }
 }
 

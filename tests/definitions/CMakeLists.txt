@@ -12,3 +12,5 @@ endforeach()
 add_hot_backup_test(definitions.broker LABEL integration
     SOURCES broker_definitions_test.cpp
     LIBRARIES snapshot_builder)
+# The records of Mnesia's tables.
+also_on_debian(definitions.broker)

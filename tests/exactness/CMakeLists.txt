@@ -35,3 +35,4 @@ ProcessorCount(processors)
 math(EXPR places "5 * ${processors} / 2")
 set_tests_properties(exactness.controls exactness.cuts exactness.cluster
     PROPERTIES PROCESSORS ${places} COST ${cost_of_exactness})
+also_on_debian(exactness.controls exactness.cuts exactness.cluster)

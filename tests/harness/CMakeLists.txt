@@ -22,12 +22,19 @@ add_library(test_harness STATIC
     port.cpp
     process.cpp
     quick_boot.cpp
+    rabbitmq.cpp
     s3_server.cpp
     temp_dir.cpp)
 target_link_libraries(test_harness
     PUBLIC erlang_port test_paths nlohmann_json::nlohmann_json
     PRIVATE Boost::filesystem ${RABBITMQ_C_LIBRARY} Threads::Threads)
 target_include_directories(test_harness SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
+
+# Catch2's implementation is compiled into this file, so it cannot use the precompiled header.
+add_library(test_main STATIC main.cpp)
+target_link_libraries(test_main PUBLIC hot_backup_flags Catch2::Catch2)
+set_target_properties(test_main PROPERTIES UNITY_BUILD OFF CXX_COMPILER_LAUNCHER "${without_precompiled_header}")
+target_compile_options(test_main PRIVATE -O1 -fno-sanitize=all)
 
 add_hot_backup_test(harness.process LABEL unit SOURCES process_test.cpp port_test.cpp)
 add_hot_backup_test(harness.broker LABEL integration SOURCES broker_test.cpp amqp_client_test.cpp)

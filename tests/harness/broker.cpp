@@ -9,8 +9,6 @@
 #include <unistd.h>
 #include <algorithm>
 #include <csignal>
-#include <cstdio>
-#include <cstdlib>
 #include <mutex>
 #include <random>
 #include <string_view>
@@ -25,46 +23,6 @@ namespace {
 
 std::string last(const std::string& text, std::size_t length) {
     return text.substr(text.size() - std::min(text.size(), length));
-}
-
-// The server's files as the package lays them out.
-std::filesystem::path rabbitmq_home() {
-    if (const char* home = std::getenv("HOT_BACKUP_TEST_RABBITMQ_HOME")) {
-        return home;
-    }
-    const std::filesystem::path parent = "/usr/lib/rabbitmq/lib";
-    std::filesystem::path newest;
-    if (std::filesystem::is_directory(parent)) {
-        for (const auto& entry : std::filesystem::directory_iterator(parent)) {
-            newest = std::max(newest, entry.path());
-        }
-    }
-    if (newest.empty()) {
-        throw Error(ErrorCode::failed, "no RabbitMQ server below " + parent.string(),
-                    "Install the package rabbitmq-server: sh tests/packages.sh");
-    }
-    return newest;
-}
-
-std::filesystem::path rabbitmq_home(const std::vector<std::string>& launcher) {
-    if (launcher.empty()) {
-        return rabbitmq_home();
-    }
-    const std::filesystem::path parent = "/usr/lib/rabbitmq/lib";
-    const Result listed = run("ls", {parent}, {.launcher = launcher});
-    if (listed.exit_code != 0) {
-        throw Error(ErrorCode::failed, launcher.front() + " failed: " + listed.error_output);
-    }
-    return parent / listed.output.substr(0, listed.output.find('\n'));
-}
-
-hot_backup::RabbitmqVersion version_of(const std::filesystem::path& home) {
-    const std::string name = home.filename();
-    const auto version = hot_backup::RabbitmqVersion::of(name.substr(name.rfind('-') + 1));
-    if (!version) {
-        throw Error(ErrorCode::failed, name + " does not name a version");
-    }
-    return *version;
 }
 
 std::string random_cookie() {
@@ -99,6 +57,7 @@ void drop_foreign_variables(Environment& environment) {
 Broker::Broker(BrokerOptions options)
     : options_(std::move(options)),
       home_(rabbitmq_home(options_.launcher)),
+      version_(rabbitmq_version(home_, options_.launcher)),
       data_(options_.data.empty() ? files_ / "data" : options_.data),
       epmd_(options_.epmd           ? options_.epmd
             : options_.host         ? std::make_shared<const Epmd>(*options_.host)
@@ -114,8 +73,21 @@ Broker::Broker(BrokerOptions options)
     if (options_.host != nullptr) {
         options_.launcher = options_.host->launcher();
     }
+    select_metadata_store();
     write_configuration();
     start();
+}
+
+// New nodes use Khepri from RabbitMQ 4.2 on. On 4.0 and 4.1 await() migrates them.
+void Broker::select_metadata_store() {
+    const std::string& store = options_.metadata_store;
+    if (!store.empty() && !has_metadata_store(store)) {
+        throw Error(ErrorCode::failed, "this RabbitMQ has no metadata store " + store);
+    }
+    if (store == "mnesia" && version_ >= hot_backup::RabbitmqVersion{4, 2, 0}) {
+        options_.application_settings["rabbit"].push_back(
+            "{forced_feature_flags_on_init,{rel,[],[khepri_db]}}");
+    }
 }
 
 std::string Broker::host_name() const {
@@ -230,6 +202,9 @@ void Broker::start() {
 void Broker::await() {
     try {
         wait_until_serving();
+        if (options_.metadata_store == "khepri") {
+            eval("ok = rabbit_feature_flags:enable(khepri_db).", 2min);
+        }
     } catch (const Error& error) {
         throw Error(ErrorCode::failed, std::string("the test broker does not start: ") +
                                            error.what() + "\n" + end_of_log());
@@ -269,10 +244,6 @@ void Broker::stop() {
 void Broker::kill9() {
     process_->signal(SIGKILL);
     process_->wait(60s);
-}
-
-hot_backup::RabbitmqVersion Broker::version() const {
-    return version_of(home_);
 }
 
 const std::filesystem::path& Broker::engine() const {
@@ -373,25 +344,6 @@ std::string Broker::log_file() const {
 
 std::string Broker::printed() const {
     return process_ ? process_->output() + process_->error_output() : "";
-}
-
-hot_backup::RabbitmqVersion tested_version() {
-    return version_of(rabbitmq_home());
-}
-
-bool has_streams() {
-    return tested_version() >= hot_backup::RabbitmqVersion{3, 9, 0};
-}
-
-std::vector<std::string> queue_types() {
-    std::vector<std::string> types{"classic", "quorum"};
-    if (has_streams()) {
-        types.emplace_back("stream");
-    } else {
-        // Not by std::cout: tests ask before anything of this file is initialized.
-        std::puts("this RabbitMQ has no streams: nothing is tested of them");
-    }
-    return types;
 }
 
 Broker& shared_broker() {

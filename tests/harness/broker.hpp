@@ -1,5 +1,5 @@
-// A throw-away RabbitMQ node: the distribution's own package, in a temporary directory, as the
-// current user.
+// A throw-away RabbitMQ node: the release under test (rabbitmq.hpp), in a temporary directory, as
+// the current user.
 //
 // It shares nothing with a broker that may run on the machine: own node name, cookie, data, logs,
 // configuration, ports on the loopback interface only, and an epmd of the test's own. It starts in
@@ -8,11 +8,11 @@
 
 #include "erlang_port/node_connection.hpp"
 #include "erlang_port/term.hpp"
-#include "sidecar/base/rabbitmq_version.hpp"
 #include "tests/harness/epmd.hpp"
 #include "tests/harness/network.hpp"
 #include "tests/harness/port.hpp"
 #include "tests/harness/process.hpp"
+#include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <cstdint>
@@ -29,6 +29,8 @@ struct BrokerOptions {
     std::filesystem::path engine = {};      // the plugin's program; none: this build's
     std::vector<std::string> plugins = {};  // further plugins to enable, by name
     std::string configuration = {};         // lines to add to rabbitmq.conf
+    // One of metadata_stores(); empty: the default of the release.
+    std::string metadata_store = {};
     // Erlang terms for the environment of application rabbitmq_hot_backup, each "{key, Value}".
     std::vector<std::string> settings = {};
     // As above, for further applications: {"rabbit", {"{key, Value}"}}.
@@ -84,7 +86,7 @@ public:
     std::filesystem::path repository() const { return files_ / "repository"; }
 
     // Of its server.
-    hot_backup::RabbitmqVersion version() const;
+    hot_backup::RabbitmqVersion version() const noexcept { return version_; }
     // Of the Erlang VM.
     pid_t pid() const;
     bool running() { return process_ && process_->running(); }
@@ -124,6 +126,7 @@ private:
     std::string log_file() const;
     std::string printed() const;
     erlang::NodeConnection connect() const;
+    void select_metadata_store();
     void write_configuration();
     std::string host_name() const;
     const std::filesystem::path& engine() const;
@@ -135,6 +138,7 @@ private:
 
     BrokerOptions options_;
     std::filesystem::path home_;
+    hot_backup::RabbitmqVersion version_;
     TempDir files_;
     std::filesystem::path data_;
     std::shared_ptr<const Epmd> epmd_;
@@ -145,13 +149,6 @@ private:
     std::string cookie_;
     std::optional<Process> process_;
 };
-
-// Of the server that the tests run.
-hot_backup::RabbitmqVersion tested_version();
-// The types of queues that it has: before RabbitMQ 3.9 there are no streams, and what a test does
-// with them it does not do then.
-bool has_streams();
-std::vector<std::string> queue_types();
 
 // The broker that the tests of one executable share; started at the first use, ended with the
 // executable.

@@ -1,33 +1,28 @@
 #include "tests/harness/s3_server.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "tests/harness/http_client.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <csignal>
 #include <cstdlib>
-#include <iostream>
 #include <sstream>
 #include <system_error>
 
 namespace harness {
 namespace {
 
-std::string variable(const char* name) {
-    const char* value = std::getenv(name);
-    return value == nullptr ? "" : value;
-}
-
 // Where it is looked for: as named, in PATH, where tests/packages.sh installs it.
 std::optional<std::filesystem::path> find_weed() {
-    std::vector<std::filesystem::path> places{variable("HOT_BACKUP_TEST_WEED")};
-    std::istringstream path(variable("PATH"));
+    std::vector<std::filesystem::path> places{
+        hot_backup::environment_value("HOT_BACKUP_TEST_WEED").value_or("")};
+    std::istringstream path(hot_backup::environment_value("PATH").value_or(""));
     for (std::string directory; std::getline(path, directory, ':');) {
         places.push_back(std::filesystem::path(directory) / "weed");
     }
-    const std::string cache = variable("XDG_CACHE_HOME");
-    places.push_back((cache.empty() ? variable("HOME") + "/.cache" : cache) +
-                     "/rabbitmq-hot-backup/seaweedfs/bin/weed");
+    places.emplace_back(cached_path("seaweedfs/bin/weed"));
     for (const auto& place : places) {
         std::error_code error;
         if (std::filesystem::is_regular_file(place, error)) {
@@ -47,12 +42,7 @@ void openssl(const std::vector<std::string>& arguments) {
 }  // namespace
 
 bool S3Server::is_installed() {
-    if (find_weed()) {
-        return true;
-    }
-    std::cout << "skipped: SeaweedFS is not installed (sh tests/packages.sh does it, where there "
-                 "is micromamba)\n";
-    return false;
+    return find_weed().has_value();
 }
 
 S3Server::S3Server(const std::filesystem::path& contents)

@@ -10,6 +10,7 @@
 
 #include "tests/harness/port.hpp"
 #include "tests/harness/process.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <array>
@@ -21,9 +22,12 @@ namespace harness {
 
 class S3Server {
 public:
-    // Whether the program is on this machine; otherwise says on standard output why the suite is
-    // skipped. The suite's CMakeLists.txt has SKIP_REGULAR_EXPRESSION "skipped: " for it.
     static bool is_installed();
+    static void skip_unless_installed() {
+        if (!is_installed()) {
+            skip("SeaweedFS is not installed: tests/packages.sh needs micromamba for it");
+        }
+    }
 
     // Ready when the constructor returns. Throws Error when it does not become so.
     // `contents`: a directory for the bytes of objects, in the place of its own.

@@ -6,6 +6,7 @@ add_watched_test(install.layout integration 60
 add_watched_test(install.package integration 600
     sh ${CMAKE_CURRENT_SOURCE_DIR}/package.sh ${CMAKE_BINARY_DIR} ${PROJECT_VERSION})
 set_tests_properties(install.package PROPERTIES COST ${cost_of_minutes})
+only_on_debian(install.layout install.package)
 
 # What README.md and docs/*.md say to type, typed: in the build directory that they name.
 if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
@@ -18,4 +19,5 @@ if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
     add_watched_test(install.quickstart integration 900
         sh ${CMAKE_CURRENT_SOURCE_DIR}/quickstart.sh ${PROJECT_SOURCE_DIR})
     set_tests_properties(install.container PROPERTIES COST ${cost_of_minutes})
+    only_on_debian(install.documents install.container install.kubernetes install.quickstart)
 endif()

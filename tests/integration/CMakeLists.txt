@@ -49,3 +49,13 @@ add_executable(faulty_engine faulty_engine.cpp)
 target_link_libraries(faulty_engine PRIVATE hot_backup_backup test_harness)
 add_integration_test(stop_failure stop_failure_test.cpp)
 add_dependencies(integration_integration faulty_engine)
+
+# Mnesia's checkpoint: that it is exact, on one node and in a cluster, and released after every failure. RAM nodes.
+also_on_debian(
+    integration.backup
+    integration.broker_end
+    integration.cluster
+    integration.consistency
+    integration.killed_program
+    integration.metadata_store
+    integration.session)

@@ -9,7 +9,6 @@
 
 #include <catch2/catch.hpp>
 
-#include <iostream>
 #include <map>
 #include <set>
 #include <string>
@@ -140,12 +139,8 @@ std::string violation(const View& view) {
 }  // namespace
 
 TEST_CASE("snapshots under writers that change several tables at once are consistent") {
-    Broker& broker = shared_broker();
-    if (metadata_store(broker) != "mnesia") {
-        std::cout << "this RabbitMQ has no metadata in Mnesia: nothing is tested of it"
-                  << std::endl;
-        return;
-    }
+    skip_without_store("mnesia");
+    Broker broker({.metadata_store = "mnesia"});
     const TempDir files;
     const auto directory = files / "repository";
     probe(broker, "start_writers", {erlang::integer(writers)});

@@ -108,13 +108,8 @@ TEST_CASE("retained messages of MQTT are in a backup, also when they change all 
 }
 
 TEST_CASE("messages that a plugin keeps in Mnesia without a sync are in a backup, to the last") {
-    const Broker broker;
-    const auto version = tested_version();
-    if (!(version < hot_backup::RabbitmqVersion{4, 0, 0}) &&
-        version < hot_backup::RabbitmqVersion{4, 3, 0} && metadata_store(broker) != "khepri") {
-        // There they are beside the metadata, and in no checkpoint.
-        broker.eval("ok = rabbit_feature_flags:enable(khepri_db).", std::chrono::minutes(2));
-    }
+    // With Khepri they are beside the metadata, and in no checkpoint.
+    const Broker broker({.metadata_store = metadata_stores().back()});
     load_module(broker, source_path("tests/integration/late_writes_probe.erl"));
     late_writes(broker, "start_delaying");
     const TempDir files;

@@ -28,27 +28,12 @@ constexpr int backups = 3;
 // limit of its own the lock would last for as long as an engine hangs.
 constexpr std::int64_t longest_wait_ms = 2500;
 
-// RabbitMQ 4.0 to 4.2 have the choice; before there is Mnesia only, afterwards Khepri.
-std::vector<std::string> stores() {
-    const auto version = tested_version();
-    if (version < hot_backup::RabbitmqVersion{4, 0, 0}) {
-        return {"mnesia"};
-    }
-    if (version < hot_backup::RabbitmqVersion{4, 3, 0}) {
-        return {"mnesia", "khepri"};
-    }
-    return {"khepri"};
-}
-
 // A node whose metadata is in that store.
 Broker& broker_with(const std::string& store) {
     static std::map<std::string, std::unique_ptr<Broker>> brokers;
     auto& broker = brokers[store];
     if (!broker) {
-        broker = std::make_unique<Broker>();
-        if (store == "khepri" && metadata_store(*broker) != store) {
-            broker->eval("ok = rabbit_feature_flags:enable(khepri_db).", 2min);
-        }
+        broker = std::make_unique<Broker>(BrokerOptions{.metadata_store = store});
         REQUIRE(metadata_store(*broker) == store);
         load_module(*broker, source_path("tests/integration/metadata_probe.erl"));
     }
@@ -102,7 +87,7 @@ nlohmann::json definitions_of(const std::filesystem::path& repository, const std
 }  // namespace
 
 TEST_CASE("a backup of changing metadata shows what its own files come to") {
-    for (const auto& store : stores()) {
+    for (const auto& store : metadata_stores()) {
         INFO(store);
         Broker& broker = broker_with(store);
         const TempDir files;
@@ -137,7 +122,7 @@ TEST_CASE("a backup of changing metadata shows what its own files come to") {
 }
 
 TEST_CASE("definitions of a backup equal the broker's own, whatever its store") {
-    for (const auto& store : stores()) {
+    for (const auto& store : metadata_stores()) {
         INFO(store);
         Broker& broker = broker_with(store);
         broker.eval("M = definitions_probe, {ok, M, B} = compile:file(\"" +
@@ -156,7 +141,7 @@ TEST_CASE("definitions of a backup equal the broker's own, whatever its store") 
 }
 
 TEST_CASE("a program that ends or hangs lets metadata be changed again") {
-    for (const auto& store : stores()) {
+    for (const auto& store : metadata_stores()) {
         INFO(store);
         Broker& broker = broker_with(store);
         Writers changing(broker);
@@ -182,25 +167,22 @@ TEST_CASE("a program that ends or hangs lets metadata be changed again") {
     }
 }
 
+// Mnesia has a checkpoint instead of an export: integration.killed_program.
 TEST_CASE("an export that is killed fails its backup, and no more") {
-    for (const auto& store : stores()) {
-        if (store == "mnesia") {
-            continue;  // It has none: integration.killed_program.
-        }
-        Broker& broker = broker_with(store);
-        add_ballast(broker);
-        const TempDir files;
-        RunningCreate create(broker, files / "repository");
-        create.stop_in_stream();
-        broker.eval(
-            "[exit(P, kill) || P <- processes(), {current_stacktrace, S} <- "
-            "[process_info(P, current_stacktrace)], "
-            "lists:keymember(rabbit_hot_backup_export, 1, S)].");
-        create.signal(SIGCONT);
-        check_one_error(create.wait(1min), 1);
-        wait_until_idle(broker);
-        check_next_backup(broker, files / "repository");
-    }
+    skip_without_store("khepri");
+    Broker& broker = broker_with("khepri");
+    add_ballast(broker);
+    const TempDir files;
+    RunningCreate create(broker, files / "repository");
+    create.stop_in_stream();
+    broker.eval(
+        "[exit(P, kill) || P <- processes(), {current_stacktrace, S} <- "
+        "[process_info(P, current_stacktrace)], "
+        "lists:keymember(rabbit_hot_backup_export, 1, S)].");
+    create.signal(SIGCONT);
+    check_one_error(create.wait(1min), 1);
+    wait_until_idle(broker);
+    check_next_backup(broker, files / "repository");
 }
 
 }  // namespace metadata_store_cases

@@ -52,7 +52,8 @@ TEST_CASE("a backup of the port program is watched and cancelled") {
 }
 
 TEST_CASE("a backup of the port program tells of the node as it is now") {
-    const Broker broker;
+    const auto stores = metadata_stores();
+    const Broker broker({.metadata_store = stores.front()});
     const TempDir files;
     const auto repository = files / "repository";
     const auto back_up = [&] {
@@ -63,19 +64,16 @@ TEST_CASE("a backup of the port program tells of the node as it is now") {
     };
     // Where a store is looked for is only checked of a release that is not known.
     pretend_release(broker, "9.8.7");
-    back_up();
+    CHECK(back_up().at("metadata").at("store") == stores.front());
 
     broker.eval("ok = rabbit_nodes:set_cluster_name(<<\"renamed\">>).");
-    const auto version = tested_version();
-    const bool can_move = !(version < hot_backup::RabbitmqVersion{4, 0, 0}) &&
-                          version < hot_backup::RabbitmqVersion{4, 3, 0};
-    if (can_move) {
+    if (stores.size() > 1) {
         broker.eval("ok = rabbit_feature_flags:enable(khepri_db).", 2min);
     }
     const auto shown = back_up();
     CHECK(shown.at("cluster") == "renamed");
     CHECK(shown.at("metadata").at("store") == metadata_store(broker));
-    CHECK((!can_move || metadata_store(broker) == "khepri"));
+    CHECK(metadata_store(broker) == stores.back());
 }
 
 }  // namespace port_backup_cases

@@ -2,6 +2,7 @@
 // need.
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/integration/support.hpp"
 
@@ -13,8 +14,8 @@ using namespace harness;
 using namespace integration;
 
 TEST_CASE("a cluster with a RAM node is backed up and boots, whatever its release") {
-    if (!(tested_version() < hot_backup::RabbitmqVersion{4, 0, 0})) {
-        return;
+    if (tested_version() >= hot_backup::RabbitmqVersion{4, 0, 0}) {
+        skip("RabbitMQ has RAM nodes up to 3.13");
     }
     Cluster cluster(2);
     const auto& ram = cluster.at(1);

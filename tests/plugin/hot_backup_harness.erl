@@ -2,7 +2,7 @@
 %% programs that play the engine, and waiting for what must become true.
 -module(hot_backup_harness).
 
--export([main/1]).
+-export([main/1, skip/2]).
 -export([start_plugin/1, stop_plugin/1, set/1]).
 -export([start_mnesia/0, stop_mnesia/1, checkpoints/0]).
 -export([temp_dir/0, remove/1, program/2, frame/1, captures/1, ports/0, hello/0]).
@@ -18,6 +18,12 @@ main([Suite]) ->
              ok -> 0;
              error -> 1
          end).
+
+%% Ends a suite that cannot run here, as tests/harness/skip.hpp does for a case.
+-spec skip(module(), string()) -> no_return().
+skip(Suite, Reason) ->
+    io:format(user, "~n[case skipped] ~s\t~s~n", [Suite, Reason]),
+    halt(77).
 
 %% ------------------------------------------------------------------
 %% The plugin
@@ -120,16 +126,16 @@ captures(Directory) ->
                         ok = file:write_file(Path, Bytes),
                         Path
                     end || {Name, Bytes} <- lists:zip(["head", "tail"], tuple_to_list(Captured))],
-    ["while ", skip(Before), "number=$(head -c 1 | od -An -to1); [ -n \"$number\" ]; do cat ", Head,
-     "; printf \"\\\\${number# }\"; ", skip(After), "cat ", Tail, "; done 2> /dev/null"].
+    ["while ", discard(Before), "number=$(head -c 1 | od -An -to1); [ -n \"$number\" ]; do cat ", Head,
+     "; printf \"\\\\${number# }\"; ", discard(After), "cat ", Tail, "; done 2> /dev/null"].
 
 around_number([One, _] = Frames) ->
     Length = binary:longest_common_prefix(Frames),
     <<Before:Length/binary, 1, After/binary>> = One,
     {Before, After}.
 
-skip(<<>>) -> [];
-skip(Bytes) -> ["head -c ", integer_to_list(byte_size(Bytes)), " > /dev/null; "].
+discard(<<>>) -> [];
+discard(Bytes) -> ["head -c ", integer_to_list(byte_size(Bytes)), " > /dev/null; "].
 
 hello() ->
     {hello, [1], #{program => <<"rabbitmq-hot-backup">>, version => <<"0.0.0">>, os_pid => 1}}.

@@ -20,7 +20,7 @@
 khepri_test_() ->
     case list_to_integer(erlang:system_info(otp_release)) >= 25 of
         true -> khepri();
-        false -> []
+        false -> hot_backup_harness:skip(?MODULE, "no RabbitMQ with Khepri runs on this Erlang")
     end.
 
 khepri() ->

@@ -35,6 +35,3 @@ foreach(name IN ITEMS chain cluster copy earlier annotations power_cut)
         WITHOUT plain)
     set_tests_properties(repository.encrypted_${name} PROPERTIES ENVIRONMENT HOT_BACKUP_TEST_ENCRYPTED=1)
 endforeach()
-
-# It mounts a small file system, and says so when it may not.
-set_tests_properties(repository.disk_full PROPERTIES SKIP_REGULAR_EXPRESSION "skipped: ")

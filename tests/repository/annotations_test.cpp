@@ -2,6 +2,7 @@
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -378,7 +379,7 @@ TEST_CASE("the log of a making is bounded") {
 
 TEST_CASE("what root makes in the repository of somebody else is that one's") {
     if (::geteuid() != 0) {
-        return;
+        harness::skip("only root may give files to another user");
     }
     constexpr uid_t owner = 65534;
     const harness::TempDir place;

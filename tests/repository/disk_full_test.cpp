@@ -3,6 +3,7 @@
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/sample.hpp"
@@ -11,7 +12,6 @@
 #include <sys/mount.h>
 #include <catch2/catch.hpp>
 #include <cerrno>
-#include <iostream>
 
 namespace disk_full_cases {
 
@@ -36,12 +36,10 @@ int on_small_disk(const Path& place, unsigned kibibytes, Body&& body) {
         .wait();
 }
 
-bool may_mount(const Path& place) {
-    if (on_small_disk(place, 64, [] { return 0; }) == 0) {
-        return true;
+void skip_unless_mountable(const Path& place) {
+    if (on_small_disk(place, 64, [] { return 0; }) != 0) {
+        harness::skip("only root may mount a small file system");
     }
-    std::cout << "skipped: only root may mount a small file system\n";
-    return false;
 }
 
 void write_large(const Repository& repository, std::size_t size) {
@@ -70,9 +68,7 @@ void fill(const Path& path) {
 
 TEST_CASE("a backup that does not fit ends in one clear error and leaves nothing") {
     const harness::TempDir place;
-    if (!may_mount(place.path())) {
-        return;
-    }
+    skip_unless_mountable(place.path());
     unsigned failures = 0;
     int result = 1;
     for (unsigned kibibytes = 4; result != 0; kibibytes += 4) {
@@ -110,9 +106,7 @@ TEST_CASE("a backup that does not fit ends in one clear error and leaves nothing
 TEST_CASE("a copy that does not fit ends in one clear error and leaves nothing") {
     const harness::TempDir place;
     const harness::TempDir files;
-    if (!may_mount(place.path())) {
-        return;
-    }
+    skip_unless_mountable(place.path());
     FileSystem& disk = posix_file_system();
     const Repository source = Repository::open_or_create(disk, files / "r");
     write_large(source, 100'000);
@@ -144,9 +138,7 @@ TEST_CASE("a copy that does not fit ends in one clear error and leaves nothing")
 
 TEST_CASE("on a full disk a backup can be deleted, and then another one fits") {
     const harness::TempDir place;
-    if (!may_mount(place.path())) {
-        return;
-    }
+    skip_unless_mountable(place.path());
     const int result = on_small_disk(place.path(), 512, [&] {
         FileSystem& disk = posix_file_system();
         const Repository repository = Repository::open_or_create(disk, place / "r");
@@ -169,9 +161,7 @@ TEST_CASE("on a full disk a backup can be deleted, and then another one fits") {
 TEST_CASE(
     "on a full disk a mark fails in one clear error, the old one stays, and a deletion works") {
     const harness::TempDir place;
-    if (!may_mount(place.path())) {
-        return;
-    }
+    skip_unless_mountable(place.path());
     const int result = on_small_disk(place.path(), 512, [&] {
         FileSystem& disk = posix_file_system();
         const Repository repository = Repository::open_or_create(disk, place / "r");

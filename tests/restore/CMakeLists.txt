@@ -29,6 +29,8 @@ add_hot_backup_test(restore.broker
     TIMEOUT 900
     SOURCES broker_test.cpp index_flush_test.cpp stray_binding_test.cpp stream_hole_test.cpp
     LIBRARIES integration_support)
+# Queue indexes of version 1 and stray bindings.
+also_on_debian(restore.broker)
 
 # What a restored node needs besides its files.
 add_hot_backup_test(restore.beside_cluster
@@ -39,3 +41,4 @@ add_hot_backup_test(restore.beside_cluster
 
 add_watched_test(restore.other_host integration 600
     sh ${CMAKE_CURRENT_SOURCE_DIR}/other_host.sh ${CMAKE_BINARY_DIR})
+only_on_debian(restore.other_host)

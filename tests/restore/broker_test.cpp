@@ -1,6 +1,7 @@
 // Real nodes, restored by the program as an operator runs it, and booted.
 #include "sidecar/repository/repository.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/tools/image.hpp"
@@ -227,7 +228,7 @@ TEST_CASE("a directory that a node works in is refused, forced or not") {
 // node.
 TEST_CASE("a directory that a node works in is found out by another path") {
     if (::geteuid() != 0) {
-        return;
+        skip("only root may make a bind mount");
     }
     const Backup& backup = shared_backup();
     const TempDir scratch;

@@ -3,6 +3,7 @@
 #include "sidecar/base/big_endian.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/restore/index_entries.hpp"
@@ -112,8 +113,7 @@ void put_back_into_flush(const fs::path& directory, const Instant& instant) {
 
 TEST_CASE("a queue that was flushing its journal at the instant comes back with all messages") {
     if (tested_version() >= hot_backup::RabbitmqVersion{4, 0, 0}) {
-        WARN("this RabbitMQ has no queues of version 1");
-        return;
+        skip("RabbitMQ has classic queues of version 1 up to 3.13");
     }
     const TempDir files;
     Broker broker;

@@ -2,6 +2,7 @@
 // virtual host from starting again, and a restored node does not have it.
 #include "sidecar/definitions/stray_bindings.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/tools/image.hpp"
 
@@ -54,8 +55,7 @@ std::size_t drain(const Broker& broker) {
 
 TEST_CASE("a binding whose exchange is gone keeps no restored virtual host down") {
     if (!stops_here()) {
-        WARN("this RabbitMQ does not mind");
-        return;
+        skip("a stray binding does not stop a virtual host of this RabbitMQ");
     }
     Broker broker;
     {

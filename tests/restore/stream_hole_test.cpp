@@ -1,6 +1,7 @@
 // The hole in the recovery of streams, on a real broker: it is there, and a restore closes it.
 #include "sidecar/restore/stream_repair.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/tools/image.hpp"
 
@@ -90,8 +91,7 @@ std::optional<std::size_t> read_all(const Broker& broker) {
 
 TEST_CASE("a stream whose newest segment had no record yet can be read after a restore") {
     if (!has_streams()) {
-        WARN("this RabbitMQ has no streams");
-        return;
+        harness::skip("RabbitMQ has streams from 3.9 on");
     }
     Broker broker;
     {

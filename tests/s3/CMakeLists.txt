@@ -11,4 +11,3 @@ add_hot_backup_test(s3.server
     LABEL server
     SOURCES server_test.cpp stand_in.cpp
     LIBRARIES hot_backup_object_storage)
-set_tests_properties(s3.server PROPERTIES SKIP_REGULAR_EXPRESSION "skipped: ")

@@ -22,14 +22,13 @@ using harness::S3Server;
 
 namespace {
 
-// That of all test cases; null where it is not installed.
-S3Server* server() {
-    static const auto one = S3Server::is_installed() ? std::make_unique<S3Server>() : nullptr;
-    if (one) {
-        const Variables clean;
-        one->select();
-    }
-    return one.get();
+// Selects the server that all cases share. Skips the case if SeaweedFS is not installed.
+S3Server& use_server() {
+    S3Server::skip_unless_installed();
+    static S3Server server;
+    const Variables clean;
+    server.select();
+    return server;
 }
 
 S3Place place(const std::string& prefix) {
@@ -66,9 +65,7 @@ std::string error_of(const S3Place& where) {
 }  // namespace
 
 TEST_CASE("objects are written, found, read, listed and deleted") {
-    if (server() == nullptr) {
-        return;
-    }
+    use_server();
     const auto store = open_s3_store(place("objects"));
     CHECK(!store->find("a/1"));
     store->put("a/1", "first");
@@ -105,9 +102,7 @@ TEST_CASE("objects are written, found, read, listed and deleted") {
 }
 
 TEST_CASE("a list of more than a thousand objects is complete") {
-    if (server() == nullptr) {
-        return;
-    }
+    use_server();
     const auto store = open_s3_store(place("many"));
     std::vector<std::string> keys;
     for (int n = 1000; n < 2100; ++n) {
@@ -120,9 +115,7 @@ TEST_CASE("a list of more than a thousand objects is complete") {
 }
 
 TEST_CASE("an upload is there when it is complete, and not before") {
-    if (server() == nullptr) {
-        return;
-    }
+    use_server();
     const auto store = open_s3_store(place("uploads"));
     const auto first = part(store->part_size(), 1);
     auto upload = store->begin_upload("pack");
@@ -144,9 +137,7 @@ TEST_CASE("an upload is there when it is complete, and not before") {
 }
 
 TEST_CASE("an upload survives the death of the server") {
-    if (server() == nullptr) {
-        return;
-    }
+    S3Server& server = use_server();
     const auto store = open_s3_store(place("death"));
     static constexpr int parts = 6;
     std::atomic<int> written{0};
@@ -159,9 +150,9 @@ TEST_CASE("an upload survives the death of the server") {
         upload->complete();
     });
     harness::wait_for("two parts", std::chrono::minutes(1), [&] { return written >= 2; });
-    server()->kill();
+    server.kill();
     CHECK(written < parts);
-    server()->start();
+    server.start();
     uploading.get();
     for (int n = 0; n < parts; ++n) {
         std::string buffer(store->part_size(), '-');
@@ -172,28 +163,24 @@ TEST_CASE("an upload survives the death of the server") {
 }
 
 TEST_CASE("a server that sleeps for longer than a time-out is waited for") {
-    if (server() == nullptr) {
-        return;
-    }
+    S3Server& server = use_server();
     S3Place where = place("sleep");
     where.silence = std::chrono::seconds(1);
     const auto asleep_since = std::chrono::steady_clock::now();
     where.while_waiting = [&] {
         if (std::chrono::steady_clock::now() - asleep_since > 3 * where.silence) {
-            server()->signal(SIGCONT);
+            server.signal(SIGCONT);
         }
     };
     const auto store = open_s3_store(where);
-    server()->signal(SIGSTOP);
+    server.signal(SIGSTOP);
     store->put("a", "b");
     CHECK(std::chrono::steady_clock::now() - asleep_since > 3 * where.silence);
     CHECK(store->find("a")->size == 1);
 }
 
 TEST_CASE("what is written can be locked for some days") {
-    if (server() == nullptr) {
-        return;
-    }
+    use_server();
     S3Place where = place("lock");
     where.bucket = "locked";
     S3Client client(where);
@@ -219,20 +206,18 @@ TEST_CASE("what is written can be locked for some days") {
 }
 
 TEST_CASE("who is not who he says is refused at once") {
-    if (server() == nullptr) {
-        return;
-    }
+    S3Server& server = use_server();
     const S3Place right = place("trust");
     CHECK(error_of(right) == "none");
     S3Place stranger = right;
     stranger.ca_file.clear();
     CHECK_THAT(error_of(stranger), Contains("is not trusted") && Contains("AWS_CA_BUNDLE"));
-    ::setenv("SSL_CERT_FILE", server()->ca_file().c_str(), 1);
+    ::setenv("SSL_CERT_FILE", server.ca_file().c_str(), 1);
     CHECK(error_of(stranger) == "none");
     ::unsetenv("SSL_CERT_FILE");
     S3Place other_name = right;
     // This machine, by a name that is not in the certificate.
-    other_name.endpoint = "https://127.1:" + std::to_string(server()->port());
+    other_name.endpoint = "https://127.1:" + std::to_string(server.port());
     CHECK_THAT(error_of(other_name), Contains("ostname mismatch"));
 
     ::setenv("AWS_SECRET_ACCESS_KEY", "wrong", 1);
@@ -246,16 +231,14 @@ TEST_CASE("who is not who he says is refused at once") {
 }
 
 TEST_CASE("the way to the store may lead through a proxy") {
-    if (server() == nullptr) {
-        return;
-    }
-    const StandIn proxy([](const StandInRequest& request) {
-        return request.method == "CONNECT" ? StandInAnswer{.headers = {{"Content-Length", "0"}},
-                                                           .tunnel_to = server()->port()}
-                                           : StandInAnswer{.status = 400};
+    S3Server& server = use_server();
+    const StandIn proxy([&](const StandInRequest& request) {
+        return request.method == "CONNECT"
+                   ? StandInAnswer{.headers = {{"Content-Length", "0"}}, .tunnel_to = server.port()}
+                   : StandInAnswer{.status = 400};
     });
     // Also an address of this machine, but not one that needs no proxy.
-    const std::string host = "[::ffff:127.0.0.1]:" + std::to_string(server()->port());
+    const std::string host = "[::ffff:127.0.0.1]:" + std::to_string(server.port());
     ::setenv("AWS_ENDPOINT_URL_S3", ("https://" + host).c_str(), 1);
     ::setenv("HTTPS_PROXY", proxy.url().c_str(), 1);
     CHECK(error_of(place("proxy")) == "none");

@@ -121,13 +121,15 @@ TEST_CASE("only a server that can boot the backup is booted") {
 TEST_CASE("a machine without RabbitMQ, and a scratch directory that is not there, are named") {
     auto& node = backed_up_node();
     const TempDir scratch;
-    // A mount namespace of its own, in which the package's directory is empty.
+    // A mount namespace of its own, in which the package's directory is empty. No other release is
+    // in PATH.
     std::vector<std::string> arguments{
         "-Urm", "sh",      "-c", "mount -t tmpfs none /usr/lib/rabbitmq && exec \"$@\"",
         "sh",   cli_path()};
     const auto more = drill_arguments(node.repository(), node.backup, scratch.path());
     arguments.insert(arguments.end(), more.begin(), more.end());
-    const auto result = run("unshare", arguments, {}, 1min);
+    const auto result =
+        run("unshare", arguments, {.environment = {{"PATH", "/usr/bin:/bin"}}}, 1min);
     INFO(result.output << result.error_output);
     CHECK(result.exit_code == 1);
     CHECK(result.output.find("no RabbitMQ server on this machine") != std::string::npos);

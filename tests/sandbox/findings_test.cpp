@@ -1,4 +1,5 @@
 // What a restore drill finds in backups that are not what they say.
+#include "tests/harness/skip.hpp"
 #include "tests/sandbox/support.hpp"
 
 #include <catch2/catch.hpp>
@@ -68,8 +69,7 @@ TEST_CASE("a queue whose files are lost is found, and nothing else") {
 
 TEST_CASE("a stream whose last chunk is cut off is found although the broker does not see it") {
     if (!harness::has_streams()) {
-        WARN("this RabbitMQ has no streams");
-        return;
+        harness::skip("RabbitMQ has streams from 3.9 on");
     }
     auto& node = backed_up_node();
     Contents contents;

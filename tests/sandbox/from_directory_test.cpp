@@ -245,14 +245,12 @@ TEST_CASE("of a damaged directory a file is named, and --salvage brings back wha
 }
 
 TEST_CASE("a queue that was declared in a node's last seconds is never left out without a word") {
+    // Khepri has written a declaration before it answers.
+    integration::skip_without_store("mnesia");
     const TempDir files;
     const TempDir scratch;
-    Broker broker;
+    Broker broker({.metadata_store = "mnesia"});
     const auto log = broker.data_directory() / "LATEST.LOG";
-    if (!fs::exists(log)) {
-        SUCCEED("Khepri has written a declaration before it answers");
-        return;
-    }
     // How long Mnesia's log was before each queue.
     std::map<std::string, std::uintmax_t> before;
     {

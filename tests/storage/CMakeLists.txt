@@ -19,4 +19,3 @@ add_hot_backup_test(storage.server
     SOURCES server_test.cpp
     LIBRARIES storage_test_support)
 target_link_options(storage_server PRIVATE LINKER:--wrap=_ZNSt6chrono3_V212system_clock3nowEv)
-set_tests_properties(storage.server storage.s3 PROPERTIES SKIP_REGULAR_EXPRESSION "skipped: ")

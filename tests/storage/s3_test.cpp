@@ -62,9 +62,7 @@ std::vector<std::string> create(const Broker& broker) {
 }  // namespace
 
 TEST_CASE("a node is backed up into a store, and comes back from there") {
-    if (!S3Server::is_installed()) {
-        return;
-    }
+    S3Server::skip_unless_installed();
     const S3Server& server = shared_server();
     const Broker& broker = loaded_broker();
     const Operator user(broker, server);
@@ -109,9 +107,7 @@ TEST_CASE("a node is backed up into a store, and comes back from there") {
 }
 
 TEST_CASE("an encrypted backup in a store boots, and gives back its messages") {
-    if (!S3Server::is_installed()) {
-        return;
-    }
+    S3Server::skip_unless_installed();
     const S3Server& server = shared_server();
     const Broker& broker = shared_broker();
     const Operator user(broker, server);
@@ -134,9 +130,7 @@ TEST_CASE("an encrypted backup in a store boots, and gives back its messages") {
 }
 
 TEST_CASE("a node backs itself up into a store, as it is set") {
-    if (!S3Server::is_installed()) {
-        return;
-    }
+    S3Server::skip_unless_installed();
     const S3Server& server = shared_server();
     BrokerOptions options;
     options.configuration =
@@ -173,9 +167,7 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
 }
 
 TEST_CASE("a cluster's backups under object lock outlive whoever has the key") {
-    if (!S3Server::is_installed()) {
-        return;
-    }
+    S3Server::skip_unless_installed();
     const S3Server& server = shared_server();
     server.select();
     const std::string locked = "s3://locked/cluster";

@@ -2,6 +2,7 @@
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
 #include "tests/harness/s3_server.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/repository/sample.hpp"
 
 #include <sched.h>
@@ -10,7 +11,6 @@
 
 #include <atomic>
 #include <csignal>
-#include <iostream>
 #include <thread>
 
 namespace server_cases {
@@ -82,12 +82,9 @@ void require_whole(std::size_t backups) {
 
 TEST_CASE("a slow store is waited for; a full one and a wrong clock end in one clear error") {
     if (::unshare(CLONE_NEWNS) != 0) {
-        std::cout << "skipped: only root may mount a small file system\n";
-        return;
+        harness::skip("only root may mount a small file system");
     }
-    if (!harness::S3Server::is_installed()) {
-        return;
-    }
+    harness::S3Server::skip_unless_installed();
     const SmallDisk disk;
     harness::S3Server server(disk.path());
     server.select();

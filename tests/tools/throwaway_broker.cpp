@@ -4,6 +4,7 @@
 // For scripts: once everything is there, a file with shell assignments that say how to reach it
 // appears. With several nodes, which are a cluster, there is one for each: the names of the others'
 // end with .2, .3, ...
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -45,6 +46,8 @@ std::string shell_assignments(const harness::Broker& broker) {
     add("REPOSITORY", broker.repository().string());
     add("BROKER_PID", std::to_string(broker.pid()));
     add("ERL_EPMD_PORT", *broker.client_environment().at("ERL_EPMD_PORT"));
+    add("RABBITMQCTL", harness::rabbitmq_home() / "sbin/rabbitmqctl");
+    add("BROKER_PATH", hot_backup::environment_value("PATH").value_or(""));
     return text;
 }
 

@@ -42,5 +42,5 @@ add_hot_backup_test(transfer.delayed
     LIBRARIES transfer_support)
 # From one RabbitMQ into another: tests/matrix/across.sh runs it, which knows where they are.
 add_executable(transfer.across across_test.cpp)
-target_link_libraries(transfer.across PRIVATE hot_backup_flags Catch2::Catch2WithMain transfer_support)
+target_link_libraries(transfer.across PRIVATE hot_backup_flags test_main transfer_support)
 add_dependencies(transfer.across rabbitmq-hot-backup hot_backup_plugin)

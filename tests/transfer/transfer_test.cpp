@@ -1,5 +1,6 @@
 // Messages of every kind from one real broker into another.
 #include "tests/harness/administration.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/transfer/messages.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
@@ -178,8 +179,7 @@ void write_batch(const std::string& queue, const std::vector<std::string>& bodie
 
 TEST_CASE("batches of a stream arrive as messages, and compressed ones are no silent loss") {
     if (!harness::has_streams()) {
-        WARN("this RabbitMQ has no streams");
-        return;
+        harness::skip("RabbitMQ has streams from 3.9 on");
     }
     const std::string queue = "batches";
     fill(source_broker(), "/", queue, "stream", 10);

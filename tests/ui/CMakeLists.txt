@@ -30,3 +30,5 @@ foreach(name compiler page messages timeline settings cluster trouble strict scr
             ${NODE_EXECUTABLE} --test ${CMAKE_CURRENT_SOURCE_DIR}/${name}.test.js)
     set_tests_properties(ui.${name} PROPERTIES FIXTURES_REQUIRED ui_packages)
 endforeach()
+# RabbitMQ's own pages work under this policy from 4.3.4 on. The suite precompiles those of 3.10 (stock_templates.js).
+only_on_debian(ui.strict)

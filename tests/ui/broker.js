@@ -118,9 +118,8 @@ class Broker {
     rabbitmqctl(...command) {
         const home = path.dirname(this.settings.COOKIE_FILE);
         return new Promise((resolve, reject) => execFile(
-            ...launched('sh', ['-c', rabbitmqctl, 'sh', '--node', this.settings.NODE,
-                               ...command]),
-            {env: {PATH: process.env.PATH, HOME: home, LANG: 'C.UTF-8',
+            ...launched(this.settings.RABBITMQCTL, ['--node', this.settings.NODE, ...command]),
+            {env: {PATH: this.settings.BROKER_PATH, HOME: home, LANG: 'C.UTF-8',
                    ERL_EPMD_PORT: this.settings.ERL_EPMD_PORT,
                    // It does not spin, and starts no second VM (harness/quick_boot.cpp).
                    ERL_FLAGS: '+sbwt none +sbwtdcpu none +sbwtdio none -env ERL_ZFLAGS +V'}},
@@ -160,9 +159,5 @@ function launched(program, args) {
     const [launcher, ...others] = (process.env.HOT_BACKUP_TEST_LAUNCHER || '').split(' ');
     return launcher ? [launcher, [...others, program, ...args]] : [program, args];
 }
-
-// The one of the RabbitMQ that the throw-away broker is.
-const rabbitmqctl = `home=${process.env.HOT_BACKUP_TEST_RABBITMQ_HOME ||
-    '$(ls -d /usr/lib/rabbitmq/lib/* | tail -n 1)'}; exec "$home/sbin/rabbitmqctl" "$@"`;
 
 module.exports = {Broker};

@@ -1,0 +1,35 @@
+// The RabbitMQ release under test. HOT_BACKUP_TEST_RABBITMQ selects it:
+//
+//   3.13.7    a conda-forge release that `sh tests/packages.sh rabbitmq 3.13.7` has installed
+//   debian    the package rabbitmq-server of this system
+//   /a/path   the directory with `sbin` and `plugins` of any other installation
+//   not set   the release in tests/default_rabbitmq if it is installed, otherwise `debian`
+#pragma once
+
+#include "sidecar/base/rabbitmq_version.hpp"
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+namespace harness {
+
+// The directory with `sbin` and `plugins`. The first call puts the release's commands and its
+// Erlang first in PATH, where brokers and the sandboxes of the program look for them.
+const std::filesystem::path& rabbitmq_home();
+// The same for the package of the system behind a launcher (ProcessOptions), if there is one.
+std::filesystem::path rabbitmq_home(const std::vector<std::string>& launcher);
+
+hot_backup::RabbitmqVersion rabbitmq_version(const std::filesystem::path& home,
+                                             const std::vector<std::string>& launcher = {});
+hot_backup::RabbitmqVersion tested_version();
+
+// Streams exist from RabbitMQ 3.9 on. Tests leave them out on older releases.
+bool has_streams();
+std::vector<std::string> queue_types();
+
+// "mnesia" up to RabbitMQ 4.2, "khepri" from 4.0 on.
+std::vector<std::string> metadata_stores();
+bool has_metadata_store(const std::string& store);
+
+}  // namespace harness
