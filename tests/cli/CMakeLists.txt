@@ -1,4 +1,4 @@
-# Tests of sidecar/cli: the executable, as an operator runs it, on repositories of every kind. Only cli.node_repository needs a broker.
+# Tests of sidecar/cli: the executable, as an operator runs it, on repositories of every kind. Those labelled integration need RabbitMQ.
 add_hot_backup_test(cli.commands
     LABEL unit
     SOURCES commands_test.cpp
@@ -43,6 +43,10 @@ add_hot_backup_test(cli.node_repository
     LABEL integration
     TIMEOUT 600
     SOURCES node_repository_test.cpp)
+
+add_hot_backup_test(cli.released_messages
+    LABEL integration
+    SOURCES released_messages_test.cpp)
 
 foreach(name IN ITEMS archive at cluster copy diff key list annotations prune relative_paths released)
     add_hot_backup_test(cli.${name}

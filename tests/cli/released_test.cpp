@@ -6,6 +6,8 @@
 // deleted, and, in `archived`, the last one as an archive was unpacked.
 // format-3: copies of them with more than one history. format-4: copies of those, encrypted; the
 // first one with another master key than the others.
+// b058567: backups of RabbitMQ 4.2.5 and 3.13.7 (released.hpp).
+#include "tests/cli/released.hpp"
 #include "sidecar/repository/maintenance/verify.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/cli/samples.hpp"
@@ -32,36 +34,6 @@ const std::string node_backup = "20261218T015250.539Z";
 const std::string cluster_backup = "20261218T015330.435Z";
 const std::string first_part = "20261218T015330.446Z";
 const std::string second_part = "20261218T015330.456Z";
-
-class Released {
-public:
-    explicit Released(const std::string& name = "1edb369") {
-        const fs::path archive =
-            fs::path(harness::source_path("tests/cli/released")) / (name + ".tar.xz");
-        const auto unpacked =
-            harness::run("cmake", {"-E", "tar", "xf", archive}, {.directory = files_.path()});
-        INFO(unpacked.error_output);
-        REQUIRE(unpacked.exit_code == 0);
-    }
-
-    fs::path path() const { return files_ / "golden"; }
-    fs::path operator/(std::string_view name) const { return files_ / name; }
-
-    // Runs a command with --json; it has to go well.
-    CliResult run(std::vector<std::string> arguments) const {
-        arguments.insert(arguments.end(), {"--json", "--repository", path()});
-        CliResult result = harness::run_cli(arguments);
-        INFO(arguments.front() << ": " << result.output << result.error_output);
-        REQUIRE(result.exit_code == 0);
-        return result;
-    }
-    json summary(const std::vector<std::string>& arguments) const {
-        return run(arguments).line("summary");
-    }
-
-private:
-    harness::TempDir files_;
-};
 
 std::set<std::string> listed(const Released& repository) {
     std::set<std::string> backups;
@@ -340,15 +312,73 @@ TEST_CASE("encrypted backups are opened by their key file and by their password"
     CHECK(repository.summary({"verify"})["looked_inside"] == false);
 }
 
+TEST_CASE("backups of RabbitMQ 3.13 and 4.2 are listed, verified, read and restored") {
+    for (const std::string name : {"chain", "cluster", "encrypted", "3.13.7"}) {
+        CAPTURE(name);
+        const ReleasedB058567 repository(name);
+        const auto run = [&](const std::vector<std::string>& arguments) {
+            return repository.run(repository.with_key(arguments));
+        };
+        for (const auto& command : {std::vector<std::string>{"list"}, {"verify", "--all"}}) {
+            std::string backups;
+            for (const json& line : run(command).lines) {
+                if (line["message_type"] == "summary") {
+                    backups += line["backup"].get<std::string>() + '\n';
+                }
+            }
+            CHECK(backups == repository.expected("backups"));
+        }
+
+        run({"definitions", "latest", "--output", repository / "definitions.json"});
+        CHECK(json::parse(read_file(repository / "definitions.json"))["queues"].size() == 3);
+        CHECK(run({"show", "latest", "--list", "queues"}).line("summary")["total"] == 3);
+
+        fs::create_directory(repository / "restored");
+        run({"restore", "latest", "--target-dir", repository / "restored/node"});
+        // The stream's segment has the bodies as they were published.
+        CHECK(harness::run("grep", {"-rq", "stream-0020", repository / "restored"}).exit_code == 0);
+    }
+}
+
+TEST_CASE("the protection, note and test restore of a backup of RabbitMQ 4.2 are read") {
+    const ReleasedB058567 repository("chain");
+    const auto backups = repository.run({"list"}).lines;
+    REQUIRE(backups.size() == 5);
+    CHECK(backups[1].at("protection").at("reason") == "kept as a sample");
+    CHECK_THAT(repository.run({"show", backups[1].at("backup"), "--list", "log"}).output,
+               Catch::Contains("a note of the sample"));
+    CHECK(backups[3].at("verified").at("outcome") == "intact");
+    CHECK(backups[3].at("booted").at("outcome") == "same");
+}
+
+TEST_CASE("pruning a released chain of incremental backups keeps the others intact") {
+    const ReleasedB058567 repository("chain");
+    repository.run({"prune", "--keep-last", "1"});
+    CHECK(listed(repository) ==
+          std::set<std::string>{"20261226T154310.661Z", "20261226T154323.847Z"});
+    repository.run({"verify", "--all"});
+}
+
+TEST_CASE("a password opens the backups from before and after a released key rotation") {
+    const ReleasedB058567 repository("encrypted");
+    for (const char* id : {"20261226T154351.420Z", "20261226T154351.779Z"}) {
+        CHECK(repository.summary({"show", id, "--password-file",
+                                  repository / "repository-b058567/test.password"})["node"] ==
+              "a@localhost");
+    }
+}
+
 TEST_CASE("what released programs wrote is copied as it is") {
-    const harness::TempDir files;
     for (const auto& [archive, directory] : {std::pair{"1edb369", "golden"},
                                              {"format-2", "golden"},
                                              {"format-2", "archived"},
-                                             {"format-3", "golden"}}) {
+                                             {"format-3", "golden"},
+                                             {"b058567", "repository-b058567/chain"},
+                                             {"b058567", "repository-b058567/cluster"},
+                                             {"b058567", "repository-b058567/3.13.7"}}) {
         CAPTURE(archive, directory);
         const Released repository{archive};
-        const auto target = files / (std::string(archive) + directory);
+        const auto target = repository / "copy";
         const auto copied =
             harness::run_cli({"copy", "-r", repository / directory, "--to", target, "--json"});
         INFO(copied.output);

@@ -1,0 +1,76 @@
+// An archive of tests/cli/released, unpacked: repositories that a released version has written.
+// Never regenerate one; add another.
+#pragma once
+
+#include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
+#include "tests/harness/temp_dir.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <utility>
+
+namespace cli_test {
+
+class Released {
+public:
+    // `repository`: the directory in the archive that commands work on.
+    explicit Released(const std::string& name = "1edb369", std::string repository = "golden")
+        : repository_(std::move(repository)) {
+        const std::string archive = harness::source_path("tests/cli/released/" + name + ".tar.xz");
+        const auto unpacked =
+            harness::run("cmake", {"-E", "tar", "xf", archive}, {.directory = files_.path()});
+        INFO(unpacked.error_output);
+        REQUIRE(unpacked.exit_code == 0);
+    }
+
+    std::filesystem::path path() const { return files_ / repository_; }
+    std::filesystem::path operator/(std::string_view name) const { return files_ / name; }
+
+    // Runs a command with --json; it has to succeed.
+    harness::CliResult run(std::vector<std::string> arguments) const {
+        arguments.insert(arguments.end(), {"--json", "--repository", path()});
+        harness::CliResult result = harness::run_cli(arguments);
+        INFO(arguments.front() << ": " << result.output << result.error_output);
+        REQUIRE(result.exit_code == 0);
+        return result;
+    }
+    nlohmann::json summary(const std::vector<std::string>& arguments) const {
+        return run(arguments).line("summary");
+    }
+
+private:
+    harness::TempDir files_;
+    std::string repository_;
+};
+
+// One repository of b058567.tar.xz. Each backup has the queues `classic`, `quorum` and `stream`.
+//
+//   chain      RabbitMQ 4.2.5: five incremental backups, of which the third is deleted
+//   cluster    4.2.5: two backups of two nodes
+//   encrypted  4.2.5: one backup before `key rotate` and one after it
+//   3.13.7     one backup, with Mnesia
+class ReleasedB058567 : public Released {
+public:
+    explicit ReleasedB058567(const std::string& name)
+        : Released("b058567", "repository-b058567/" + name), name_(name) {}
+
+    // What that version printed: `backups` has the IDs from `list`, QUEUE.jsonl the output of
+    // `messages latest`.
+    std::string expected(const std::string& file) const {
+        return harness::read_file(path().parent_path() / "expected" / name_ / file);
+    }
+
+    // The arguments, with the key file if the repository needs it.
+    std::vector<std::string> with_key(std::vector<std::string> arguments) const {
+        if (name_ == "encrypted") {
+            arguments.insert(arguments.end(), {"--key-file", path().parent_path() / "test.key"});
+        }
+        return arguments;
+    }
+
+private:
+    std::string name_;
+};
+
+}  // namespace cli_test
