@@ -10,7 +10,7 @@ set -eu
 matrix=$(cd "$(dirname "$0")" && pwd -P)
 project=${matrix%/tests/matrix}
 build=$project/build/release
-export LC_ALL=C.UTF-8
+export LC_ALL=C.UTF-8 HOT_BACKUP_TEST_RABBITMQ=debian
 
 # Prints the command by which a program runs there, whose words have no blanks of their own.
 launcher() {

@@ -1,16 +1,19 @@
 #!/bin/sh
-# Runs the suites that need a broker on each RabbitMQ that Debian carries (releases.sh), beside the one that is installed here, and restores from one
-# into another (across.sh). Unless releases are named, ARM64 is tried, too (arm64.sh):
+# Runs the suites that need a broker on the RabbitMQ releases that tests/run.sh does not use: some from conda-forge, and each that Debian
+# carries (releases.sh). Then restores from one into another (across.sh). Unless releases are named, ARM64 is tried, too (arm64.sh):
 #
-#   sh tests/matrix/run.sh [-R REGEX] [RELEASE...]
+#   sh tests/matrix/run.sh [-j JOBS] [-R REGEX] [RELEASE...]       RELEASE: a version from conda-forge, or a codename of Debian
 #
-# The program and the tests are those of build/release; the plugin is compiled by each release's own Erlang. As root, which may make
-# roots (root.sh) and enter them (in_root.sh).
+# The program and the tests are those of build/release. A release from conda-forge loads the plugin of that build. For one from Debian
+# its own Erlang compiles the plugin, and root is needed to make its system (root.sh) and enter it (in_root.sh).
 set -eu
 
+conda_forge_releases='3.12.13 3.13.7 4.1.3'
 filter=.
-while getopts R: option; do
+jobs=$(($(nproc) * 5 / 2))
+while getopts j:R: option; do
     case $option in
+        j) jobs=$OPTARG ;;
         R) filter=$OPTARG ;;
         *) exit 2 ;;
     esac
@@ -21,15 +24,17 @@ project=$(cd "$(dirname "$0")/../.." && pwd -P)
 matrix=$project/tests/matrix
 build=$project/build/release
 export LC_ALL=C.UTF-8
-jobs=$(($(nproc) * 5 / 2))
+# This machine's package, or that of a root.
+export HOT_BACKUP_TEST_RABBITMQ=debian
 failed=
+summaries=
 
 carried=
 if [ $# -eq 0 ]; then
     carried=$(sh "$matrix/releases.sh")
     # tests/run.sh has tested the one that is installed here.
-    # shellcheck disable=SC2046
-    set -- $(echo "$carried" | while read -r release version; do
+    # shellcheck disable=SC2046,SC2086
+    set -- $conda_forge_releases $(echo "$carried" | while read -r release version; do
         [ -d "/usr/lib/rabbitmq/lib/rabbitmq_server-$version" ] || echo "$release"
     done)
 fi
@@ -46,12 +51,35 @@ run() {
     $name"
 }
 
-for release in "$@"; do
+# run_suites NAME BUILD_DIRECTORY COMMAND...: as run, for a command that runs ctest there. Its summary is printed at the end.
+run_suites() {
+    name=$1 directory=$2
+    shift 2
+    run "$name" "$@"
+    summaries="$summaries
+== $name
+$(sh "$project/tests/summary.sh" "$directory" || true)"
+}
+
+test_conda_forge_release() {
+    if [ -n "$(sh "$project/tests/packages.sh" missing rabbitmq "$1")" ] && ! command -v micromamba > /dev/null; then
+        summaries="$summaries
+Left out: RabbitMQ $1, which tests/packages.sh installs with micromamba."
+        return
+    fi
+    sh "$project/tests/packages.sh" rabbitmq "$1"
+    run_suites "$1: with brokers and in a browser" "$build" \
+        env HOT_BACKUP_TEST_RABBITMQ="$1" \
+            ctest --test-dir "$build" --output-on-failure -j "$jobs" -L 'integration|ui' -LE debian -E 'screenshots|compiler' -R "$filter"
+}
+
+test_debian_release() {
+    release=$1
     root=$(sh "$matrix/root.sh" "$release" "$(echo "$carried" | sed -n "s/^$release //p")")
     plugin=$(sh "$matrix/plugin.sh" "$release" "$root")
     version=$(ls "$root/usr/lib/rabbitmq/lib")
 
-    run "$version: the plugin by itself" \
+    run_suites "$version: the plugin by itself" "$plugin" \
         sh "$matrix/in_root.sh" "$root" "$project" sh -c '
             cd "$1" && ctest --output-on-failure -j "$2" -E dialyzer -R "$3"' sh "$plugin" "$jobs" "$filter"
     if echo install.package | grep -Eq "$filter"; then
@@ -63,8 +91,8 @@ for release in "$@"; do
     inside="sh $matrix/in_root.sh $root $project --over $plugin/plugins $build/plugins"
     # The words of $inside have no blanks of their own.
     # shellcheck disable=SC2086
-    run "$version: with brokers" \
-        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -E "^install" -R "$3"' \
+    run_suites "$version: with brokers" "$build" \
+        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -E "^install|[.]debian$" -R "$3"' \
             sh "$build" "$jobs" "$filter"
     # The browser is this machine's, the broker the root's. RabbitMQ's own pages work under the strict policy from 4.3 on; on 3.10.8 the
     # test helps them.
@@ -72,9 +100,16 @@ for release in "$@"; do
         *-3.* | *-4.[0-2].*) without='screenshots|compiler|strict' ;;
         *) without='screenshots|compiler' ;;
     esac
-    run "$version: in a browser" \
+    run_suites "$version: in a browser" "$build" \
         env HOT_BACKUP_TEST_LAUNCHER="$inside" \
             ctest --test-dir "$build" --output-on-failure -j "$jobs" -L ui -E "$without" -R "$filter"
+}
+
+for release in "$@"; do
+    case $release in
+        [0-9]*) test_conda_forge_release "$release" ;;
+        *) test_debian_release "$release" ;;
+    esac
 done
 
 # Prints 3.8.9.
@@ -98,6 +133,7 @@ if [ -n "$carried" ] && echo arm64 | grep -Eq "$filter"; then
     run arm64 sh "$matrix/arm64.sh"
 fi
 
+echo "$summaries"
 if [ -n "$failed" ]; then
     echo "These failed:$failed"
     exit 1
