@@ -162,8 +162,11 @@ TEST_CASE("a backup that somebody asks for is verified, and nothing goes for it"
         wait_for("the verification", 60s, [&] {
             const auto listed = backups(broker.repository());
             return listed.size() == static_cast<std::size_t>(i) + 1 &&
-                   listed.back()["verified"].is_object();
+                   listed.back()["verified"].is_object() && is_idle(broker);
         });
+        const auto listed = backups(broker.repository());
+        REQUIRE(listed.size() == static_cast<std::size_t>(i) + 1);
+        CHECK(listed.back().at("verified").at("outcome") == "intact");
     }
 }
 
