@@ -8,12 +8,17 @@ const {Broker} = require('./broker.js');
 const {assert_no_complaints, launch, patience, refused, Session} = require('./browser.js');
 const {until} = require('./until.js');
 
-let broker, other, browser, admin, elsewhere;
+let broker, other, nodes, browser, admin, elsewhere;
 
 before(async () => {
-    broker = await Broker.start({nodes: 2});
-    [other] = broker.others;
+    // Three nodes: Khepri needs a majority when one is down.
+    broker = await Broker.start({nodes: 3});
+    nodes = [broker, ...broker.others];
     await broker.addQueue('/', 'both', 3, 'quorum');
+    // Its replicas are on `broker` and `other` only.
+    [, other] = nodes;
+    await broker.eval('ok = rabbit_quorum_queue:delete_member(<<"/">>, <<"both">>, ' +
+                      `'${nodes[2].settings.NODE}').`);
     await other.addQueue('/', 'far', 3);
     browser = await launch();
     admin = await Session.open(browser, broker, 'administrator');
@@ -30,19 +35,19 @@ after(async () => {
 });
 
 test('every page shows how far all nodes are', async () => {
-    for (const node of [broker, other]) await node.setting('rate_limit', 40000);
+    for (const node of nodes) await node.setting('rate_limit', 40000);
     await admin.button('create').click();
     for (const session of [admin, elsewhere]) {
         const rows = session.page.locator('.hb-job[data-running=backup] ~ .hb-nodes tbody tr');
-        await until('the progress of both', patience, async () => {
+        await until('the progress of all', patience, async () => {
             const texts = await rows.allInnerTexts();
-            return texts.length === 2 && texts.every(text => /[\d.]+ \w*B of [\d.]+ \w*B/.test(text));
+            return texts.length === 3 && texts.every(text => /[\d.]+ \w*B of [\d.]+ \w*B/.test(text));
         });
         const names = (await rows.locator('td:first-child').allInnerTexts()).sort();
-        assert.deepEqual(names, [broker.settings.NODE, other.settings.NODE].sort());
+        assert.deepEqual(names, nodes.map(node => node.settings.NODE).sort());
     }
     await admin.page.locator('.hb-job[data-running=backup] button').click();
-    for (const node of [broker, other]) await node.setting('rate_limit', 0);
+    for (const node of nodes) await node.setting('rate_limit', 0);
     for (const session of [admin, elsewhere]) {
         await session.outcome('backup', 'cancelled').waitFor();
         assert.equal(await session.page.locator('.hb-nodes').count(), 0);
@@ -53,17 +58,17 @@ test('every page shows how far all nodes are', async () => {
 test('the backup of all is on every page, with the pause of each and their overlap', async () => {
     await admin.button('create').click();
     await admin.outcome('backup', 'done').waitFor();
-    await admin.see(/2 nodes stood still together, none for longer than \d+\.\d ms\./);
+    await admin.see(/3 nodes stood still together, none for longer than \d+\.\d ms\./);
     const [{backup}] = await broker.backups();
     for (const session of [admin, elsewhere]) {
         await session.openList();
-        await session.page.locator(`tr[data-backup="${backup}"]`).getByText(/cluster .*, 2 nodes/)
+        await session.page.locator(`tr[data-backup="${backup}"]`).getByText(/cluster .*, 3 nodes/)
             .waitFor();
         await session.openBackup(backup);
         await session.see(/^at most \d+\.\d ms, all together .*\(proven by .*\), \d+ attempt/);
         const parts = await session.page.locator('.hb-parts tbody tr').allInnerTexts();
-        assert.equal(parts.length, 2);
-        for (const node of [broker, other]) {
+        assert.equal(parts.length, 3);
+        for (const node of nodes) {
             assert.ok(parts.some(part => part.includes(node.settings.NODE) &&
                                          /\d+\.\d ms/.test(part)));
         }
