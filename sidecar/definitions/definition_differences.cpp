@@ -105,6 +105,12 @@ bool is_stray(const Json& binding, const std::vector<StrayBinding>& strays) {
     });
 }
 
+// RabbitMQ declares its log exchange at each boot if the default virtual host exists by then. A
+// node whose virtual host came from `load_definitions` does not have it until its second boot.
+bool is_declared_at_boot(const Key& key) {
+    return key.section == "exchanges" && key.name == "amq.rabbitmq.log";
+}
+
 }  // namespace
 
 DefinitionCounts find_definition_differences(Snapshot& expected, Snapshot& found,
@@ -125,7 +131,9 @@ DefinitionCounts find_definition_differences(Snapshot& expected, Snapshot& found
             const auto key = key_of(section, definition);
             const auto known = missing.find(key);
             if (known == missing.end()) {
-                report(make_difference(key, nullptr, std::move(definition)));
+                if (!is_declared_at_boot(key)) {
+                    report(make_difference(key, nullptr, std::move(definition)));
+                }
                 return;
             }
             if (known->second != text) {

@@ -36,14 +36,15 @@ struct Compared {
     std::vector<std::string> differences;
 };
 
-Compared compare(const std::string& expected, const std::string& found) {
+Compared compare(const std::string& expected, const std::string& found,
+                 const std::string& version = "3.10.8") {
     MemorySource expected_source(expected);
     MemorySource found_source(found);
     Snapshot before(expected_source, SnapshotIndex::scan(expected_source));
     Snapshot after(found_source, SnapshotIndex::scan(found_source));
     Compared compared;
     compared.counts = find_definition_differences(
-        before, after, "3.10.8",
+        before, after, version,
         [&](const Difference& found_one) { compared.differences.push_back(to_text(found_one)); });
     std::ranges::sort(compared.differences);
     return compared;
@@ -88,6 +89,14 @@ TEST_CASE("each definition that is missing, should not be there or has changed i
           R"x(found {"arguments":{"x-max-length":6}})x");
     CHECK(compared.differences[3].starts_with(R"x(user "gone": definition: expected {)x"));
     CHECK(compared.differences[4].starts_with(R"x(user "new": definition: expected none, )x"));
+}
+
+TEST_CASE("the log exchange that a boot declares is no difference, but its loss is") {
+    const auto without = snapshot_of({}, {}, {});
+    const auto with =
+        without + chunk({in_table("rabbit_durable_exchange", exchange("/", "amq.rabbitmq.log"))});
+    CHECK(compare(without, with, "4.2.5").differences.empty());
+    CHECK(compare(with, without, "4.2.5").differences.size() == 1);
 }
 
 TEST_CASE("a binding that a restore leaves out is excused") {
