@@ -5,6 +5,7 @@
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
 
+#include "sidecar/rabbitmq/khepri_members.hpp"
 #include <algorithm>
 #include <fstream>
 #include <iterator>
@@ -33,18 +34,47 @@ void add_members(Names& names, const ClusterManifest& manifest) {
 
 // As the node itself had written them down.
 void add_from_backup(Names& names, const Repository& repository, const std::string& backup) {
-    const auto path = "data/" + std::string(cluster_file);
+    const auto list = "data/" + std::string(cluster_file);
+    const auto khepri = "data/" + std::string(khepri_directory) + "/";
     auto manifest = repository.read_manifest(backup);
     while (const auto entry = manifest.next_file()) {
-        if (entry->path == path) {
+        if (entry->path == list) {
             FileReader content(repository, *entry, backup);
             std::string text;
             while (const auto piece = content.next()) {
                 text += *piece;
             }
             add(names, nodes_in(text));
-            return;
+        } else if (entry->path.starts_with(khepri)) {
+            FileReader content(repository, *entry, backup);
+            KhepriMemberScanner members;
+            while (const auto piece = content.next()) {
+                members.scan(*piece);
+            }
+            names.insert(members.nodes().begin(), members.nodes().end());
         }
+    }
+}
+
+// The same in the data directory that the restore replaces, as far as it can be read.
+void add_from_directory(Names& names, const Path& directory) {
+    std::ifstream list(directory / cluster_file, std::ios::binary);
+    add(names, nodes_in(std::string(std::istreambuf_iterator<char>(list), {})));
+
+    std::error_code error;
+    std::string buffer(1 << 16, '\0');
+    for (std::filesystem::recursive_directory_iterator entry(directory / khepri_directory, error),
+         end;
+         !error && entry != end; entry.increment(error)) {
+        if (std::error_code ignored; !entry->is_regular_file(ignored)) {
+            continue;
+        }
+        std::ifstream file(entry->path(), std::ios::binary);
+        KhepriMemberScanner members;
+        while (file.read(buffer.data(), std::ssize(buffer)).gcount() > 0) {
+            members.scan({buffer.data(), static_cast<std::size_t>(file.gcount())});
+        }
+        names.insert(members.nodes().begin(), members.nodes().end());
     }
 }
 
@@ -77,8 +107,7 @@ Names other_nodes(const Repository& repository, const std::string& cluster_backu
         } catch (const Error&) {
             // What is damaged the restore itself will name.
         }
-        std::ifstream replaced(node.target / cluster_file, std::ios::binary);
-        add(names, nodes_in(std::string(std::istreambuf_iterator<char>(replaced), {})));
+        add_from_directory(names, node.target);
         add_from_later_backups(names, repository, node.node);
     }
     for (const auto& node : nodes) {

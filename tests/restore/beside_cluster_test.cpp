@@ -62,6 +62,18 @@ void check_refused(const CliResult& refused, const Broker& running, const Broker
                    Catch::Contains("One node of a cluster is lost"));
 }
 
+// Until the metadata store's server runs on a node that is booting.
+void wait_for_khepri(const Broker& node) {
+    wait_for("the metadata store", 120s, [&] {
+        try {
+            return node.eval("element(1, ra:members({local, {rabbitmq_metadata, node()}})).")
+                .is_atom("ok");
+        } catch (const hot_backup::Error&) {
+            return false;
+        }
+    });
+}
+
 }  // namespace
 
 TEST_CASE("one node is not restored beside its cluster, and an empty one takes its place") {
@@ -183,8 +195,15 @@ TEST_CASE("a node that has joined a cluster since its backup is not restored bes
     Broker second({.cookie = "TOGETHER"});
     back_up(second, repository);
     harness::join(second, first.node());
+    back_up(second, files / "member", {"--this-node"});
     second.kill9();
     check_refused(restore(second, repository, {}), first, second);
+
+    // A backup of the member alone names its cluster, wherever it is restored.
+    check_refused(run_cli({"restore", "latest", "--target-dir", files / "elsewhere", "--repository",
+                           files / "member", "--json"},
+                          {.environment = second.client_environment()}),
+                  first, second);
 
     // Its disk is gone, too: then a later backup knows the cluster.
     second.start();
@@ -199,7 +218,9 @@ TEST_CASE("a node that has joined a cluster since its backup is not restored bes
 }
 
 TEST_CASE("half of a cluster, and then one node of it, run by the printed steps") {
-    Cluster cluster(4);
+    const std::string store = GENERATE(from_range(metadata_stores()));
+    INFO(store);
+    Cluster cluster(4, {.metadata_store = store});
     for (std::size_t number = 0; number < cluster.size(); ++number) {
         declare(cluster.at(number), "classic" + std::to_string(number), "classic");
     }
@@ -207,7 +228,8 @@ TEST_CASE("half of a cluster, and then one node of it, run by the printed steps"
     const auto repository = files / "repository";
     back_up(cluster.at(0), repository);
     cluster.kill9();
-    for (const std::size_t restored : {std::size_t{2}, std::size_t{1}}) {
+    // With Khepri only one restored node can go on: further ones join it empty.
+    for (std::size_t restored = store == "khepri" ? 1 : 2; restored > 0; --restored) {
         INFO(restored);
         nlohmann::json steps;
         for (std::size_t number = 0; number < restored; ++number) {
@@ -234,6 +256,12 @@ TEST_CASE("half of a cluster, and then one node of it, run by the printed steps"
         follow(steps.at("before_start"));
         for (std::size_t number = 0; number < restored; ++number) {
             cluster.at(number).start();
+            if (store == "khepri") {
+                // The boot waits for a leader until the first of these steps is taken.
+                wait_for_khepri(first);
+                follow(nlohmann::json::array({steps.at("after_start").at(0)}));
+                steps.at("after_start").erase(0);
+            }
             cluster.at(number).await();
         }
         follow(steps.at("after_start"));

@@ -68,6 +68,7 @@ harness::Result run_command(harness::Broker& node, const std::string& command,
     text >> program;
     std::vector<std::string> arguments;
     for (std::string word; text >> word;) {
+        std::erase(word, '\'');  // a shell's quotes, around words without blanks
         arguments.push_back(word);
     }
     if (program == "systemctl") {
