@@ -40,6 +40,8 @@ add_hot_backup_test(transfer.delayed
     TIMEOUT 600
     SOURCES delayed_test.cpp
     LIBRARIES transfer_support)
+# With Mnesia they are in the checkpoint.
+also_on_debian(transfer.delayed)
 # From one RabbitMQ into another: tests/matrix/across.sh runs it, which knows where they are.
 add_executable(transfer.across across_test.cpp)
 target_link_libraries(transfer.across PRIVATE hot_backup_flags test_main transfer_support)

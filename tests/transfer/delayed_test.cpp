@@ -202,7 +202,9 @@ TEST_CASE("delayed messages of single queues are counted, and come on request on
     const auto left = transfer({"//some"});
     REQUIRE(left.plan.delayed.size() == 1);
     CHECK_FALSE(left.plan.delayed[0].wanted);
-    CHECK(left.plan.delayed[0].messages == many);
+    // With Khepri their table is not a part of the metadata, so only a boot can count them.
+    const bool khepri = harness::tested_version() >= hot_backup::RabbitmqVersion{4, 2, 0};
+    CHECK(left.plan.delayed[0].messages == (khepri ? std::nullopt : std::optional(many)));
     CHECK(waiting(target_broker(), "counted").messages == 0);
 
     const auto only = transfer({"//some"}, {.delayed_only = true});
