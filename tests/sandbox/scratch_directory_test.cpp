@@ -131,7 +131,7 @@ TEST_CASE("a child ends with the thread that started it") {
         child.emplace(
             ChildOptions{.program = "/bin/sleep", .arguments = {"60"}, .output = files / "out"});
     }).join();
-    wait_for("its end", 10s, [&] { return !child->running(); });
+    CHECK_NOTHROW(wait_for("its end", 10s, [&] { return !child->running(); }));
 }
 
 TEST_CASE("a program that is not there is an error that names it") {
