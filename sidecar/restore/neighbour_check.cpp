@@ -2,10 +2,10 @@
 
 #include "erlang_port/cookie.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/rabbitmq/khepri_members.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
 
-#include "sidecar/rabbitmq/khepri_members.hpp"
 #include <algorithm>
 #include <fstream>
 #include <iterator>
