@@ -110,6 +110,7 @@ Summary begin_summary(const NodeDescription& description) {
     summary.program = program_version;
     summary.node = identity.node;
     summary.cluster = identity.cluster;
+    summary.identity = identity.data;
     summary.rabbitmq_version = identity.rabbitmq_version;
     summary.erlang_version = identity.erlang_version;
     summary.plugin_version = identity.plugin_version;

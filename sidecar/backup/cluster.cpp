@@ -127,6 +127,7 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
         add(whole.messages, summary.messages);
         if (has_metadata(summary)) {
             whole.metadata_node = summary.node;
+            whole.identity = summary.identity;
             whole.metadata = summary.metadata;
             whole.counts = summary.counts;
             manifest.affected = read_affected(part);

@@ -26,12 +26,20 @@ constexpr auto together = 120s;
 // How long a stream may stand still before the backup gives up.
 constexpr auto stall = 60s;
 
+DataIdentity data_identity(const MapFields& fields) {
+    if (!fields.find("data_identity")) {
+        return {};
+    }
+    return {fields.text("data_identity"), fields.texts("supersedes")};
+}
+
 NodeIdentity node_identity(const MapFields& fields) {
     return {fields.text("node"), fields.text("cluster"), fields.text("rabbitmq_version"),
             fields.text("erlang_version"), fields.text("plugin_version"),
             fields.atom("metadata_store"),
             // None: a plugin of before clusters.
-            fields.find("members") ? fields.texts("members") : std::vector<std::string>{}};
+            fields.find("members") ? fields.texts("members") : std::vector<std::string>{},
+            data_identity(fields)};
 }
 
 // When a configuration file was changed; 1970 for a file whose time a repository cannot write down.

@@ -31,6 +31,7 @@ struct NodeIdentity {
     std::string plugin_version;
     std::string metadata_store;        // "mnesia" or "khepri"
     std::vector<std::string> members;  // of the cluster, running or not, this node too
+    DataIdentity data = {};            // empty: the plugin is older
 };
 
 // One of the node's configuration files; either content or the reason why the node could not read

@@ -13,6 +13,18 @@ std::string duration_problem(const std::string& text, const DurationRange& range
                      range.examples;
 }
 
+std::string retention_period_problem(const std::string& text) {
+    using namespace std::chrono_literals;
+    const auto end = text.find_last_not_of(' ');
+    if (end != std::string::npos && text[end] == 'M' && parse_duration(text, 0ms)) {
+        const auto number = text.substr(0, text.find_last_of("0123456789") + 1);
+        return "\"" + text + "\" is ambiguous: write " + number + "min for minutes, or " + number +
+               "mo for months";
+    }
+    return duration_problem(
+        text, {0ms, 1min, 3650 * 24h, "1min to 3650d", "90min, 2h, 7d, 4w, 6mo or 1y"});
+}
+
 std::string size_problem(const std::string& text) {
     return parse_size(text) ? "" : "\"" + text + "\" is not a size: write it as 50MB or 1GiB";
 }

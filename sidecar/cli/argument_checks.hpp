@@ -20,6 +20,7 @@ struct DurationRange {
 // Each returns what is wrong with the text of an option, and how it is written; empty when nothing
 // is.
 std::string duration_problem(const std::string& text, const DurationRange& range);
+std::string retention_period_problem(const std::string& text);
 std::string size_problem(const std::string& text);
 // CLI11 takes -1 and what is beyond 64 bits for numbers.
 std::string count_problem(const std::string& text);

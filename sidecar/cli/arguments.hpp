@@ -90,7 +90,9 @@ struct NoteArguments {
 struct PruneArguments {
     RetentionRules rules;
     bool dry_run = false;
-    bool utc = false;  // the calendar in which days begin; else local time
+    bool utc = false;      // the calendar in which days begin; else local time
+    bool yes = false;      // asks nothing on a terminal
+    std::string identity;  // empty: each
 };
 
 struct CopyArguments {
@@ -174,6 +176,8 @@ struct Arguments {
     // diff: two. The last backup before `moment` is in the place of the first one, or of all
     // others.
     std::optional<Timestamp> moment;
+    // restore, prune: the node or cluster whose backups are meant; restore: or their identity.
+    std::string source;
     bool all = false;  // verify, copy: backups; show, restore --into: queues
     ShowArguments show;
     std::string output_file;  // definitions, archive; empty: standard output

@@ -1,6 +1,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 
 #include "sidecar/cli/moment.hpp"
+#include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
 #include "sidecar/repository/open.hpp"
@@ -11,10 +12,8 @@
 namespace hot_backup {
 namespace {
 
-struct DatedBackup {
-    std::string id;
-    Timestamp instant;
-};
+// A warning needs no more than the oldest and the newest backup without a recorded identity.
+constexpr std::size_t samples_for_warnings = 1;
 
 void report_passed_over(const std::vector<UnreadableBackup>& backups, const std::string& relation,
                         Output& output) {
@@ -25,12 +24,88 @@ void report_passed_over(const std::vector<UnreadableBackup>& backups, const std:
 }
 
 Error nothing_so_old(const Repository& repository, Timestamp moment,
-                     const std::optional<DatedBackup>& oldest) {
+                     const std::vector<BackupOrigin>& origins) {
+    const auto oldest = std::ranges::min_element(origins, {}, &BackupOrigin::instant);
+    const bool are_all_later = oldest != origins.end() && oldest->instant > moment;
     return {ErrorCode::not_found,
             "there is no backup of " + moment_text(moment) + " or before in " +
-                repository.directory().string(),
-            oldest ? "The oldest, " + oldest->id + ", shows " + moment_text(oldest->instant) + '.'
-                   : "See `rabbitmq-hot-backup list`."};
+                repository.directory().string() +
+                (are_all_later || origins.empty() ? "" : ", except of other nodes"),
+            are_all_later
+                ? "The oldest, " + oldest->id + ", shows " + moment_text(oldest->instant) + '.'
+                : "See `rabbitmq-hot-backup list`."};
+}
+
+// Says which backup stands for the moment, and warns of unreadable ones that may be closer to it.
+// `found` may be null: Error not_found.
+const BackupOrigin& report_found_at(const Repository& repository, const RepositoryOrigins& origins,
+                                    const BackupOrigin* found, Timestamp moment, Output& output) {
+    const auto id_then = next_backup_id(moment, {});
+    auto unreadable = origins.unreadable;
+    std::erase_if(unreadable, [&](const UnreadableBackup& backup) {
+        return backup.id > id_then || (found && backup.id < found->id);
+    });
+    report_passed_over(unreadable, "of that time, too,", output);
+    if (!found) {
+        throw nothing_so_old(repository, moment, origins.readable);
+    }
+    const auto before = moment - found->instant;
+    output.note("backup " + found->id + " shows " + moment_text(found->instant) + ", " +
+                span_text(before) + " before " + moment_text(moment) +
+                (has_several_sources(origins.readable) ? ", of " + source_name(*found) : ""));
+    output.message({{"message_type", "chosen"},
+                    {"backup", found->id},
+                    {found->of_cluster ? "cluster" : "node", found->name},
+                    {"instant", to_text(found->instant)},
+                    {"moment", to_text(moment)},
+                    {"seconds_before", std::chrono::duration<double>(before).count()}});
+    return *found;
+}
+
+void warn_of_other_identities(const std::vector<BackupOrigin>& origins, const BackupOrigin& chosen,
+                              Output& output) {
+    for (const BackupOrigin* other : other_identities(origins, chosen)) {
+        output.warning(source_name(chosen) + " was also backed up with other data (identity " +
+                       other->identity + "), last in " + describe_origin(*other) + ". This is " +
+                       describe_origin(chosen));
+        OrderedJson json{{"message_type", "other_identity"}};
+        json.update(to_json(*other));
+        output.message(json);
+    }
+}
+
+Error ambiguous_choice(const std::vector<const BackupOrigin*>& candidates, Output& output) {
+    std::string hint = "Name one with --source NODE, --source IDENTITY, or by its ID:";
+    for (const BackupOrigin* candidate : candidates) {
+        hint += ' ' + describe_origin(*candidate) +
+                (candidate->identity.empty() ? "" : " (identity " + candidate->identity + ')') +
+                (candidate == candidates.back() ? '.' : ';');
+        OrderedJson json{{"message_type", "candidate"}};
+        json.update(to_json(*candidate));
+        output.message(json);
+    }
+    return {ErrorCode::usage,
+            "the choice of a backup is ambiguous: the repository has backups of " +
+                std::to_string(candidates.size()) + " brokers or identities that may be meant",
+            hint};
+}
+
+Error no_such_source(const Repository& repository, const std::string& source) {
+    return {ErrorCode::not_found,
+            "repository " + repository.directory().string() + " has no backup of " + source,
+            "See `rabbitmq-hot-backup list` for the nodes that it has backups of."};
+}
+
+// An ID, or `latest` where no backup can be read: reading it says why.
+BackupOrigin named_backup(const Repository& repository, const Arguments& arguments) {
+    auto origin = read_origin(repository, repository.resolve(arguments.backups.front()));
+    if (!origin.matches(arguments.source)) {
+        throw Error(ErrorCode::usage,
+                    "backup " + origin.id + " is of " + source_name(origin) + ", not of " +
+                        arguments.source,
+                    "Leave out --source, or use `latest` in the place of the ID.");
+    }
+    return origin;
 }
 
 }  // namespace
@@ -56,46 +131,67 @@ ChosenBackup find_backup(const Repository& repository, const std::string& text) 
 std::string choose_backup(const Repository& repository, const std::string& text, Output& output) {
     const auto chosen = find_backup(repository, text);
     report_passed_over(chosen.passed_over, "newer", output);
+    if (text == "latest") {
+        name_source(repository, chosen.id, output);
+    }
     return chosen.id;
 }
 
-// The instants decide, not the IDs: where a clock was set back these are ahead of it.
+void name_source(const Repository& repository, const std::string& backup_id, Output& output) {
+    const auto origins = read_origins(repository, samples_for_warnings).readable;
+    const auto origin = std::ranges::find(origins, backup_id, &BackupOrigin::id);
+    if (origin != origins.end() && has_several_sources(origins)) {
+        output.note("latest is " + describe_origin(*origin));
+        warn_of_other_identities(origins, *origin, output);
+    }
+}
+
 std::string choose_backup_at(const Repository& repository, Timestamp moment, Output& output) {
-    std::optional<DatedBackup> found;
-    std::optional<DatedBackup> oldest;
-    std::vector<UnreadableBackup> unreadable;
-    for (const auto& id : repository.list()) {
-        try {
-            const DatedBackup backup{id, instant_of(repository, id)};
-            if (!oldest || backup.instant < oldest->instant) {
-                oldest = backup;
-            }
-            if (backup.instant <= moment && (!found || backup.instant >= found->instant)) {
-                found = backup;
-            }
-        } catch (const Error& error) {
-            if (error.code() != ErrorCode::not_found) {  // deleted since it was listed
-                unreadable.push_back({id, error.what()});
-            }
-        }
+    const auto origins = read_origins(repository, samples_for_warnings);
+    std::vector<const BackupOrigin*> all;
+    for (const BackupOrigin& origin : origins.readable) {
+        all.push_back(&origin);
     }
-    const auto id_then = next_backup_id(moment, {});
-    std::erase_if(unreadable, [&](const UnreadableBackup& backup) {
-        return backup.id > id_then || (found && backup.id < found->id);
-    });
-    report_passed_over(unreadable, "of that time, too,", output);
-    if (!found) {
-        throw nothing_so_old(repository, moment, oldest);
+    const auto& found =
+        report_found_at(repository, origins, last_before(all, moment), moment, output);
+    warn_of_other_identities(origins.readable, found, output);
+    return found.id;
+}
+
+BackupOrigin choose_backup_to_restore(const Repository& repository, const Arguments& arguments,
+                                      const std::function<RestoreDestination()>& destination,
+                                      Output& output) {
+    if (arguments.backups.front() != "latest") {
+        return named_backup(repository, arguments);
     }
-    const auto before = moment - found->instant;
-    output.note("backup " + found->id + " shows " + moment_text(found->instant) + ", " +
-                span_text(before) + " before " + moment_text(moment));
-    output.message({{"message_type", "chosen"},
-                    {"backup", found->id},
-                    {"instant", to_text(found->instant)},
-                    {"moment", to_text(moment)},
-                    {"seconds_before", std::chrono::duration<double>(before).count()}});
-    return found->id;
+    auto origins = read_origins(repository);
+    const auto& readable = origins.readable;
+    if (readable.empty() && !arguments.moment) {
+        return named_backup(repository, arguments);
+    }
+    if (!arguments.source.empty() &&
+        std::ranges::none_of(readable, [&](const BackupOrigin& origin) {
+            return origin.matches(arguments.source);
+        })) {
+        throw no_such_source(repository, arguments.source);
+    }
+    const auto choice = choose_for_restore(
+        readable, {arguments.moment, arguments.source,
+                   has_several_sources(readable) ? destination() : RestoreDestination()});
+    if (!choice.candidates.empty()) {
+        throw ambiguous_choice(choice.candidates, output);
+    }
+    if (arguments.moment) {
+        report_found_at(repository, origins, choice.chosen, *arguments.moment, output);
+    } else {
+        std::erase_if(origins.unreadable, [&](const UnreadableBackup& backup) {
+            return backup.id < choice.chosen->id;
+        });
+        std::ranges::reverse(origins.unreadable);
+        report_passed_over(origins.unreadable, "newer", output);
+    }
+    warn_of_other_identities(readable, *choice.chosen, output);
+    return *choice.chosen;
 }
 
 std::vector<Repository> open_repositories(const Arguments& arguments) {

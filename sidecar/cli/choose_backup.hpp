@@ -3,17 +3,14 @@
 
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/repository/maintenance/backup_choice.hpp"
 #include "sidecar/repository/repository.hpp"
 
+#include <functional>
 #include <string>
 #include <vector>
 
 namespace hot_backup {
-
-struct UnreadableBackup {
-    std::string id;
-    std::string reason;
-};
 
 struct ChosenBackup {
     std::string id;
@@ -27,6 +24,17 @@ ChosenBackup find_backup(const Repository& repository, const std::string& text);
 // The last backup whose instant is not after the moment; it says which one that is, and warns of
 // each that cannot be read and may be a later one. Error not_found: there is none.
 std::string choose_backup_at(const Repository& repository, Timestamp moment, Output& output);
+
+// The backup of a restore: an ID, or what choose_for_restore() takes for `latest` or a moment.
+// `destination` is called only where it matters. Error usage: the choice is ambiguous, and the hint
+// lists the candidates; not_found: there is no such backup.
+BackupOrigin choose_backup_to_restore(const Repository& repository, const Arguments& arguments,
+                                      const std::function<RestoreDestination()>& destination,
+                                      Output& output);
+
+// Where the repository has backups of several sources, says which one this backup is of, and warns
+// if its node has had other data.
+void name_source(const Repository& repository, const std::string& backup_id, Output& output);
 
 // The repository of a command, and those that --with names.
 // Errors as of Repository::open().

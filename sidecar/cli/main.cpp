@@ -63,9 +63,9 @@ ExitCode run(const Arguments& arguments, Output& output) {
     return exit_usage;
 }
 
-// What was named by a moment has an ID from here on.
+// What was named by a moment has an ID from here on. A restore chooses by its target, too.
 ExitCode run_with_backup(Arguments arguments, Output& output) {
-    if (arguments.moment) {
+    if (arguments.moment && arguments.command != Arguments::Command::restore) {
         const auto repository = open_repository(arguments.repository);
         arguments.backups.front() = choose_backup_at(repository, *arguments.moment, output);
     }

@@ -74,19 +74,30 @@ std::optional<std::uint64_t> times(const Quantity& quantity, std::uint64_t unit)
     return quantity.whole * unit + fraction;
 }
 
+struct TimeUnit {
+    std::string_view name;
+    std::string_view word;
+    std::uint64_t milliseconds;
+};
+constexpr std::uint64_t milliseconds_a_day = 86'400'000;
+// The largest first.
+constexpr std::array<TimeUnit, 9> time_units{{{"y", "year", 365 * milliseconds_a_day},
+                                              {"mo", "month", 30 * milliseconds_a_day},
+                                              {"w", "week", 7 * milliseconds_a_day},
+                                              {"d", "day", milliseconds_a_day},
+                                              {"h", "hour", 3'600'000},
+                                              {"min", "minute", 60'000},
+                                              {"m", "minute", 60'000},
+                                              {"s", "second", 1000},
+                                              {"ms", "millisecond", 1}}};
+
 std::uint64_t duration_unit(std::string_view name) {
-    struct Unit {
-        std::string_view name;
-        std::uint64_t milliseconds;
-    };
-    constexpr std::array<Unit, 6> units{{{"ms", 1},
-                                         {"s", 1000},
-                                         {"m", 60'000},
-                                         {"min", 60'000},
-                                         {"h", 3'600'000},
-                                         {"d", 86'400'000}}};
-    const auto* const found = std::ranges::find(units, name, &Unit::name);
-    return found == units.end() ? 0 : found->milliseconds;
+    const auto* const found = std::ranges::find(time_units, name, &TimeUnit::name);
+    return found == time_units.end() ? 0 : found->milliseconds;
+}
+
+std::string count_in_words(std::uint64_t count, std::string_view word) {
+    return std::to_string(count) + ' ' + std::string(word) + (count == 1 ? "" : "s");
 }
 
 std::uint64_t size_unit(std::string_view name) {
@@ -122,6 +133,16 @@ std::optional<std::chrono::milliseconds> parse_duration(std::string_view text,
         return std::nullopt;
     }
     return std::chrono::milliseconds(*count);
+}
+
+std::string spell_out(std::chrono::milliseconds time) {
+    const auto count = static_cast<std::uint64_t>(time.count());
+    const TimeUnit& unit = *std::ranges::find_if(
+        time_units, [&](const TimeUnit& known) { return count % known.milliseconds == 0; });
+    const auto words = count_in_words(count / unit.milliseconds, unit.word);
+    return unit.milliseconds > milliseconds_a_day
+               ? words + " (" + count_in_words(count / milliseconds_a_day, "day") + ')'
+               : words;
 }
 
 std::optional<std::uint64_t> parse_size(std::string_view text) {

@@ -128,6 +128,11 @@ void add_restore(Parser& parser) {
                    Arguments::Command::restore);
     parser.add_backup(*restore);
     restore
+        ->add_option("--source", parser.arguments.source,
+                     "The node, cluster or identity whose backup is restored. Default: the "
+                     "target's own.")
+        ->type_name("NODE");
+    restore
         ->add_option(
             "--target-dir", parser.arguments.target_dir,
             "The data directory to make, such as /var/lib/rabbitmq/mnesia/rabbit@HOST. Of a "

@@ -1,5 +1,6 @@
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/parser.hpp"
+#include "sidecar/cli/quantity.hpp"
 
 namespace hot_backup {
 
@@ -78,10 +79,13 @@ void add_prune(Parser& parser) {
             ->type_name("N")
             ->check(CLI::Range(1, 1'000'000));
     };
-    parser.add_duration(
-        *prune, "--keep-within", {0ms, 1min, 3650 * 24h, "1min to 3650d", "90min, 2h or 7d"},
-        [&rules](std::chrono::milliseconds time) { rules.within = time; },
-        "Keep every backup that is younger, such as 90min, 2h or 7d.");
+    prune
+        ->add_option_function<std::string>(
+            "--keep-within",
+            [&rules](const std::string& text) { rules.within = parse_duration(text, 0ms).value(); },
+            "Keep every backup that is younger, such as 90min, 2h, 7d, 4w, 6mo or 1y.")
+        ->type_name("TIME")
+        ->check(retention_period_problem);
     add_rule("--keep-last", rules.last, "Keep the last N backups.");
     add_rule("--keep-hourly", rules.hourly,
              "Keep the last backup of each of the last N hours that have one.");
@@ -89,7 +93,17 @@ void add_prune(Parser& parser) {
     add_rule("--keep-weekly", rules.weekly, "The same of weeks, which begin on Monday.");
     add_rule("--keep-monthly", rules.monthly, "The same of months.");
     add_rule("--keep-yearly", rules.yearly, "The same of years.");
+    prune
+        ->add_option("--source", parser.arguments.source,
+                     "Only backups of this node, or of its cluster. Default: of all.")
+        ->type_name("NODE");
+    prune
+        ->add_option("--identity", parser.arguments.prune.identity,
+                     "Only backups of this identity, as `show` prints it. Default: of each, "
+                     "separately.")
+        ->type_name("IDENTITY");
     parser.add_retry_lock(*prune);
+    prune->add_flag("-y,--yes", parser.arguments.prune.yes, "Do not ask on a terminal.");
     prune->add_flag("--dry-run", parser.arguments.prune.dry_run,
                     "Say what would be deleted, and delete nothing.");
     prune

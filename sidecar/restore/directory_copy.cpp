@@ -40,6 +40,7 @@ public:
             add(path, status);
         });
         copy_feature_flags();
+        copy_identity();
         throw_if_in_use(original_);
         result_.left_out = repairs_.run(target_, target_, original_.node);
         return std::move(result_);
@@ -152,6 +153,13 @@ private:
         result_.feature_flags = target_.string() + std::string(feature_flags_suffix);
         if (original_.feature_flags) {
             copy_file(*original_.feature_flags, *result_.feature_flags);
+        }
+    }
+
+    void copy_identity() {
+        const Path file = original_.path.string() + std::string(identity_suffix);
+        if (is_there(file)) {
+            copy_file(file, target_.string() + std::string(identity_suffix));
         }
     }
 

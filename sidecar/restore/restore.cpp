@@ -117,7 +117,8 @@ private:
     }
 
     void write(const FileEntry& entry, const Path& place, ContentWriter& writer) {
-        if (place == staging_.data() / origin_file) {
+        if (place == staging_.data() / origin_file ||
+            place == staging_.data() / restored_identity_file) {
             return;  // of an earlier restore
         }
         if (entry.kind == "directory") {
@@ -158,12 +159,20 @@ private:
     }
 
     void write_origin() const {
-        if (const auto& part = layout_.summary().part) {
-            const Path place = staging_.data() / origin_file;
-            const Descriptor file = open_target(place, O_WRONLY | O_CREAT | O_EXCL);
-            write_at(file, part->cluster_backup, 0, place);
-            ownership_.give(file, place);
+        const Summary& summary = layout_.summary();
+        if (summary.part) {
+            write_marker(origin_file, summary.part->cluster_backup);
         }
+        if (!summary.identity.id.empty()) {
+            write_marker(restored_identity_file, summary.identity.id);
+        }
+    }
+
+    void write_marker(std::string_view name, std::string_view content) const {
+        const Path place = staging_.data() / name;
+        const Descriptor file = open_target(place, O_WRONLY | O_CREAT | O_EXCL);
+        write_at(file, content, 0, place);
+        ownership_.give(file, place);
     }
 
     // When all files are there: none is written through a link.

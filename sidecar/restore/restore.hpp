@@ -24,6 +24,10 @@ namespace hot_backup {
 // it a restore of another part knows the node for one that has not gone on without it.
 // `rabbitmqctl reset` removes it with everything else.
 inline constexpr std::string_view origin_file = "hot_backup_restored";
+// In a restored data directory: the identity of its data. The plugin takes it over when it starts.
+inline constexpr std::string_view restored_identity_file = "hot_backup_identity";
+// Beside a data directory: where the plugin keeps that identity.
+inline constexpr std::string_view identity_suffix = "-backup_identity";
 
 struct Renaming {
     std::string node;                                         // the new name

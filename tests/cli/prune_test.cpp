@@ -105,6 +105,43 @@ TEST_CASE("prune deletes what no rule keeps, and says why the rest stays") {
     CHECK(all_whole(repository));
 }
 
+TEST_CASE("prune spells its period out, and refuses one that may be minutes or months") {
+    const harness::TempDir files;
+    const auto repository = files / "r";
+    make_backup(repository);
+    CHECK_THAT(run_cli({"prune", "--keep-within", "6m", "-r", repository}).output,
+               Contains("the last 6 minutes"));
+    CHECK(prune(repository, {"--keep-within", "6mo"}).line("summary")["keep_within"] ==
+          "6 months (180 days)");
+    const auto refused = prune(repository, {"--keep-within", "6M"});
+    CHECK(refused.exit_code == 2);
+    CHECK_THAT(refused.output, Contains("6min") && Contains("6mo"));
+}
+
+TEST_CASE("prune on a terminal shows what it will delete, and asks") {
+    const harness::TempDir files;
+    const auto repository = files / "r";
+    const auto typed = [&](const std::string& answer, const std::string& options) {
+        return harness::run(
+            "sh", {"-c", "echo " + answer + " | script -qec '" + harness::cli_path().string() +
+                             " prune -r " + repository.string() + options + "' /dev/null"});
+    };
+    const auto oldest = make_backup(repository);
+    make_backup(repository);
+    make_backup(repository);
+
+    const auto declined = typed("n", " --keep-last 2");
+    CHECK(declined.exit_code == 1);
+    CHECK_THAT(declined.output, Contains(oldest + "  would remove") && Contains("Delete 1 backup"));
+    CHECK(open(repository).list().size() == 3);
+
+    CHECK(typed("y", " --keep-last 2").exit_code == 0);
+    CHECK(open(repository).list().size() == 2);
+
+    CHECK_THAT(typed("n", " --keep-last 1 --yes").output, !Contains("[y/N]"));
+    CHECK(open(repository).list().size() == 1);
+}
+
 TEST_CASE("prune keeps what is younger than a time") {
     const harness::TempDir files;
     const auto repository = files / "r";

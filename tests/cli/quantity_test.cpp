@@ -60,6 +60,18 @@ TEST_CASE("times are read as people write them") {
     }
 }
 
+TEST_CASE("long periods have units, and are spelled out") {
+    const auto words = [](const char* text) {
+        return spell_out(parse_duration(text, 0ms).value());
+    };
+    CHECK(words("6m") == "6 minutes");
+    CHECK(words("60min") == "1 hour");
+    CHECK(words("36h") == "36 hours");
+    CHECK(words("2w") == "2 weeks (14 days)");
+    CHECK(words("6mo") == "6 months (180 days)");
+    CHECK(words("1y") == "1 year (365 days)");
+}
+
 TEST_CASE("sizes are read as people write them") {
     CHECK(parse_size("0") == 0);
     CHECK(parse_size("50MB") == 50'000'000);

@@ -21,10 +21,15 @@ void add_file(BackupWriter& writer, std::string_view path, const char* kind,
     file.close();
 }
 
-void add_metadata(BackupWriter& writer) {
-    add_file(writer, snapshot_path, "metadata",
-             snapshot_builder::chunk(
-                 {snapshot_builder::in_table("rabbit_vhost", snapshot_builder::vhost("/"))}));
+void add_metadata(BackupWriter& writer, const std::string& internal_cluster_id = {}) {
+    namespace build = snapshot_builder;
+    std::vector items{build::in_table("rabbit_vhost", build::vhost("/"))};
+    if (!internal_cluster_id.empty()) {
+        items.push_back(build::in_table(
+            "rabbit_runtime_parameters",
+            build::global_parameter("internal_cluster_id", erlang::binary(internal_cluster_id))));
+    }
+    add_file(writer, snapshot_path, "metadata", build::chunk(items));
 }
 
 void add_data(BackupWriter& writer, std::string_view content, Timestamp instant) {
@@ -54,9 +59,12 @@ std::string make_backup(const std::filesystem::path& directory, const Sample& sa
     const Lock lock(posix_file_system(), directory, "create");
     const auto instant = *parse_timestamp(sample.instant);
     BackupWriter writer(repository, lock, instant);
-    add_metadata(writer);
+    add_metadata(writer, sample.internal_cluster_id);
     add_data(writer, sample.content, instant);
-    writer.publish(summary_of(sample.node, instant), instant + std::chrono::milliseconds{1500});
+    auto summary = summary_of(sample.node, instant);
+    summary.identity = sample.identity;
+    summary.counts.queues = sample.queues;
+    writer.publish(summary, instant + std::chrono::milliseconds{1500});
     return writer.id();
 }
 

@@ -12,7 +12,10 @@ namespace cli_test {
 struct Sample {
     std::string instant = "2026-11-22T07:32:41Z";
     std::string node = "rabbit@here";
-    std::string content = "messages";  // of a file of the node's
+    std::string content = "messages";        // of a file of the node's
+    hot_backup::DataIdentity identity = {};  // in the manifest
+    std::string internal_cluster_id = {};    // in the metadata; empty: none
+    std::uint64_t queues = 2;
 };
 
 // Makes a backup in the repository, and that first where need be. Returns its ID.

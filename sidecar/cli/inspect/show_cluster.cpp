@@ -10,6 +10,7 @@
 #include "sidecar/cli/output/cluster_parts_output.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
+#include "sidecar/repository/format/summary_fields.hpp"
 
 #include <algorithm>
 
@@ -91,6 +92,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     const std::vector<Repository> at_hand{repository};
     const auto parts = place_parts(at_hand, cluster_id, manifest);
     print_summary(cluster_id, manifest, output);
+    const auto identity = show_identity(repository, cluster_id, output);
     show_annotations(annotations, output);
     output.line("parts");
     print_parts(parts, output);
@@ -120,6 +122,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     }
     if (output.json()) {
         auto json = to_json(cluster_id, manifest);
+        add_identity(json, {.id = identity});
         add_states(json, parts);
         add_annotations(json, annotations);
         json["absent_files"] = to_json(absent);

@@ -14,6 +14,9 @@ namespace hot_backup {
 void show_cluster(const Repository& repository, const std::string& cluster_id,
                   const Arguments& arguments, Output& output);
 
+// Prints the identity of a backup, recorded or derived, and returns it. Empty: it has none.
+std::string show_identity(const Repository& repository, const std::string& id, Output& output);
+
 // Whether the backup is protected and when it was verified, for people.
 void show_annotations(const Annotations& annotations, Output& output);
 

@@ -7,6 +7,7 @@
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
+#include "sidecar/repository/format/summary_fields.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>
@@ -54,6 +55,14 @@ void show_summary(const std::string& id, const Summary& summary, Output& output)
 }
 
 }  // namespace
+
+std::string show_identity(const Repository& repository, const std::string& id, Output& output) {
+    auto identity = read_origin(repository, id).identity;
+    if (!identity.empty()) {
+        output.line("identity    " + printable(identity));
+    }
+    return identity;
+}
 
 void show_annotations(const Annotations& annotations, Output& output) {
     if (const auto& protection = annotations.protection) {
@@ -170,6 +179,7 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
 
     const auto annotations = read_annotations(repository, id);
     show_summary(id, summary, output);
+    const auto identity = show_identity(repository, id, output);
     show_annotations(annotations, output);
     const auto absent = absent_files(repository, id);
     print_absent_files(absent, output);
@@ -193,6 +203,7 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
     if (output.json()) {
         auto json = to_json(id, summary);
         json.update(details_json(summary));
+        add_identity(json, {.id = identity});
         add_annotations(json, annotations);
         json["absent_files"] = to_json(absent);
         json["vhosts"] = to_json(vhosts, queues);

@@ -1,4 +1,7 @@
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/confirmation.hpp"
+#include "sidecar/cli/quantity.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/open.hpp"
@@ -6,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include <map>
 
 namespace hot_backup {
 namespace {
@@ -48,6 +52,9 @@ void report(const PruneDecision& candidate, bool dry_run, Output& output) {
     OrderedJson json{{"message_type", "decision"}, {"backup", backup.id}};
     if (backup.readable) {
         json["node"] = backup.node;
+        if (!candidate.identity.empty()) {
+            json["identity"] = candidate.identity;
+        }
         json["instant"] = to_text(backup.instant);
         json["pack_bytes"] = candidate.pack_bytes;
     } else {
@@ -61,11 +68,39 @@ void report(const PruneDecision& candidate, bool dry_run, Output& output) {
     output.message(json);
 }
 
-void report_all(const PrunePlan& candidates, const PruneArguments& prune, Output& output) {
-    output.line("days, weeks, months and years begin in " + describe_time_zone(prune.utc));
-    for (const auto& candidate : candidates) {
-        report(candidate, prune.dry_run, output);
+// Each source, where there are several: the rules apply to each separately.
+void report_sources(const PrunePlan& plan, Output& output) {
+    std::map<std::pair<std::string_view, std::string_view>, std::pair<std::uint64_t, std::uint64_t>>
+        sources;
+    for (const auto& decision : plan) {
+        if (decision.backup.readable) {
+            auto& [all, kept] = sources[{decision.backup.node, decision.identity}];
+            ++all;
+            kept += decision.kept() ? 1U : 0U;
+        }
     }
+    if (sources.size() < 2) {
+        return;
+    }
+    for (const auto& [source, counts] : sources) {
+        output.line(printable(source.first) +
+                    (source.second.empty() ? "" : ", identity " + printable(source.second)) + ": " +
+                    std::to_string(counts.second) + " of " + std::to_string(counts.first) +
+                    " kept");
+    }
+}
+
+// `dry_run`: nothing is removed, or not yet.
+void report_all(const PrunePlan& candidates, const PruneArguments& prune, bool dry_run,
+                Output& output) {
+    output.line("days, weeks, months and years begin in " + describe_time_zone(prune.utc));
+    if (prune.rules.within.count() > 0) {
+        output.line("keeping every backup of the last " + spell_out(prune.rules.within));
+    }
+    for (const auto& candidate : candidates) {
+        report(candidate, dry_run, output);
+    }
+    report_sources(candidates, output);
     const auto unreadable =
         std::count_if(candidates.begin(), candidates.end(),
                       [](const PruneDecision& candidate) { return !candidate.backup.readable; });
@@ -76,18 +111,39 @@ void report_all(const PrunePlan& candidates, const PruneArguments& prune, Output
     }
 }
 
-void summarize(const PrunePlan& plan, const PruneResult& result, const PruneArguments& prune,
+void summarize(std::size_t backups, const PruneResult& result, const PruneArguments& prune,
                Output& output) {
-    const auto kept = plan.size() - result.removed.size();
+    const auto kept = backups - result.removed.size();
     output.line(plural(result.removed.size(), "backup", "backups") +
                 (prune.dry_run ? " would be removed, " : " removed, ") + std::to_string(kept) +
                 " kept, " + format_bytes(result.bytes_freed) +
                 (prune.dry_run ? " would be freed" : " freed"));
-    output.summary({{"dry_run", prune.dry_run},
-                    {"time_zone", prune.utc ? "utc" : "local"},
-                    {"kept", kept},
-                    {"removed", result.removed},
-                    {"bytes_freed", result.bytes_freed}});
+    OrderedJson json{{"dry_run", prune.dry_run},
+                     {"time_zone", prune.utc ? "utc" : "local"},
+                     {"kept", kept},
+                     {"removed", result.removed},
+                     {"bytes_freed", result.bytes_freed}};
+    if (prune.rules.within.count() > 0) {
+        json["keep_within"] = spell_out(prune.rules.within);
+    }
+    output.summary(std::move(json));
+}
+
+// Shows the plan and returns the backups whose deletion the operator has confirmed. It holds no
+// lock, so that a question which nobody answers delays no backup.
+std::vector<std::string> ask_about(const Repository& repository, const PruneRequest& request,
+                                   const PruneArguments& wanted, Output& output) {
+    const auto plan = plan_prune(repository, request);
+    report_all(plan, wanted, true, output);
+    auto predicted = predict_prune(repository, plan);
+    if (!predicted.removed.empty() &&
+        !confirm("Delete " + plural(predicted.removed.size(), "backup", "backups") + " (" +
+                     format_bytes(predicted.bytes_freed) + ")?",
+                 throw_if_interrupted)) {
+        throw Error(ErrorCode::failed, "nothing was deleted: it was not confirmed",
+                    "Answer y, or add --yes.");
+    }
+    return std::move(predicted.removed);
 }
 
 }  // namespace
@@ -95,18 +151,32 @@ void summarize(const PrunePlan& plan, const PruneResult& result, const PruneArgu
 ExitCode prune_command(const Arguments& arguments, Output& output) {
     const auto& wanted = arguments.prune;
     const auto repository = open_repository(arguments.repository);
+    const auto request = [&] {
+        return PruneRequest{wanted.rules, wanted.utc, now(), arguments.source, wanted.identity};
+    };
+    std::optional<std::vector<std::string>> confirmed;
+    if (!wanted.dry_run && !wanted.yes && is_interactive(output)) {
+        confirmed = ask_about(repository, request(), wanted, output);
+    }
     const auto lock = wanted.dry_run
                           ? nullptr
                           : lock_for_writing(repository, "prune", arguments.retry_lock, output);
-    const auto plan = plan_prune(repository, {.rules = wanted.rules, .utc = wanted.utc});
-    report_all(plan, wanted, output);
+    auto plan = plan_prune(repository, request());
+    const auto backups = plan.size();
+    if (confirmed) {
+        std::erase_if(plan, [&](const PruneDecision& decision) {
+            return !std::ranges::binary_search(*confirmed, decision.backup.id);
+        });
+    } else {
+        report_all(plan, wanted, wanted.dry_run, output);
+    }
     const auto result = lock ? prune(repository, *lock, plan) : predict_prune(repository, plan);
     for (const auto& decision : plan) {
         if (!decision.kept() && !std::ranges::binary_search(result.removed, decision.backup.id)) {
             output.warning("backup " + decision.backup.id + " stays: it was protected just now");
         }
     }
-    summarize(plan, result, wanted, output);
+    summarize(backups, result, wanted, output);
     return exit_done;
 }
 

@@ -279,6 +279,9 @@ ExitCode verify_command(const Arguments& arguments, Output& output) {
     const auto& repository = repositories.front();
     const auto ids =
         arguments.all ? repository.list() : ids_of(repository, arguments.backups.front());
+    if (!arguments.all && arguments.backups.front() == "latest") {
+        name_source(repository, ids.back(), output);
+    }
     const auto count = ids.size();
     WholeExtents just_read;
     TrustedExtents trusted{.just_read = count > 1 ? &just_read : nullptr};

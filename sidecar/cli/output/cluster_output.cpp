@@ -52,6 +52,7 @@ OrderedJson to_json(const std::string& cluster_id, const ClusterManifest& manife
                      {"new_bytes", summary.new_bytes},
                      {"compression_ratio", compression_ratio(summary.bytes, summary.stored_bytes)},
                      {"counts", hot_backup::to_json(summary.counts)}};
+    add_identity(json, summary.identity);
     if (const auto& messages = summary.messages) {
         json["messages"] = {{"queues", messages->queues},
                             {"ready", messages->ready},

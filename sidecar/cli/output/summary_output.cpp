@@ -2,6 +2,7 @@
 
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/repository/format/summary_fields.hpp"
 
 namespace hot_backup {
 
@@ -45,6 +46,7 @@ OrderedJson to_json(const std::string& backup_id, const Summary& summary) {
           {"exchanges", summary.counts.exchanges},
           {"bindings", summary.counts.bindings},
           {"policies", summary.counts.policies}}}};
+    add_identity(json, summary.identity);
     if (const auto& messages = summary.messages) {
         json["messages"] = {{"queues", messages->queues},
                             {"ready", messages->ready},

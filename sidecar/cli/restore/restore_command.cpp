@@ -3,9 +3,11 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
+#include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/restore/neighbour_output.hpp"
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/cli/restore/restored_node.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "sidecar/restore/start_steps.hpp"
@@ -86,7 +88,8 @@ void add_others(const Repository& repository, const std::string& cluster, const 
 
 // A node's backup, or its part of a cluster's.
 ExitCode restore_one(const Repository& repository, const std::string& id,
-                     const std::string& cluster, const Arguments& arguments, Output& output) {
+                     const BackupOrigin& origin, const Arguments& arguments, Output& output) {
+    const std::string cluster = origin.of_cluster ? origin.id : std::string();
     const auto node = repository.read_manifest(id).summary().node;
     const auto neighbours = checked_neighbours(
         repository, cluster, {{node, id, arguments.target_dir}}, arguments, output);
@@ -96,6 +99,7 @@ ExitCode restore_one(const Repository& repository, const std::string& id,
     const auto restored = restore(repository, id, cluster, arguments.target_dir, arguments, output);
     print(restored, output);
     auto json = to_json(restored);
+    json["source"] = to_json(origin);
     add_others(repository, cluster, restored, neighbours, json, output);
     output.summary(std::move(json));
     throw_if_lost(restored.node.lost.size());
@@ -151,8 +155,9 @@ Path target_of(const Path& base, const std::string& node) {
 }
 
 // Each part becomes TARGET/NODE.
-ExitCode restore_cluster(const Repository& repository, const std::string& cluster,
+ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origin,
                          const Arguments& arguments, Output& output) {
+    const std::string& cluster = origin.id;
     const auto manifest = repository.read_cluster(cluster);
     const auto parts = find_parts(repository, cluster, manifest, output);
     const Path base = arguments.target_dir;
@@ -168,7 +173,7 @@ ExitCode restore_cluster(const Repository& repository, const std::string& cluste
         nodes.push_back({part.node, part.backup, target_of(base, part.node)});
     }
     const auto neighbours = checked_neighbours(repository, cluster, nodes, arguments, output);
-    OrderedJson json{{"backup", cluster}, {"kind", "cluster"}};
+    OrderedJson json{{"backup", cluster}, {"kind", "cluster"}, {"source", to_json(origin)}};
     json["parts"] = OrderedJson::array();
     std::size_t lost = 0;
     std::optional<Restored> first;
@@ -215,12 +220,26 @@ std::string part_of(const Repository& repository, const std::string& cluster,
     return part->backup;
 }
 
+// A data directory is named after its node. A node that gets a new name has no backups of its own.
+RestoreDestination destination_of(const Arguments& arguments) {
+    if (!arguments.cluster.part.empty()) {
+        return {.node = arguments.cluster.part};
+    }
+    if (!arguments.as_node.empty()) {
+        return {};
+    }
+    return {.node = absolute_directory(arguments.target_dir).filename().string()};
+}
+
 }  // namespace
 
 ExitCode restore_command(const Arguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository);
-    const auto id = choose_backup(repository, arguments.backups.front(), output);
-    if (!repository.has_cluster(id)) {
+    const auto origin = choose_backup_to_restore(
+        repository, arguments, [&] { return destination_of(arguments); }, output);
+    const std::string& id = origin.id;
+    output.line(printable(describe_origin(origin)));
+    if (!origin.of_cluster) {
         // One command for the nodes of any cluster, also for one that has a single node.
         const auto& part = arguments.cluster.part;
         if (const auto node = repository.read_manifest(id).summary().node;
@@ -230,16 +249,16 @@ ExitCode restore_command(const Arguments& arguments, Output& output) {
                             " alone, and has no part of " + printable(part),
                         "Leave out --part.");
         }
-        return restore_one(repository, id, {}, arguments, output);
+        return restore_one(repository, id, origin, arguments, output);
     }
     if (!arguments.as_node.empty()) {
         throw no_renaming_in_cluster();
     }
     if (!arguments.cluster.part.empty()) {
-        return restore_one(repository, part_of(repository, id, arguments.cluster.part), id,
+        return restore_one(repository, part_of(repository, id, arguments.cluster.part), origin,
                            arguments, output);
     }
-    return restore_cluster(repository, id, arguments, output);
+    return restore_cluster(repository, origin, arguments, output);
 }
 
 }  // namespace hot_backup

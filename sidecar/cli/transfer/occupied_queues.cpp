@@ -1,19 +1,13 @@
 #include "sidecar/cli/transfer/occupied_queues.hpp"
 
 #include "sidecar/base/error.hpp"
-
-#include <poll.h>
-#include <unistd.h>
+#include "sidecar/cli/confirmation.hpp"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 #include <string>
 
 namespace hot_backup {
 namespace {
-
-constexpr int half_a_second = 500;
 
 std::string contents_of(const PlannedQueue& queue) {
     return printable(describe(queue.move.to)) + " has " +
@@ -22,24 +16,6 @@ std::string contents_of(const PlannedQueue& queue) {
                 ? std::string()
                 : " and " + plural(queue.there->consumers, "consumer", "consumers")) +
            " already";
-}
-
-// What is typed up to the end of the line. Empty at the end of the input.
-std::string read_answer(const std::function<void()>& poll) {
-    std::string answer;
-    while (true) {
-        pollfd input{STDIN_FILENO, POLLIN, 0};
-        const bool ready = ::poll(&input, 1, half_a_second) > 0;
-        poll();
-        if (!ready) {
-            continue;
-        }
-        char character = 0;
-        if (::read(STDIN_FILENO, &character, 1) != 1 || character == '\n') {
-            return answer;
-        }
-        answer += character;
-    }
 }
 
 }  // namespace
@@ -65,14 +41,9 @@ void ask_about_occupied(const std::vector<PlannedQueue>& queues, Output& output,
                         {"messages", queue.there->messages},
                         {"consumers", queue.there->consumers}});
     }
-    if (output.json() || ::isatty(STDIN_FILENO) != 1 || ::isatty(STDERR_FILENO) != 1) {
-        return;
-    }
-    std::fputs("Restore all the same? Messages that are still there will be there twice. [y/N] ",
-               stderr);
-    const auto answer = read_answer(poll);
-    constexpr std::array agreements{"y", "Y", "yes", "Yes", "YES"};
-    if (std::ranges::find(agreements, answer) == agreements.end()) {
+    if (is_interactive(output) &&
+        !confirm("Restore all the same? Messages that are still there will be there twice.",
+                 poll)) {
         throw Error(ErrorCode::failed, "nothing was restored, as you wished",
                     "Under another name (--as) a queue comes back beside the one that is there.");
     }

@@ -2,6 +2,7 @@
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/occupied_queues.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
@@ -24,6 +25,11 @@
 namespace hot_backup {
 namespace {
 
+RestoreDestination running_destination(const Arguments& arguments) {
+    const Broker target = connect_to_target(arguments, arguments.transfer.into);
+    return {target.identity().node, true, target.identity().data};
+}
+
 // One run of the command.
 class RestoreInto {
 public:
@@ -32,11 +38,14 @@ public:
           wanted_(arguments.transfer),
           output_(output),
           repositories_(open_repositories(arguments)),
-          id_(choose_backup(repositories_.front(), arguments.backups.front(), output)),
-          backup_(find_backup_set(repositories_, id_)),
+          origin_(choose_backup_to_restore(
+              repositories_.front(), arguments, [&] { return running_destination(arguments); },
+              output)),
+          backup_(find_backup_set(repositories_, origin_.id)),
           target_(connect_to_target(arguments, arguments.transfer.into)) {}
 
     void run() {
+        output_.line(printable(describe_origin(origin_)));
         plan_ = make_plan();
         check_choice();
         print_plan(plan_, output_);
@@ -48,8 +57,9 @@ public:
         } else {
             restore_messages();
         }
-        output_.summary({{"backup", id_},
+        output_.summary({{"backup", origin_.id},
                          {"node", target_.identity().node},
+                         {"source", to_json(origin_)},
                          {"dry_run", wanted_.dry_run},
                          {"queues", plan_.queues.size()},
                          {"declared", declared_},
@@ -209,7 +219,7 @@ private:
     }
 
     RestoreIdentity restore_identity() const {
-        return {id_, backup_.name, target_.identity().cluster, wanted_.as.value_or(""),
+        return {origin_.id, backup_.name, target_.identity().cluster, wanted_.as.value_or(""),
                 to_text(wanted_.messages)};
     }
 
@@ -239,7 +249,7 @@ private:
             all.push_back("delayed");
         }
         return scratch_parent(arguments_.sandbox) /
-               ("rabbitmq-hot-backup-restore-" + id_ + "-" +
+               ("rabbitmq-hot-backup-restore-" + origin_.id + "-" +
                 checksum(to_line(all)).hex().substr(0, 16) + ".journal");
     }
 
@@ -270,7 +280,7 @@ private:
     const TransferArguments& wanted_;
     Output& output_;
     std::vector<Repository> repositories_;
-    std::string id_;
+    BackupOrigin origin_;
     BackupSet backup_;
     Broker target_;
     TransferPlan plan_;

@@ -35,6 +35,7 @@ OrderedJson to_json(const ClusterSummary& summary) {
                      {"metadata", hot_backup::to_json(summary.metadata)},
                      {"counts", hot_backup::to_json(summary.counts)}};
     json["metadata"]["node"] = summary.metadata_node;
+    add_identity(json, summary.identity);
     if (summary.messages) {
         json["messages"] = hot_backup::to_json(*summary.messages);
     }
@@ -114,6 +115,7 @@ ClusterSummary read_summary(const Fields& fields) {
     summary.finished = fields.time("finished");
     summary.instant = fields.time("instant");
     summary.cluster = fields.text("cluster");
+    summary.identity = read_identity(fields);
     summary.coordinator = fields.text("coordinator");
     summary.rabbitmq_version = fields.text("rabbitmq_version");
     summary.plugin_version = fields.text("plugin_version");

@@ -29,8 +29,9 @@ struct ClusterSummary {
     std::string program;
     Timestamp started;
     Timestamp finished;
-    Timestamp instant;             // a moment at which all nodes stood still
-    std::string cluster;           // its name
+    Timestamp instant;    // a moment at which all nodes stood still
+    std::string cluster;  // its name
+    DataIdentity identity = {};
     std::string coordinator;       // the node that was asked for the backup
     std::string rabbitmq_version;  // the highest, as the next one
     std::string plugin_version;

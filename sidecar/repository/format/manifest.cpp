@@ -48,6 +48,7 @@ OrderedJson to_json(const Summary& summary) {
                      {"plugin_version", summary.plugin_version},
                      {"plugins", plugins},
                      {"data_dir", summary.data_dir}};
+    add_identity(json, summary.identity);
     if (const auto& part = summary.part) {
         json["part"] = {{"cluster_backup", part->cluster_backup},
                         {"node", part->node},
@@ -147,6 +148,7 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
     summary.instant = fields.time("instant");
     summary.node = fields.text("node");
     summary.cluster = fields.text("cluster");
+    summary.identity = read_identity(fields);
     summary.rabbitmq_version = fields.text("rabbitmq_version");
     summary.erlang_version = fields.text("erlang_version");
     summary.plugin_version = fields.text("plugin_version");

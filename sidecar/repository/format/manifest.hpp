@@ -82,6 +82,13 @@ struct PartSummary {
     bool operator==(const PartSummary&) const = default;
 };
 
+// The identity of the data that a backup came from: docs/identity.md.
+struct DataIdentity {
+    std::string id = {};                       // empty in older backups
+    std::vector<std::string> supersedes = {};  // other identities that the operator acknowledged
+    bool operator==(const DataIdentity&) const = default;
+};
+
 inline constexpr std::string_view part_kind = "part";
 
 struct Summary {
@@ -92,6 +99,7 @@ struct Summary {
     Timestamp instant;
     std::string node;
     std::string cluster;
+    DataIdentity identity = {};
     std::string rabbitmq_version;
     std::string erlang_version;
     std::string plugin_version;

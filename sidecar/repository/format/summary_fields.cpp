@@ -37,6 +37,15 @@ OrderedJson to_json(const CutSummary& cut) {
             {"tail_bytes", cut.tail_bytes}};
 }
 
+void add_identity(OrderedJson& summary, const DataIdentity& identity) {
+    if (!identity.id.empty()) {
+        summary["identity"] = identity.id;
+    }
+    if (!identity.supersedes.empty()) {
+        summary["supersedes"] = identity.supersedes;
+    }
+}
+
 MetadataSummary read_metadata(const Fields& fields) {
     MetadataSummary metadata;
     metadata.store = fields.text("store");
@@ -83,6 +92,22 @@ CutSummary read_cut(const Fields& fields) {
     cut.memory_bytes = fields.number("memory_bytes");
     cut.tail_bytes = fields.number("tail_bytes");
     return cut;
+}
+
+DataIdentity read_identity(const Fields& summary) {
+    DataIdentity identity;
+    if (summary.has("identity")) {
+        identity.id = summary.text("identity");
+    }
+    if (summary.has("supersedes")) {
+        for (const JsonValue& other : summary.array("supersedes")) {
+            if (!other.text()) {
+                throw BadField("an identity is not a string");
+            }
+            identity.supersedes.emplace_back(*other.text());
+        }
+    }
+    return identity;
 }
 
 }  // namespace hot_backup

@@ -4,9 +4,12 @@
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
+#include "sidecar/repository/maintenance/lineage.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/object_lock.hpp"
 
+#include <algorithm>
+#include <atomic>
 #include <numeric>
 #include <set>
 
@@ -19,16 +22,17 @@ std::uint64_t total_pack_bytes(const std::vector<PackSize>& packs) {
         [](std::uint64_t sum, const PackSize& pack) { return sum + pack.bytes; });
 }
 
-// Throws the Error that keeps it from being read.
-void read_candidate(const Repository& repository, PruneDecision& candidate) {
+// Throws the Error that keeps its manifest from being read.
+BackupOrigin read_candidate(const Repository& repository, PruneDecision& candidate) {
     auto& backup = candidate.backup;
     if (!repository.has_cluster(backup.id)) {
-        const auto summary = repository.read_manifest(backup.id).summary();
+        const auto manifest = repository.read_manifest(backup.id);
+        const Summary& summary = manifest.summary();
         backup.node = summary.node;
         backup.instant = summary.instant;
         candidate.pack_bytes = total_pack_bytes(summary.packs);
         candidate.manifests = {backup.id};
-        return;
+        return origin_of(backup.id, summary);
     }
     // One backup, whichever nodes it is of: no rule of one node counts it. One that lacks nodes
     // does not take the place of a whole one.
@@ -46,51 +50,156 @@ void read_candidate(const Repository& repository, PruneDecision& candidate) {
                 total_pack_bytes(repository.read_manifest(part.backup).summary().packs);
         }
     }
+    return origin_of(backup.id, manifest);
 }
 
-PrunePlan read_candidates(const Repository& repository) {
-    const auto ids = repository.list();
-    PrunePlan candidates(ids.size());
-    for_each_index(ids.size(), repository.file_system().reads_at_once(), [&](std::size_t index) {
-        throw_if_interrupted();
-        PruneDecision& candidate = candidates[index];
-        candidate.backup.id = ids[index];
-        try {
-            read_candidate(repository, candidate);
-        } catch (const Error& error) {
-            candidate.backup.readable = false;
-            candidate.problem = error.what();
-            if (error.code() == ErrorCode::not_found) {  // deleted since it was listed
-                candidate.backup.id.clear();
+// Why the request does not concern a backup; nothing when it does.
+std::optional<RetentionReason> out_of_scope(const BackupOrigin& origin, const Lineage& lineage,
+                                            const PruneRequest& request) {
+    // The members of a cluster change, so any backup of its lineage may name the node.
+    if (!request.source.empty() && !(origin.of_cluster ? lineage.names.contains(request.source)
+                                                       : origin.name == request.source)) {
+        return RetentionReason::other_node;
+    }
+    if (!request.identity.empty() && origin.identity != request.identity &&
+        !(origin.lacks_identity() && !request.source.empty())) {
+        return RetentionReason::other_identity;
+    }
+    return std::nullopt;
+}
+
+// For each lineage, whether other data was backed up later under one of its names.
+std::vector<bool> find_superseded(const std::vector<Lineage>& lineages) {
+    std::vector<bool> superseded;
+    for (const Lineage& lineage : lineages) {
+        superseded.push_back(std::ranges::any_of(lineages, [&](const Lineage& other) {
+            return other.newest().id > lineage.newest().id && other.shares_name_with(lineage);
+        }));
+    }
+    return superseded;
+}
+
+class PrunePlanner {
+public:
+    PrunePlanner(const Repository& repository, const PruneRequest& request)
+        : repository_(repository), request_(request) {}
+
+    PrunePlan plan() && {
+        read_backups();
+        auto origins = origins_;
+        assign_lineages(repository_, origins);
+        decide(origins);
+        if (!samples_hold(origins)) {
+            assign_lineages(repository_, origins_, origins_.size());
+            decide(origins_);
+        }
+        keep_locked();
+        return std::move(plan_);
+    }
+
+private:
+    void in_parallel(std::size_t count, const auto& work) const {
+        for_each_index(count, repository_.file_system().reads_at_once(), work);
+    }
+
+    void read_backups() {
+        const auto ids = repository_.list();
+        PrunePlan candidates(ids.size());
+        std::vector<BackupOrigin> origins(ids.size());
+        in_parallel(ids.size(), [&](std::size_t index) {
+            throw_if_interrupted();
+            PruneDecision& candidate = candidates[index];
+            candidate.backup.id = ids[index];
+            try {
+                origins[index] = read_candidate(repository_, candidate);
+            } catch (const Error& error) {
+                candidate.backup.readable = false;
+                candidate.problem = error.what();
+                candidate.reasons = {RetentionReason::unreadable};
+                if (error.code() == ErrorCode::not_found) {  // deleted since it was listed
+                    candidate.backup.id.clear();
+                }
+            }
+            const auto annotations = read_annotations(repository_, ids[index]);
+            candidate.backup.is_protected = annotations.protection.has_value();
+            if (annotations.verified) {
+                candidate.backup.intact = annotations.verified->findings == 0;
+            }
+        });
+        for (std::size_t index = 0; index < ids.size(); ++index) {
+            if (candidates[index].backup.readable) {
+                origins_.push_back(std::move(origins[index]));
+                positions_.push_back(plan_.size());
+            }
+            if (!candidates[index].backup.id.empty()) {
+                plan_.push_back(std::move(candidates[index]));
             }
         }
-        const auto annotations = read_annotations(repository, ids[index]);
-        candidate.backup.is_protected = annotations.protection.has_value();
-        if (annotations.verified) {
-            candidate.backup.intact = annotations.verified->findings == 0;
-        }
-    });
-    std::erase_if(candidates,
-                  [](const PruneDecision& candidate) { return candidate.backup.id.empty(); });
-    return candidates;
-}
-
-void decide(const Repository& repository, PrunePlan& candidates, const PruneRequest& request) {
-    std::vector<RetentionBackup> backups;
-    for (const auto& candidate : candidates) {
-        backups.push_back(candidate.backup);
     }
-    auto reasons = apply_retention(
-        backups, request.rules,
-        [&](Timestamp time) { return request.utc ? std::chrono::seconds{0} : local_offset(time); },
-        request.time);
-    for_each_index(candidates.size(), repository.file_system().reads_at_once(), [&](std::size_t i) {
-        candidates[i].reasons = std::move(reasons[i]);
-        if (!candidates[i].kept() && locked_until(repository, candidates[i].backup.id)) {
-            candidates[i].reasons.push_back(RetentionReason::locked);
+
+    void decide(const std::vector<BackupOrigin>& origins) {
+        const auto lineages = lineages_of(origins);
+        const auto superseded = find_superseded(lineages);
+        std::vector<RetentionBackup> backups;
+        std::vector<PruneDecision*> decisions;
+        for (std::size_t index = 0; index < origins.size(); ++index) {
+            const BackupOrigin& origin = origins[index];
+            PruneDecision& decision = plan_[positions_[index]];
+            decision.identity = origin.identity;
+            if (const auto reason = out_of_scope(origin, lineages[origin.lineage], request_)) {
+                decision.reasons = {*reason};
+                continue;
+            }
+            RetentionBackup& backup = backups.emplace_back(decision.backup);
+            // A cluster without a configured name is named after a member, which may change.
+            if (origin.of_cluster && !origin.identity.empty()) {
+                backup.node.erase(std::string_view("cluster/").size(), origin.name.size());
+            }
+            backup.node += '/' + std::to_string(origin.lineage);
+            backup.superseded = request_.identity.empty() && superseded[origin.lineage];
+            decisions.push_back(&decision);
         }
-    });
-}
+        const auto offset = [this](Timestamp time) {
+            return request_.utc ? std::chrono::seconds{0} : local_offset(time);
+        };
+        auto reasons = apply_retention(backups, request_.rules, offset, request_.time);
+        for (std::size_t index = 0; index < decisions.size(); ++index) {
+            decisions[index]->reasons = std::move(reasons[index]);
+        }
+    }
+
+    // No backup is deleted on the evidence of samples: its own metadata has to confirm them.
+    bool samples_hold(const std::vector<BackupOrigin>& origins) {
+        std::atomic<bool> hold = true;
+        in_parallel(origins.size(), [&](std::size_t index) {
+            if (origins[index].basis == IdentityBasis::sampled &&
+                !plan_[positions_[index]].kept()) {
+                BackupOrigin& read = origins_[index];
+                derive_identity(repository_, read);
+                if (read.basis != IdentityBasis::absent &&
+                    (read.basis != IdentityBasis::certain ||
+                     read.identity != origins[index].identity)) {
+                    hold = false;
+                }
+            }
+        });
+        return hold;
+    }
+
+    void keep_locked() {
+        in_parallel(plan_.size(), [&](std::size_t index) {
+            if (!plan_[index].kept() && locked_until(repository_, plan_[index].backup.id)) {
+                plan_[index].reasons.push_back(RetentionReason::locked);
+            }
+        });
+    }
+
+    const Repository& repository_;
+    const PruneRequest& request_;
+    PrunePlan plan_;
+    std::vector<BackupOrigin> origins_;   // of the readable backups, without sampled identities
+    std::vector<std::size_t> positions_;  // of each of those in the plan
+};
 
 std::vector<std::string> ids_to_remove(const PrunePlan& plan) {
     std::vector<std::string> ids;
@@ -105,9 +214,7 @@ std::vector<std::string> ids_to_remove(const PrunePlan& plan) {
 }  // namespace
 
 PrunePlan plan_prune(const Repository& repository, const PruneRequest& request) {
-    auto plan = read_candidates(repository);
-    decide(repository, plan, request);
-    return plan;
+    return PrunePlanner(repository, request).plan();
 }
 
 PruneResult predict_prune(const Repository& repository, const PrunePlan& plan) {

@@ -3,6 +3,9 @@
 //     const auto plan = plan_prune(repository, {.rules = rules});
 //     const auto result = prune(repository, lock, plan);
 //
+// The rules apply to each lineage separately (lineage.hpp), and within it to each node's own
+// backups and to those of the cluster.
+//
 // A plan that is carried out must have been made under the same lock.
 #pragma once
 
@@ -19,11 +22,16 @@ struct PruneRequest {
     RetentionRules rules = {};
     bool utc = false;        // days begin in UTC; otherwise in local time
     Timestamp time = now();  // what `rules.within` counts back from
+    // Only backups of this node, or of the cluster that it is a member of. Empty: of all.
+    std::string source = {};
+    // Only backups of this identity. Empty: of each, separately.
+    std::string identity = {};
 };
 
 // One backup and the decision about it.
 struct PruneDecision {
     RetentionBackup backup;
+    std::string identity;                // empty: not known
     std::uint64_t pack_bytes = 0;        // what it added to the repository
     std::vector<std::string> manifests;  // its own, or those of its parts in this repository
     std::string problem;                 // why its manifest cannot be read

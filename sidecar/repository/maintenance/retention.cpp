@@ -53,7 +53,8 @@ public:
     void decide(const RetentionRules& rules, const UtcOffset& offset, Timestamp now) {
         std::sort(members_.begin(), members_.end(),
                   [](const Member& a, const Member& b) { return a.backup->id > b.backup->id; });
-        keep_within(rules.within, now);
+        const RetentionBackup& newest = *members_.front().backup;
+        keep_within(rules.within, newest.superseded ? std::min(now, newest.instant) : now);
         keep_last(rules.last);
         const std::array<std::pair<RetentionReason, unsigned>, 5> periodic{
             {{RetentionReason::hourly, rules.hourly},
@@ -183,6 +184,10 @@ std::string_view name_of(RetentionReason reason) {
             return "no_intact_is_kept";
         case RetentionReason::locked:
             return "locked";
+        case RetentionReason::other_node:
+            return "other_node";
+        case RetentionReason::other_identity:
+            return "other_identity";
     }
     return "";
 }

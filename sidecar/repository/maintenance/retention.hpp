@@ -37,6 +37,8 @@ struct RetentionBackup {
     bool readable = true;             // its manifest
     bool is_protected = false;        // by its mark
     std::optional<bool> intact = {};  // what the last verification found; none: there was none
+    // Its node has other data by now. "within" then counts back from the last such backup.
+    bool superseded = false;
 };
 
 enum class RetentionReason {
@@ -53,6 +55,8 @@ enum class RetentionReason {
     unreadable,         // nobody knows what it is
     no_intact_is_kept,  // damaged, but nothing newer is kept that is known to be intact
     locked,             // no rule keeps it, but the store does: never of apply_retention()
+    other_node,         // the same: prune was restricted to another node
+    other_identity,     // the same: to another identity
 };
 
 // As it is written in JSON: "last", "protected", "newest_intact".

@@ -1,0 +1,46 @@
+#include "sidecar/cli/confirmation.hpp"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <iostream>
+
+namespace hot_backup {
+namespace {
+
+constexpr int half_a_second = 500;
+
+// What is typed up to the end of the line. Empty at the end of the input.
+std::string read_answer(const std::function<void()>& poll) {
+    std::string answer;
+    while (true) {
+        pollfd input{STDIN_FILENO, POLLIN, 0};
+        const bool ready = ::poll(&input, 1, half_a_second) > 0;
+        poll();
+        if (!ready) {
+            continue;
+        }
+        char character = 0;
+        if (::read(STDIN_FILENO, &character, 1) != 1 || character == '\n') {
+            return answer;
+        }
+        answer += character;
+    }
+}
+
+}  // namespace
+
+bool is_interactive(const Output& output) {
+    return !output.json() && ::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1;
+}
+
+bool confirm(const std::string& question, const std::function<void()>& poll) {
+    std::cout << std::flush;
+    std::cerr << question << " [y/N] " << std::flush;
+    constexpr std::array agreements{"y", "Y", "yes", "Yes", "YES"};
+    return std::ranges::find(agreements, read_answer(poll)) != agreements.end();
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,17 @@
+// Confirmation: asks the person at the terminal before a command does what cannot be undone.
+#pragma once
+
+#include "sidecar/cli/output/output.hpp"
+
+#include <functional>
+#include <string>
+
+namespace hot_backup {
+
+// False in scripts and with --json.
+bool is_interactive(const Output& output);
+
+// Whether the answer is yes. `poll` is called while it waits, and may throw to end that.
+bool confirm(const std::string& question, const std::function<void()>& poll);
+
+}  // namespace hot_backup

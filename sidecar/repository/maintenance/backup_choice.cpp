@@ -1,0 +1,183 @@
+#include "sidecar/repository/maintenance/backup_choice.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace hot_backup {
+namespace {
+
+// A lineage that may be meant, and the backup that would be taken from it.
+struct Contender {
+    Lineage lineage;
+    const BackupOrigin* backup = nullptr;  // null: all are later than the moment
+
+    bool has_queues() const { return backup != nullptr && backup->queues > 0; }
+    bool began_before(const Contender& other) const {
+        return lineage.oldest().id < other.lineage.oldest().id;
+    }
+};
+using Contenders = std::vector<Contender>;
+
+Contenders contenders_among(const std::vector<BackupOrigin>& origins, const ChoiceRequest& request,
+                            const auto& is_wanted) {
+    std::map<std::size_t, Lineage> lineages;
+    for (const BackupOrigin& origin : origins) {
+        if (is_wanted(origin)) {
+            lineages[origin.lineage].add(origin);
+        }
+    }
+    Contenders contenders;
+    for (auto& [number, lineage] : lineages) {
+        const BackupOrigin* backup =
+            request.moment ? last_before(lineage.backups, *request.moment) : &lineage.newest();
+        contenders.push_back({std::move(lineage), backup});
+    }
+    return contenders;
+}
+
+// The backups under the destination's name. Where none of them has its identity, as after a
+// renaming or on a new member, also those that do.
+Contenders own_contenders(const std::vector<BackupOrigin>& origins, const ChoiceRequest& request) {
+    const RestoreDestination& own = request.destination;
+    const auto has_identity = [&](const BackupOrigin& origin) {
+        return !own.identity.id.empty() && origin.identity == own.identity.id;
+    };
+    const bool has_both = std::ranges::any_of(origins, [&](const BackupOrigin& origin) {
+        return origin.is_of(own.node) && has_identity(origin);
+    });
+    return contenders_among(origins, request, [&](const BackupOrigin& origin) {
+        return origin.is_of(own.node) || (!has_both && has_identity(origin));
+    });
+}
+
+bool is_listed(const std::vector<std::string>& identities, const Contender& contender) {
+    return std::ranges::find(identities, contender.lineage.identity()) != identities.end();
+}
+
+bool has_same_identity(const Contender& one, const Contender& other) {
+    return !one.lineage.identity().empty() && one.lineage.identity() == other.lineage.identity();
+}
+
+// Removes each contender for which `gives_way(it, other)` holds with some other one.
+void eliminate(Contenders& contenders, const auto& gives_way) {
+    Contenders left;
+    for (const Contender& one : contenders) {
+        if (std::ranges::none_of(contenders, [&](const Contender& other) {
+                return &one != &other && gives_way(one, other);
+            })) {
+            left.push_back(one);
+        }
+    }
+    contenders = std::move(left);
+}
+
+// Leaves one contender, unless the backups do not say which one is meant.
+void narrow_down(Contenders& contenders, const DataIdentity& own) {
+    // The same broker had other data, or another name, at that moment.
+    eliminate(contenders, [](const Contender& one, const Contender& other) {
+        return one.backup == nullptr && other.backup != nullptr &&
+               (one.lineage.shares_name_with(other.lineage) || has_same_identity(one, other));
+    });
+    // The destination's present data, unless it has silently replaced the other.
+    eliminate(contenders, [&](const Contender& one, const Contender& other) {
+        return !own.id.empty() && other.lineage.identity() == own.id &&
+               one.lineage.identity() != own.id &&
+               (other.began_before(one) || is_listed(own.supersedes, one));
+    });
+    // The operator has acknowledged the change.
+    eliminate(contenders, [](const Contender& one, const Contender& other) {
+        return one.lineage.newest().id < other.lineage.newest().id &&
+               is_listed(other.lineage.newest().supersedes, one);
+    });
+    // An empty successor.
+    eliminate(contenders, [](const Contender& one, const Contender& other) {
+        return !one.has_queues() && other.has_queues() && other.began_before(one) &&
+               one.lineage.shares_name_with(other.lineage);
+    });
+    // A former name.
+    eliminate(contenders, [](const Contender& one, const Contender& other) {
+        return has_same_identity(one, other) && one.lineage.newest().id < other.lineage.oldest().id;
+    });
+}
+
+BackupChoice choice_among(const Contenders& contenders) {
+    if (std::ranges::none_of(contenders, [](const Contender& one) { return one.backup; })) {
+        return {};
+    }
+    if (contenders.size() == 1) {
+        return {.chosen = contenders.front().backup};
+    }
+    BackupChoice choice;
+    for (const Contender& one : contenders) {
+        choice.candidates.push_back(one.backup != nullptr ? one.backup : &one.lineage.oldest());
+    }
+    return choice;
+}
+
+// A new broker that shares the repository has backed itself up while it waits for the queues of the
+// old one. Its empty backup stays a candidate unless a newer one has queues.
+void add_brokers_with_queues(Contenders& own, const Contenders& all) {
+    const BackupOrigin& empty = *own.front().backup;
+    bool newer = false;
+    for (const Contender& other : all) {
+        if (other.has_queues() && !other.lineage.shares_name_with(own.front().lineage)) {
+            newer = newer || other.backup->id > empty.id;
+            own.push_back(other);
+        }
+    }
+    if (newer) {
+        own.erase(own.begin());
+    }
+}
+
+}  // namespace
+
+BackupChoice choose_for_restore(const std::vector<BackupOrigin>& origins,
+                                const ChoiceRequest& request) {
+    const auto& destination = request.destination;
+    auto wanted = contenders_among(origins, request, [&](const BackupOrigin& origin) {
+        return origin.matches(request.source);
+    });
+    narrow_down(wanted, request.source.empty() ? DataIdentity() : destination.identity);
+    auto own = request.source.empty() ? own_contenders(origins, request) : Contenders();
+    if (own.empty()) {
+        return choice_among(wanted);
+    }
+    narrow_down(own, destination.identity);
+    if (destination.running && own.size() == 1 && own.front().backup != nullptr &&
+        !own.front().has_queues()) {
+        add_brokers_with_queues(own, wanted);
+    }
+    return choice_among(own);
+}
+
+bool has_several_sources(const std::vector<BackupOrigin>& origins) {
+    return std::ranges::any_of(origins, [&](const BackupOrigin& origin) {
+        return origin.lineage != origins.front().lineage || origin.name != origins.front().name;
+    });
+}
+
+const BackupOrigin* last_before(const std::vector<const BackupOrigin*>& backups, Timestamp moment) {
+    const BackupOrigin* found = nullptr;
+    for (const BackupOrigin* backup : backups) {
+        if (backup->instant <= moment && (found == nullptr || backup->instant >= found->instant)) {
+            found = backup;
+        }
+    }
+    return found;
+}
+
+std::vector<const BackupOrigin*> other_identities(const std::vector<BackupOrigin>& origins,
+                                                  const BackupOrigin& origin) {
+    const auto lineages = lineages_of(origins);
+    std::vector<const BackupOrigin*> others;
+    for (const Lineage& lineage : lineages) {
+        if (!lineage.identity().empty() && lineage.identity() != origin.identity &&
+            lineage.shares_name_with(lineages[origin.lineage])) {
+            others.push_back(&lineage.newest());
+        }
+    }
+    return others;
+}
+
+}  // namespace hot_backup

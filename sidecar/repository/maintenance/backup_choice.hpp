@@ -1,0 +1,49 @@
+// Backup choice: which backup `latest` and a moment stand for in a restore. A pure function of the
+// backups' origins. docs/identity.md, "Which backup a restore takes".
+#pragma once
+
+#include "sidecar/repository/maintenance/lineage.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// The node that a restore is for.
+struct RestoreDestination {
+    std::string node = {};       // empty: not known
+    bool running = false;        // it gets queues; otherwise its data directory is rebuilt
+    DataIdentity identity = {};  // of a running node
+};
+
+struct ChoiceRequest {
+    std::optional<Timestamp> moment = {};  // none: the latest
+    std::string source = {};               // a node, a cluster or an identity; empty: any
+    RestoreDestination destination = {};
+};
+
+// It points into the origins that it was made from.
+struct BackupChoice {
+    // Null: it is ambiguous, or there is no such backup.
+    const BackupOrigin* chosen = nullptr;
+    // Where it is ambiguous: one backup of each lineage that may be meant.
+    std::vector<const BackupOrigin*> candidates = {};
+};
+
+// `origins` are in order of ID and have their lineages.
+BackupChoice choose_for_restore(const std::vector<BackupOrigin>& origins,
+                                const ChoiceRequest& request);
+
+// Whether the destination can make a difference to the choice among these backups.
+bool has_several_sources(const std::vector<BackupOrigin>& origins);
+
+// The last backup whose instant is not after the moment; null when there is none. Instants decide,
+// not IDs, which are ahead of a clock that was set back.
+const BackupOrigin* last_before(const std::vector<const BackupOrigin*>& backups, Timestamp moment);
+
+// The newest backup of each other identity that the node or cluster of `origin` was backed up with.
+std::vector<const BackupOrigin*> other_identities(const std::vector<BackupOrigin>& origins,
+                                                  const BackupOrigin& origin);
+
+}  // namespace hot_backup
