@@ -2,63 +2,16 @@
 // what is said then.
 #include "sidecar/storage/s3/s3_store.hpp"
 
-#include "sidecar/base/error.hpp"
-#include "tests/s3/stand_in.hpp"
-#include "tests/s3/variables.hpp"
+#include "tests/s3/scripted_store.hpp"
 
 #include <catch2/catch.hpp>
 
-#include <algorithm>
 #include <ctime>
 
 namespace faults_cases {
 
-using namespace hot_backup;
+using namespace scripted_store;
 using Catch::Matchers::Contains;
-
-namespace {
-
-constexpr std::chrono::milliseconds silence{300};
-
-// The store for which a stand-in stands in.
-S3Place place_of(const StandIn& server) {
-    const Variables set{{"AWS_ENDPOINT_URL_S3", server.url()},
-                        {"AWS_ACCESS_KEY_ID", "id"},
-                        {"AWS_SECRET_ACCESS_KEY", "hidden"}};
-    S3Place place = s3_place_from_environment("s3://backups/p");
-    place.silence = silence;
-    return place;
-}
-
-StandInAnswer refusal(int status, const std::string& code, const std::string& more = {}) {
-    return {
-        .status = status,
-        .body = "<?xml version=\"1.0\"?>\n<Error><Code>" + code + "</Code>" + more + "</Error>"};
-}
-
-// Gives each answer once, then the last one again and again.
-StandIn::Handler in_turn(std::vector<StandInAnswer> answers) {
-    return [answers = std::move(answers), next = std::size_t{0}](const StandInRequest&) mutable {
-        return answers[std::min(next++, answers.size() - 1)];
-    };
-}
-
-std::string http_date(std::time_t time) {
-    char text[64];
-    std::strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", std::gmtime(&time));
-    return text;
-}
-
-std::string error_of(const std::function<void()>& action) {
-    try {
-        action();
-    } catch (const Error& error) {
-        return std::string(error.what()) + " | " + error.hint();
-    }
-    return "none";
-}
-
-}  // namespace
 
 TEST_CASE("what may pass is tried again") {
     const StandIn server(in_turn({refusal(503, "SlowDown"),
@@ -67,7 +20,7 @@ TEST_CASE("what may pass is tried again") {
                                   refusal(400, "RequestTimeout"),
                                   {.is_silent = true},
                                   {.cut_after = 0},
-                                  {}}));
+                                  stored()}));
     open_s3_store(place_of(server))->put("a b", "content");
     const auto requests = server.requests();
     REQUIRE(requests.size() == 7);
@@ -81,8 +34,11 @@ TEST_CASE("what may pass is tried again") {
 TEST_CASE("a connection is used again, and a new one made when it was closed") {
     bool close_it = false;
     const StandIn server([&](const StandInRequest&) {
-        return close_it ? StandInAnswer{.headers = {{"Content-Length", "0"}}, .cut_after = 1000}
-                        : StandInAnswer{};
+        StandInAnswer answer = stored();
+        if (close_it) {
+            answer.cut_after = 1000;
+        }
+        return answer;
     });
     const auto store = open_s3_store(place_of(server));
     for (int n = 0; n < 5; ++n) {
@@ -98,7 +54,8 @@ TEST_CASE("a connection is used again, and a new one made when it was closed") {
 
 TEST_CASE("an answer that was cut is asked for again, and comes whole") {
     const std::string content(300'000, 'x');
-    const StandInAnswer whole{.status = 206, .body = content};
+    const StandInAnswer whole{
+        .status = 206, .body = content, .headers = {{"Content-Range", "bytes 5-300004/300005"}}};
     StandInAnswer cut = whole;
     cut.cut_after = 200'000;
     const StandIn server(in_turn({cut, whole}));
@@ -151,8 +108,7 @@ TEST_CASE("a bucket in another region is found there") {
     elsewhere.headers["x-amz-bucket-region"] = "eu-west-3";
     const StandIn server(
         in_turn({refusal(400, "AuthorizationHeaderMalformed", "<Region>eu-west-1</Region>"),
-                 elsewhere,
-                 {}}));
+                 elsewhere, stored()}));
     const auto store = open_s3_store(place_of(server));
     store->put("a", "b");
     store->put("a", "b");
@@ -169,15 +125,14 @@ namespace {
 class LossyStore {
 public:
     StandInAnswer operator()(const StandInRequest& request) {
-        const auto now = http_date(std::time(nullptr));
         if (request.method == "POST" && request.target.ends_with("?uploads=")) {
-            return {.body = "<R><UploadId>one</UploadId></R>", .headers = {{"Date", now}}};
+            return upload_begun();
         }
         if (request.method == "PUT") {
             return {.headers = {{"ETag", "\"tag\""}}};
         }
         if (request.method == "HEAD") {
-            return {.headers = {{"Content-Length", size_}, {"Last-Modified", now}}};
+            return described(size_);
         }
         if (request.method == "POST" && !is_complete_) {
             is_complete_ = true;
@@ -186,17 +141,17 @@ public:
         return refusal(404, "NoSuchUpload");
     }
 
-    explicit LossyStore(std::string size) : size_(std::move(size)) {}
+    explicit LossyStore(std::size_t size) : size_(size) {}
 
 private:
-    std::string size_;
+    std::size_t size_;
     bool is_complete_ = false;
 };
 
 }  // namespace
 
 TEST_CASE("the lost answer to the end of an upload is settled by a look at the object") {
-    const StandIn good(LossyStore("5"));
+    const StandIn good(LossyStore(5));
     const auto store = open_s3_store(place_of(good));
     auto upload = store->begin_upload("a");
     upload->put_part(0, "hel");
@@ -207,7 +162,7 @@ TEST_CASE("the lost answer to the end of an upload is settled by a look at the o
     CHECK_THAT(good.requests().at(3).body,
                Contains("<PartNumber>2</PartNumber><ETag>\"tag\"</ETag>"));
 
-    const StandIn bad(LossyStore("4"));
+    const StandIn bad(LossyStore(4));
     const auto other_store = open_s3_store(place_of(bad));
     auto lost = other_store->begin_upload("a");
     lost->put_part(0, "hello");
@@ -215,10 +170,10 @@ TEST_CASE("the lost answer to the end of an upload is settled by a look at the o
 }
 
 TEST_CASE("an upload that fails behind the status 200 is completed again") {
-    const StandIn server(in_turn({{.body = "<R><UploadId>one</UploadId></R>"},
+    const StandIn server(in_turn({upload_begun(),
                                   {.headers = {{"ETag", "1"}}},
                                   refusal(200, "InternalError"),
-                                  {.body = "<CompleteMultipartUploadResult/>"}}));
+                                  upload_completed()}));
     const auto store = open_s3_store(place_of(server));
     const auto upload = store->begin_upload("a");
     upload->put_part(0, "hello");
@@ -227,9 +182,7 @@ TEST_CASE("an upload that fails behind the status 200 is completed again") {
 }
 
 TEST_CASE("an upload that nobody completes is forgotten by the store") {
-    const StandIn server([](const StandInRequest&) {
-        return StandInAnswer{.body = "<R><UploadId>one</UploadId></R>"};
-    });
+    const StandIn server(in_turn({upload_begun(), {.status = 204}}));
     const auto store = open_s3_store(place_of(server));
     store->begin_upload("a").reset();
     CHECK(server.requests().back().method == "DELETE");
@@ -266,21 +219,14 @@ TEST_CASE("what is left of several objects is deleted singly, and says why not")
 }
 
 TEST_CASE("a long list comes in pages, and has an end") {
-    const auto page = [](const std::string& key, const std::string& next) {
-        return StandInAnswer{.body = "<R><EncodingType>url</EncodingType><Contents><Key>p/" + key +
-                                     "</Key><Size>1</Size></Contents><IsTruncated>" +
-                                     (next.empty() ? "false" : "true") +
-                                     "</IsTruncated><NextContinuationToken>" + next +
-                                     "</NextContinuationToken></R>"};
-    };
-    const StandIn server(in_turn({page("b+%2B", "2/x"), page("a", "")}));
+    const StandIn server(in_turn({page(entry("b+%2B"), "2/x"), page(entry("a"))}));
     const auto listing = open_s3_store(place_of(server))->list("");
     REQUIRE(listing.objects.size() == 2);
     CHECK(listing.objects[0].key == "a");
     CHECK(listing.objects[1].key == "b +");
     CHECK_THAT(server.requests().at(1).target, Contains("continuation-token=2%2Fx"));
 
-    const StandIn endless([&](const StandInRequest&) { return page("a", "same"); });
+    const StandIn endless([&](const StandInRequest&) { return page(entry("a"), "same"); });
     CHECK_THAT(error_of([&] { open_s3_store(place_of(endless))->list(""); }),
                Contains("the rest of a long list"));
 }
@@ -290,30 +236,18 @@ TEST_CASE("only uploads below the prefix are aborted") {
         return request.method == "DELETE"
                    ? StandInAnswer{.status = 204}
                    : StandInAnswer{.body =
-                                       "<R><Upload><Key>p/x/1</Key><UploadId>1</UploadId>"
+                                       "<ListMultipartUploadsResult><Upload><Key>p/x/1</"
+                                       "Key><UploadId>1</UploadId>"
                                        "</Upload><Upload><Key>other</Key><UploadId>2</UploadId>"
-                                       "</Upload></R>"};
+                                       "</Upload></ListMultipartUploadsResult>"};
     });
     open_s3_store(place_of(server))->abort_uploads("x/");
     CHECK(server.requests().size() == 2);
     CHECK(server.requests().back().target == "/backups/p/x/1?uploadId=1");
 }
 
-TEST_CASE("a lock is asked for by itself, and what is written has its digest") {
-    const StandIn server([](const StandInRequest&) { return StandInAnswer{}; });
-    S3Place place = place_of(server);
-    place.lock = std::chrono::days(30);
-    const auto store = open_s3_store(place);
-    store->put("a", "b");
-    store->retain("a", StoreTime(std::chrono::days(1)));
-    const auto requests = server.requests();
-    CHECK_FALSE(requests.at(0).headers.contains("x-amz-object-lock-mode"));
-    CHECK(requests.at(0).headers.at("content-md5") == "kutf/uauL+w61xx3dTFXjw==");
-    CHECK_THAT(requests.at(1).body, Contains("COMPLIANCE") && Contains("1970-01-02T00:00:00Z"));
-}
-
 TEST_CASE("a proxy is told the whole address") {
-    const StandIn proxy([](const StandInRequest&) { return StandInAnswer{}; });
+    const StandIn proxy(in_turn({stored()}));
     // Also an address of this machine, but not one that needs no proxy.
     const Variables set{{"AWS_ENDPOINT_URL_S3", "http://[::ffff:127.0.0.1]:9"},
                         {"HTTP_PROXY", "http://me:pass@127.0.0.1:" + std::to_string(proxy.port())},

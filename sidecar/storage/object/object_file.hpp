@@ -27,7 +27,9 @@ auto ask_store(const Path& path, std::string_view action, const Call& call) {
             throw;
         }
         if (error.code() == ErrorCode::not_found) {
-            throw SystemError(ENOENT, action, path);
+            // A store has a hint when more than this object is missing, such as the bucket.
+            throw error.hint().empty() ? SystemError(ENOENT, action, path)
+                                       : SystemError(ENOENT, error);
         }
         throw SystemError(EREMOTEIO, error);
     }

@@ -177,7 +177,7 @@ std::vector<std::string> ObjectFileSystem::list(const Path& directory) {
         names.push_back(name);
     }
     for (const auto& name : found.directories) {
-        if (!name.ends_with(claims_suffix)) {
+        if (!name.ends_with(claims_suffix) && name != probe_directory) {
             names.push_back(name);
         }
     }

@@ -24,13 +24,16 @@ namespace hot_backup {
 // By the clock of the store.
 using StoreTime = Timestamp;
 
+// Holds the short-lived objects on which a store tries its object lock.
+inline constexpr std::string_view probe_directory = "probes";
+
 struct StoredObject {
     std::string key;
     std::uint64_t size = 0;
     std::string tag;  // another one when the content is another one
     StoreTime written{};
     StoreTime retained_until{};  // by object lock; only find() knows
-    bool archived = false;       // in cold storage: it cannot be read until it is restored
+    bool archived = false;       // in cold storage: readable only while a restored copy exists
 };
 
 // An object that is written in parts. Without complete() there is none; its destructor lets the

@@ -3,7 +3,6 @@
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/storage/s3/xml.hpp"
 
 #include <algorithm>
 #include <array>
@@ -19,6 +18,8 @@ using Clock = std::chrono::steady_clock;
 constexpr std::chrono::seconds first_patience{30};
 // AWS allows a quarter of an hour.
 constexpr std::chrono::minutes bad_clock{10};
+// A doubtful answer that comes this often is not transient.
+constexpr int most_doubts = 5;
 
 HttpOptions http_options(const S3Place& place) {
     return {place.ca_file, place.silence, place.while_waiting};
@@ -66,6 +67,9 @@ std::optional<std::chrono::minutes> clock_difference(const HttpAnswer& answer) {
     return std::chrono::round<std::chrono::minutes>(std::chrono::system_clock::now() - *date);
 }
 
+constexpr const char* not_s3_hint =
+    "Check that the endpoint is an S3 service, and what a proxy in front of it answers.";
+
 struct Advice {
     std::string_view code;
     const char* hint;
@@ -101,7 +105,27 @@ std::string as_part(const std::string& text) {
     return part;
 }
 
+std::optional<XmlElement> error_document_in(const HttpAnswer& answer) {
+    // Spares a long listing from being parsed twice.
+    auto document = answer.body.find("Error") == std::string::npos ? std::nullopt : xml_in(answer);
+    return document && document->name == "Error" ? document : std::nullopt;
+}
+
 }  // namespace
+
+std::optional<XmlElement> xml_in(const HttpAnswer& answer) {
+    try {
+        return parse_xml(answer.body);
+    } catch (const Error&) {
+        // HTML from something on the way to the store, a part of a document, or nothing at all.
+        return std::nullopt;
+    }
+}
+
+std::string s3_code_in(const HttpAnswer& answer) {
+    const auto error = error_document_in(answer);
+    return error ? (*error)["Code"] : "";
+}
 
 HttpUrl bucket_server(const S3Place& place, const std::string& region) {
     const std::string endpoint =
@@ -161,17 +185,12 @@ HttpRequest S3Client::signed_request(const S3Request& request, const Server& ser
 std::optional<S3Client::Complaint> S3Client::complaint_in(const S3Request& request,
                                                           const HttpAnswer& answer) {
     const bool is_refusal = answer.status / 100 != 2;
-    // A long piece of work may begin with 200 and fail then.
-    if (!is_refusal && request.method != "POST") {
+    // Any request may begin with 200 and fail then. Only an object's content may be any text.
+    if (!is_refusal && !request.into.empty()) {
         return std::nullopt;
     }
-    try {
-        const XmlElement error = parse_xml(answer.body);
-        if (error.name == "Error") {
-            return Complaint{error["Code"], error["Message"], error["Region"]};
-        }
-    } catch (const Error&) {
-        // By something on the way to the store, which speaks HTML, or nothing at all, as for HEAD.
+    if (const auto error = error_document_in(answer)) {
+        return Complaint{(*error)["Code"], (*error)["Message"], (*error)["Region"]};
     }
     return is_refusal ? std::optional<Complaint>(std::in_place) : std::nullopt;
 }
@@ -213,6 +232,13 @@ std::string S3Client::subject(const S3Request& request) const {
 
 S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
                             const Complaint& complaint) const {
+    if (complaint.code == "InvalidObjectState") {
+        return {ErrorCode::failed,
+                subject(request) + ": it is in cold storage (InvalidObjectState)",
+                "Restore the object with `aws s3api restore-object`, then try again. Exclude the "
+                "repository from lifecycle rules that archive objects.",
+                answer.status, complaint.code};
+    }
     const auto ahead = clock_difference(answer);
     if (complaint.code == "RequestTimeTooSkewed" ||
         (answer.status == 403 && ahead && std::chrono::abs(*ahead) >= bad_clock)) {
@@ -223,7 +249,8 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
         return {ErrorCode::failed,
                 subject(request) + ": the clock of this machine is " + difference +
                     " that of the store",
-                "Set the clock; `timedatectl` says whether it is synchronized.", answer.status};
+                "Set the clock; `timedatectl` says whether it is synchronized.", answer.status,
+                complaint.code};
     }
     std::string reason = std::to_string(answer.status);
     if (!complaint.code.empty()) {
@@ -232,15 +259,44 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
     if (!complaint.message.empty()) {
         reason += ", " + as_part(complaint.message);
     }
-    const bool is_absent = answer.status == 404;
+    // A bucket that disappears in the middle of the work does not make its objects missing.
+    const bool is_absent =
+        answer.status == 404 && (complaint.code == "NoSuchBucket"
+                                     ? !has_seen_bucket_
+                                     : !request.is_bucket && (complaint.code == "NoSuchKey" ||
+                                                              complaint.code == "NoSuchVersion"));
     const char* hint = hint_for(complaint.code);
     if (*hint == '\0' && answer.status == 403) {
         hint = hint_for("AccessDenied");
     } else if (*hint == '\0' && answer.status >= 500) {
         hint = "See whether the store has space left, and what its own log says.";
+    } else if (answer.status == 404 && complaint.code.empty()) {
+        hint = not_s3_hint;
     }
     return {is_absent ? ErrorCode::not_found : ErrorCode::failed,
-            subject(request) + ": the store refuses it (" + reason + ')', hint, answer.status};
+            subject(request) + ": the store refuses it (" + reason + ')', hint, answer.status,
+            complaint.code};
+}
+
+S3Refusal S3Client::unproven(const S3Request& request, const HttpAnswer& answer,
+                             const std::string& doubt) const {
+    return {ErrorCode::failed,
+            subject(request) + ": the store's answer (" + std::to_string(answer.status) +
+                ") is invalid: " + as_part(doubt),
+            not_s3_hint,
+            answer.status,
+            {}};
+}
+
+XmlElement S3Client::call_for_xml(S3Request request,
+                                  const std::function<std::string(const XmlElement&)>& doubt) {
+    std::optional<XmlElement> document;
+    request.doubt = [&](const HttpAnswer& answer) -> std::string {
+        document = xml_in(answer);
+        return document ? doubt(*document) : "it is not a complete XML document";
+    };
+    call(request);
+    return std::move(document).value();
 }
 
 HttpAnswer S3Client::call(const S3Request& request) {
@@ -256,7 +312,7 @@ HttpAnswer S3Client::call(const S3Request& request, std::chrono::milliseconds pa
                                : std::min<std::chrono::milliseconds>(patience, first_patience));
     };
     Server current = server();
-    for (int detours = 0;;) {
+    for (int detours = 0, doubts = 0;;) {
         try {
             const AccessKey key = credentials_.key();
             HttpAnswer answer = http_.exchange(signed_request(request, current, key, digest));
@@ -264,15 +320,29 @@ HttpAnswer S3Client::call(const S3Request& request, std::chrono::milliseconds pa
             const auto complaint = complaint_in(request, answer);
             if (!complaint ||
                 (answer.status == request.expected && complaint->code != "NoSuchBucket")) {
-                return answer;
+                const std::string doubt = request.doubt ? request.doubt(answer) : "";
+                if (doubt.empty()) {
+                    if (!complaint) {
+                        has_seen_bucket_ = true;
+                    }
+                    return answer;
+                }
+                if (++doubts == most_doubts || !may_wait()) {
+                    throw unproven(request, answer, doubt);
+                }
+                continue;
             }
+            // AWS says to retry an error behind a 200. A 404 without a code is not S3's.
+            const bool is_doubtful =
+                answer.status / 100 == 2 || (answer.status == 404 && complaint->code.empty());
             static constexpr int most_detours = 5;
             const bool has_ended =
                 complaint->code == "ExpiredToken" || complaint->code == "TokenRefreshRequired";
             if (detours < most_detours &&
                 (follow(answer, *complaint, current) || (has_ended && credentials_.replace(key)))) {
                 ++detours;
-            } else if (!may_pass(answer, *complaint) || !may_wait()) {
+            } else if (!(may_pass(answer, *complaint) || (is_doubtful && ++doubts < most_doubts)) ||
+                       !may_wait()) {
                 throw refusal(request, answer, *complaint);
             }
         } catch (const HttpFailure& failure) {

@@ -1,14 +1,19 @@
 // S3 client: sends signed requests to one bucket, retries transient failures and follows redirects
 // to the bucket's region. A rejected request becomes an Error with a hint.
 //
+// A status alone proves nothing: S3 may report an error behind a 200, and a proxy may answer in its
+// place. So each request says what its answer must contain.
+//
 // Thread-safe.
 #pragma once
 
 #include "sidecar/storage/s3/credentials.hpp"
 #include "sidecar/storage/s3/http_client.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
+#include "sidecar/storage/s3/xml.hpp"
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -28,19 +33,34 @@ struct S3Request {
     std::string_view body = {};
     std::span<char> into = {};
     unsigned expected = 0;  // a status of refusal that is an answer, too
+    // Why an answer does not prove that the request was carried out; empty when it does. A doubtful
+    // answer is retried a few times.
+    std::function<std::string(const HttpAnswer&)> doubt = {};
 };
 
-// The store does not do what it was asked for.
+// The store rejects a request, or does not prove that it carried it out. The code is not_found only
+// when S3 itself says that there is no such object, or no such bucket from the first request on.
 class S3Refusal : public Error {
 public:
-    S3Refusal(ErrorCode error_code, const std::string& message, std::string hint, unsigned status)
-        : Error(error_code, message, std::move(hint)), status_(status) {}
+    S3Refusal(ErrorCode error_code, const std::string& message, std::string hint, unsigned status,
+              std::string s3_code)
+        : Error(error_code, message, std::move(hint)),
+          status_(status),
+          s3_code_(std::move(s3_code)) {}
 
     unsigned status() const noexcept { return status_; }
+    // Such as NoSuchKey; empty when the answer had none.
+    const std::string& s3_code() const noexcept { return s3_code_; }
 
 private:
     unsigned status_;
+    std::string s3_code_;
 };
+
+// Nothing when the body is not a complete XML document.
+std::optional<XmlElement> xml_in(const HttpAnswer& answer);
+// The code of the S3 error document in an answer; empty when there is none.
+std::string s3_code_in(const HttpAnswer& answer);
 
 // Where the bucket of a place is reached, when it is in that region.
 HttpUrl bucket_server(const S3Place& place, const std::string& region);
@@ -51,11 +71,17 @@ public:
 
     const S3Place& place() const noexcept { return place_; }
 
-    // Answers with the status 2xx or the expected one. Throws S3Refusal for others and HttpFailure
-    // when the time is over, or when there is no sense in trying again.
+    // Whether an answer has proven that the bucket exists.
+    bool has_seen_bucket() const noexcept { return has_seen_bucket_; }
+
+    // Returns an answer with the status 2xx or the expected one that leaves no doubt. Throws
+    // S3Refusal for others, and HttpFailure when the time is over or retrying makes no sense.
     HttpAnswer call(const S3Request& request);
     // The same with another patience than the place's.
     HttpAnswer call(const S3Request& request, std::chrono::milliseconds patience);
+    // For a request that is answered with XML; `doubt` judges the document.
+    XmlElement call_for_xml(S3Request request,
+                            const std::function<std::string(const XmlElement&)>& doubt);
 
 private:
     // What a store says in the body of a refusal.
@@ -81,11 +107,14 @@ private:
     std::string subject(const S3Request& request) const;
     S3Refusal refusal(const S3Request& request, const HttpAnswer& answer,
                       const Complaint& complaint) const;
+    S3Refusal unproven(const S3Request& request, const HttpAnswer& answer,
+                       const std::string& doubt) const;
 
     const S3Place place_;
     HttpClient http_;
     Credentials credentials_;
     std::atomic<bool> has_answered_{false};
+    std::atomic<bool> has_seen_bucket_{false};
     std::mutex mutex_;
     Server server_;  // under mutex_
 };

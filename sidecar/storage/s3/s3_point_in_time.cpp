@@ -1,5 +1,6 @@
 #include "sidecar/storage/s3/s3_point_in_time.hpp"
 
+#include "sidecar/storage/s3/s3_listing.hpp"
 #include "sidecar/storage/s3/s3_reading.hpp"
 
 namespace hot_backup {
@@ -8,8 +9,8 @@ namespace {
 class PastStore final : public ObjectStore {
 public:
     explicit PastStore(const S3Place& place) : client_(place), time_(place.as_of.value()) {
-        list_versions();
-        std::erase_if(versions_, [](const auto& entry) { return entry.second.is_deleted; });
+        list_versions(client_, [this](const ObjectVersion& version) { consider(version); });
+        std::erase_if(versions_, [](const auto& entry) { return entry.second.is_delete_marker; });
     }
 
     std::optional<StoredObject> find(const std::string& key) override {
@@ -54,54 +55,15 @@ public:
     void abort_uploads(const std::string&) override { throw unchanging(); }
 
 private:
-    struct Version {
-        StoredObject object;
-        std::string id;
-        bool is_deleted = false;
-    };
-
     static Error unchanging() {
         return {ErrorCode::failed, "nothing is written to a store while HOT_BACKUP_S3_AS_OF is set",
                 "Restore from it, or `copy` its backups into a directory."};
     }
 
-    void list_versions() {
-        std::map<std::string, std::string> query{
-            {"versions", ""}, {"encoding-type", "url"}, {"prefix", client_.place().prefix}};
-        for (;;) {
-            const XmlElement page = parse_xml(client_
-                                                  .call({.purpose = "list the versions in",
-                                                         .method = "GET",
-                                                         .is_bucket = true,
-                                                         .query = query})
-                                                  .body);
-            for (const XmlElement& entry : page.children) {
-                if (entry.name == "Version" || entry.name == "DeleteMarker") {
-                    consider(listed_key(page, entry["Key"]), entry);
-                }
-            }
-            if (page["IsTruncated"] != "true") {
-                return;
-            }
-            const auto asked = query;
-            query["key-marker"] = listed_key(page, page["NextKeyMarker"]);
-            query["version-id-marker"] = page["NextVersionIdMarker"];
-            if (query == asked) {
-                throw Error(ErrorCode::failed, "the store does not give the rest of a long list");
-            }
-        }
-    }
-
     // Versions of a key come newest first, which decides between those of one second.
-    void consider(const std::string& key, const XmlElement& entry) {
-        const std::string& prefix = client_.place().prefix;
-        if (!key.starts_with(prefix)) {
-            return;
-        }
-        const Version version{listed_object(key.substr(prefix.size()), entry), entry["VersionId"],
-                              entry.name == "DeleteMarker"};
+    void consider(const ObjectVersion& version) {
         if (version.object.written <= time_) {
-            Version& known = versions_.try_emplace(version.object.key, version).first->second;
+            ObjectVersion& known = versions_.try_emplace(version.object.key, version).first->second;
             if (version.object.written > known.object.written) {
                 known = version;
             }
@@ -110,7 +72,7 @@ private:
 
     S3Client client_;
     const StoreTime time_;
-    std::map<std::string, Version> versions_;
+    std::map<std::string, ObjectVersion> versions_;
 };
 
 }  // namespace

@@ -1,59 +1,160 @@
 #include "sidecar/storage/s3/s3_reading.hpp"
 
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/storage/s3/s3_upload.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 namespace hot_backup {
+namespace {
+
+constexpr unsigned beyond_the_end = 416;
+
+S3Request object_request(const char* purpose, const char* method, const std::string& key,
+                         const std::string& version) {
+    S3Request request{.purpose = purpose, .method = method, .key = key};
+    if (!version.empty()) {
+        request.query["versionId"] = version;
+    }
+    return request;
+}
+
+S3Request range_request(const char* purpose, const std::string& key, const std::string& version,
+                        std::uint64_t offset, std::span<char> buffer) {
+    S3Request request = object_request(purpose, "GET", key, version);
+    request.headers["range"] =
+        "bytes=" + std::to_string(offset) + '-' + std::to_string(offset + buffer.size() - 1);
+    request.into = buffer;
+    request.expected = beyond_the_end;
+    return request;
+}
+
+// A 404 to HEAD has no body, so it may also be a proxy's or mean the bucket. Unless it comes from
+// S3 for a bucket that is known to exist, a GET has to say NoSuchKey.
+bool is_proven_absent(S3Client& client, const HttpAnswer& answer, const std::string& key,
+                      const std::string& version) {
+    if (client.has_seen_bucket() && !answer.header("x-amz-request-id").empty()) {
+        return true;
+    }
+    try {
+        std::array<char, 1> first{};
+        client.call(range_request("look at", key, version, 0, first));
+        return false;
+    } catch (const S3Refusal& refusal) {
+        if (refusal.code() != ErrorCode::not_found || refusal.s3_code() == "NoSuchBucket") {
+            throw;
+        }
+        return true;
+    }
+}
+
+// Nothing when a header is missing or malformed.
+std::optional<StoredObject> described_object(const std::string& key, const HttpAnswer& answer) {
+    const auto size = size_in(answer.header("content-length"));
+    const auto written = parse_http_date(answer.header("last-modified"));
+    const std::string tag = tag_in(answer.header("etag"));
+    const std::string lock = answer.header("x-amz-object-lock-retain-until-date");
+    const auto retained_until = lock.empty() ? std::optional(StoreTime()) : time_in(lock);
+    // Some stores have no tag for what stands for a directory.
+    if (!size || !written || !retained_until || (tag.empty() && *size > 0)) {
+        return std::nullopt;
+    }
+    // The second header is Intelligent-Tiering's, which has it only in its archive tiers.
+    const bool archived = is_cold_storage(answer.header("x-amz-storage-class")) ||
+                          !answer.header("x-amz-archive-status").empty();
+    return StoredObject{key, *size, tag, *written, *retained_until, archived};
+}
+
+// Whether the body is all that the object has of the range. Content-Range: bytes FIRST-LAST/SIZE.
+bool is_requested_range(const HttpAnswer& answer, std::uint64_t offset, std::size_t size) {
+    const std::string range = answer.header("content-range");
+    const std::uint64_t end = offset + answer.received;
+    const std::string expected =
+        "bytes " + std::to_string(offset) + '-' + std::to_string(end - 1) + '/';
+    return range.starts_with(expected) &&
+           (answer.received == size ||
+            (answer.received < size && size_in(range.substr(expected.size())) == end));
+}
+
+}  // namespace
+
+std::optional<StoredObject> find_object(S3Client& client, const std::string& key,
+                                        const std::string& version) {
+    std::optional<StoredObject> object;
+    S3Request request = object_request("look at", "HEAD", key, version);
+    request.expected = 404;
+    request.doubt = [&](const HttpAnswer& answer) {
+        if (answer.status == 404) {
+            return is_proven_absent(client, answer, key, version) ? "" : "the object can be read";
+        }
+        object = described_object(key, answer);
+        return object ? "" : "its headers do not describe an object";
+    };
+    client.call(request);
+    return object;
+}
 
 std::size_t read_object(S3Client& client, const std::string& key, std::uint64_t offset,
                         std::span<char> buffer, const std::string& version) {
     if (buffer.empty()) {
         return 0;
     }
-    static constexpr unsigned beyond_the_end = 416;
-    const std::string range =
-        "bytes=" + std::to_string(offset) + '-' + std::to_string(offset + buffer.size() - 1);
-    std::map<std::string, std::string> query;
-    if (!version.empty()) {
-        query["versionId"] = version;
-    }
-    const HttpAnswer answer = client.call({.purpose = "read",
-                                           .method = "GET",
-                                           .key = key,
-                                           .query = query,
-                                           .headers = {{"range", range}},
-                                           .into = buffer,
-                                           .expected = beyond_the_end});
+    S3Request request = range_request("read", key, version, offset, buffer);
+    request.doubt = [&](const HttpAnswer& answer) {
+        if (answer.status == beyond_the_end) {
+            if (s3_code_in(answer) == "InvalidRange") {
+                return "";
+            }
+            const auto object = find_object(client, key, version);
+            return object && object->size <= offset ? "" : "the object does not end there";
+        }
+        if (answer.received > 0 && !answer.header("content-range").empty()) {
+            return is_requested_range(answer, offset, buffer.size())
+                       ? ""
+                       : "it is not the requested range";
+        }
+        // A store that ignores ranges sends the whole object, which will do when it is small.
+        if (offset != 0 || answer.received > buffer.size()) {
+            return "it is not the requested range";
+        }
+        const auto object = find_object(client, key, version);
+        const bool is_whole = object && object->size == answer.received &&
+                              (object->size == 0 || object->tag == tag_in(answer.header("etag")));
+        return is_whole ? "" : "it is not the content of the object";
+    };
+    const HttpAnswer answer = client.call(request);
     if (answer.status == beyond_the_end) {
         return 0;
-    }
-    // Who knows no ranges sends the whole object, which is the same when it is small.
-    if ((answer.status != 206 && offset != 0) || answer.received > buffer.size()) {
-        throw Error(ErrorCode::failed,
-                    "the store does not give a part of " + client.place().prefix + key);
     }
     // There when the store did not say the length before.
     std::copy(answer.body.begin(), answer.body.end(), buffer.begin());
     return answer.received;
 }
 
-std::string listed_key(const XmlElement& page, std::string text) {
-    if (page["EncodingType"] != "url") {
-        return text;
-    }
-    std::replace(text.begin(), text.end(), '+', ' ');
-    return percent_decode(text);
+std::optional<std::uint64_t> size_in(const std::string& text) {
+    std::uint64_t size = 0;
+    const char* end = text.data() + text.size();
+    const auto read = std::from_chars(text.data(), end, size);
+    return read.ec == std::errc() && read.ptr == end ? std::optional(size) : std::nullopt;
 }
 
-StoredObject listed_object(std::string key, const XmlElement& entry) {
-    StoredObject object{std::move(key), 0, tag_in(entry["ETag"]),
-                        parse_timestamp(entry["LastModified"]).value_or(StoreTime())};
-    const std::string& size = entry["Size"];
-    std::from_chars(size.data(), size.data() + size.size(), object.size);
-    return object;
+std::optional<StoreTime> time_in(std::string text) {
+    static constexpr std::string_view utc = "+00:00";
+    if (text.ends_with(utc)) {
+        text.resize(text.size() - utc.size());
+        text += 'Z';
+    }
+    return parse_timestamp(text);
+}
+
+std::string tag_in(std::string text) {
+    std::erase(text, '"');
+    return text;
+}
+
+bool is_cold_storage(std::string_view storage_class) {
+    return storage_class == "GLACIER" || storage_class == "DEEP_ARCHIVE";
 }
 
 }  // namespace hot_backup

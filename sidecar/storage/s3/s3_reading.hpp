@@ -1,17 +1,22 @@
-// S3 reads: fetches objects and listings, from a bucket's current or earlier state.
+// S3 reads: the content and the description of one object, in its current or an earlier version.
 #pragma once
 
 #include "sidecar/storage/s3/s3_client.hpp"
-#include "sidecar/storage/s3/xml.hpp"
 
 namespace hot_backup {
 
-// As ObjectStore::read(). Without a version: the newest.
+// As ObjectStore::find() and read(). Without a version: the newest.
+std::optional<StoredObject> find_object(S3Client& client, const std::string& key,
+                                        const std::string& version = {});
 std::size_t read_object(S3Client& client, const std::string& key, std::uint64_t offset,
                         std::span<char> buffer, const std::string& version = {});
 
-// A key that is written so on this page of a list.
-std::string listed_key(const XmlElement& page, std::string text);
-StoredObject listed_object(std::string key, const XmlElement& entry);
+// Values in headers and listings; nothing when the text is not one.
+std::optional<std::uint64_t> size_in(const std::string& text);
+std::optional<StoreTime> time_in(std::string text);
+// A tag without its quotes, which some stores leave out here or there.
+std::string tag_in(std::string text);
+// Whether objects of this storage class must be restored before they are read.
+bool is_cold_storage(std::string_view storage_class);
 
 }  // namespace hot_backup

@@ -3,20 +3,46 @@
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/storage/s3/xml.hpp"
-
-#include <charconv>
+#include "sidecar/storage/s3/s3_reading.hpp"
 
 namespace hot_backup {
+namespace {
+
+std::map<std::string, std::string> headers_of_content(const S3Place& place,
+                                                      std::string_view bytes) {
+    // A bucket that locks objects by itself takes none without this digest.
+    return place.lock.count() == 0
+               ? std::map<std::string, std::string>()
+               : std::map<std::string, std::string>{{"content-md5", to_base64(md5(bytes))}};
+}
+
+// A store acknowledges what it has stored with an ETag and no body.
+std::string doubt_about_put(const HttpAnswer& answer) {
+    if (!trimmed(answer.body, " \t\r\n").empty()) {
+        return "it has a body that S3 does not send";
+    }
+    return answer.header("etag").empty() ? "it has no ETag" : "";
+}
+
+// `absent`: the error code that says that there was nothing to delete.
+bool proves_deletion(const HttpAnswer& answer, std::string_view absent) {
+    return answer.status == 204 || s3_code_in(answer) == absent;
+}
+
+}  // namespace
 
 S3Upload::S3Upload(S3Client& client, std::string key) : client_(client), key_(std::move(key)) {
-    const HttpAnswer answer = client_.call(
-        {.purpose = "write", .method = "POST", .key = key_, .query = {{"uploads", ""}}});
-    id_ = parse_xml(answer.body)["UploadId"];
-    if (id_.empty()) {
-        throw Error(ErrorCode::failed, "the store does not take objects in parts");
-    }
-    begun_ = parse_http_date(answer.header("date")).value_or(StoreTime());
+    const auto doubt = [this](const HttpAnswer& answer) {
+        const auto document = xml_in(answer);
+        id_ = document ? (*document)["UploadId"] : "";
+        return id_.empty() ? "it has no ID of an upload" : "";
+    };
+    const HttpAnswer answer = client_.call({.purpose = "write",
+                                            .method = "POST",
+                                            .key = key_,
+                                            .query = {{"uploads", ""}},
+                                            .doubt = doubt});
+    begun_ = parse_http_date(answer.header("date"));
 }
 
 S3Upload::~S3Upload() {
@@ -37,7 +63,8 @@ void S3Upload::put_part(std::size_t index, std::string_view bytes) {
                       .key = key_,
                       .query = {{"partNumber", std::to_string(index + 1)}, {"uploadId", id_}},
                       .headers = headers_of_content(client_.place(), bytes),
-                      .body = bytes});
+                      .body = bytes,
+                      .doubt = doubt_about_put});
     const std::lock_guard lock(mutex_);
     tags_.resize(std::max(tags_.size(), index + 1));
     tags_[index] = answer.header("etag");
@@ -56,12 +83,18 @@ void S3Upload::complete() {
     }
     parts += "</CompleteMultipartUpload>";
     try {
-        client_.call({.purpose = "write",
-                      .method = "POST",
-                      .key = key_,
-                      .query = {{"uploadId", id_}},
-                      .headers = {{"content-type", "application/xml"}},
-                      .body = parts});
+        client_.call_for_xml(
+            {.purpose = "write",
+             .method = "POST",
+             .key = key_,
+             .query = {{"uploadId", id_}},
+             .headers = {{"content-type", "application/xml"}},
+             .body = parts},
+            [](const XmlElement& result) {
+                const bool is_result =
+                    result.name == "CompleteMultipartUploadResult" && !result["ETag"].empty();
+                return is_result ? "" : "it does not say that the upload is complete";
+            });
     } catch (const S3Refusal& refusal) {
         // When the answer to the first try was lost, the second one finds no upload any more.
         if (refusal.status() != 404 || !is_complete()) {
@@ -75,7 +108,7 @@ bool S3Upload::is_complete() {
     // Some stores have the time of the beginning at an object, by another clock perhaps.
     static constexpr std::chrono::seconds tolerance{5};
     const auto object = find_object(client_, key_);
-    return object && object->size == size_ && object->written >= begun_ - tolerance;
+    return object && object->size == size_ && begun_ && object->written >= *begun_ - tolerance;
 }
 
 void abort_upload(S3Client& client, const std::string& key, const std::string& id,
@@ -84,38 +117,40 @@ void abort_upload(S3Client& client, const std::string& key, const std::string& i
                  .method = "DELETE",
                  .key = key,
                  .query = {{"uploadId", id}},
-                 .expected = 404},
+                 .expected = 404,
+                 .doubt =
+                     [](const HttpAnswer& answer) {
+                         return proves_deletion(answer, "NoSuchUpload") ||
+                                        s3_code_in(answer) == "NoSuchKey"
+                                    ? ""
+                                    : "it does not say that the upload is gone";
+                     }},
                 patience);
 }
 
-std::string tag_in(std::string text) {
-    std::erase(text, '"');
-    return text;
-}
-
-std::optional<StoredObject> find_object(S3Client& client, const std::string& key) {
-    const HttpAnswer answer =
-        client.call({.purpose = "look at", .method = "HEAD", .key = key, .expected = 404});
-    if (answer.status == 404) {
-        return std::nullopt;
+void put_object(S3Client& client, const std::string& key, std::string_view bytes,
+                std::map<std::string, std::string> headers) {
+    headers.merge(headers_of_content(client.place(), bytes));
+    S3Request request{.purpose = "write",
+                      .method = "PUT",
+                      .key = key,
+                      .headers = std::move(headers),
+                      .body = bytes};
+    // What stands for a directory holds nothing, and some stores have no tag for it.
+    if (!key.ends_with('/') || !bytes.empty()) {
+        request.doubt = doubt_about_put;
     }
-    StoredObject object;
-    object.key = key;
-    const std::string length = answer.header("content-length");
-    std::from_chars(length.data(), length.data() + length.size(), object.size);
-    object.tag = tag_in(answer.header("etag"));
-    object.written = parse_http_date(answer.header("last-modified")).value_or(StoreTime());
-    object.retained_until =
-        parse_timestamp(answer.header("x-amz-object-lock-retain-until-date")).value_or(StoreTime());
-    return object;
+    client.call(request);
 }
 
-std::map<std::string, std::string> headers_of_content(const S3Place& place,
-                                                      std::string_view bytes) {
-    // A bucket that locks objects by itself takes none without this digest.
-    return place.lock.count() == 0
-               ? std::map<std::string, std::string>()
-               : std::map<std::string, std::string>{{"content-md5", to_base64(md5(bytes))}};
+void delete_object(S3Client& client, const std::string& key) {
+    const auto doubt = [&](const HttpAnswer& answer) {
+        return proves_deletion(answer, "NoSuchKey") || !find_object(client, key)
+                   ? ""
+                   : "the object is still there";
+    };
+    client.call(
+        {.purpose = "delete", .method = "DELETE", .key = key, .expected = 404, .doubt = doubt});
 }
 
 }  // namespace hot_backup

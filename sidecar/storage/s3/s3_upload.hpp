@@ -1,4 +1,4 @@
-// S3 upload: sends an object as a multipart upload.
+// S3 writes: puts an object at once or as a multipart upload, and deletes it.
 #pragma once
 
 #include "sidecar/storage/s3/object_store.hpp"
@@ -26,7 +26,7 @@ private:
     S3Client& client_;
     const std::string key_;
     std::string id_;
-    StoreTime begun_{};
+    std::optional<StoreTime> begun_;
     std::mutex mutex_;  // of the next two
     std::vector<std::string> tags_;
     std::uint64_t size_ = 0;
@@ -37,13 +37,10 @@ private:
 void abort_upload(S3Client& client, const std::string& key, const std::string& id,
                   std::chrono::milliseconds patience);
 
-// An object as the answer to HEAD describes it; nothing when there is none.
-std::optional<StoredObject> find_object(S3Client& client, const std::string& key);
-
-// A tag without its quotes, which some stores leave out here or there.
-std::string tag_in(std::string text);
-
-// The digest of what is written, where the place may want it.
-std::map<std::string, std::string> headers_of_content(const S3Place& place, std::string_view bytes);
+// As ObjectStore::put(), with additional headers.
+void put_object(S3Client& client, const std::string& key, std::string_view bytes,
+                std::map<std::string, std::string> headers = {});
+// Nothing happens when there is none.
+void delete_object(S3Client& client, const std::string& key);
 
 }  // namespace hot_backup
