@@ -2,6 +2,7 @@
 # A suite that runs on Debian's RabbitMQ instead of the release under test also has the label debian.
 include(watched_test.cmake)
 find_package(Catch2 2.13 REQUIRED)
+find_package(nlohmann_json 3.11 REQUIRED)
 
 if(HOT_BACKUP_SANITIZE)
     # Some tests play fewer rounds then.
@@ -72,6 +73,18 @@ function(add_hot_backup_test name)
         $<TARGET_FILE:${executable}> --durations yes --warn NoTests --filenames-as-tags ${cases})
     if(test_LABEL STREQUAL "optimized")
         set_tests_properties(${name} PROPERTIES COST ${cost_of_computing})
+    endif()
+endfunction()
+
+# add_fuzzer(NAME SOURCE...): the libFuzzer target NAME.cpp. The sources under test are compiled once
+# more, with the instrumentation that leads the fuzzer to new paths.
+function(add_fuzzer name)
+    if(HOT_BACKUP_FUZZ)
+        list(TRANSFORM ARGN PREPEND ${PROJECT_SOURCE_DIR}/)
+        add_executable(${name} ${name}.cpp ${ARGN})
+        target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
+        target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+        target_link_libraries(${name} PRIVATE hot_backup_flags nlohmann_json::nlohmann_json)
     endif()
 endfunction()
 

@@ -1,6 +1,6 @@
 // Lines of JSON, damaged at random: JsonValue reads just what nlohmann/json does.
 #include "sidecar/base/json_value.hpp"
-#include "sidecar/base/json.hpp"
+#include "tests/base/same_json.hpp"
 
 #include <catch2/catch.hpp>
 #include <random>
@@ -8,32 +8,7 @@
 namespace json_value_cases {
 
 using namespace hot_backup;
-
-bool is_same(const JsonValue& ours, const Json& theirs) {
-    const auto items = ours.items();
-    if (theirs.is_array()) {
-        return ours.is_array() &&
-               std::equal(items.begin(), items.end(), theirs.begin(), theirs.end(), is_same);
-    }
-    if (theirs.is_object()) {
-        for (const auto& [key, value] : theirs.items()) {
-            if (!ours.member(key) || !is_same(*ours.member(key), value)) {
-                return false;
-            }
-        }
-        return ours.is_object() && items.empty() && !ours.member("no such key");
-    }
-    if (theirs.is_string()) {
-        return ours.text() == theirs.get<std::string>() && !ours.number();
-    }
-    if (theirs.is_number_unsigned()) {
-        return ours.number() == theirs.get<std::uint64_t>() && !ours.text();
-    }
-    if (theirs.is_number_integer()) {
-        return ours.signed_number() == theirs.get<std::int64_t>() && !ours.number();
-    }
-    return Json::parse(ours.source()) == theirs && !ours.number() && !ours.signed_number();
-}
+using same_json::is_same;
 
 TEST_CASE("a line is read as nlohmann/json reads it, or refused by both") {
     const std::vector<std::string> lines{

@@ -35,13 +35,7 @@ add_custom_command(
 target_sources(erlang_port_unit PRIVATE
     ${fake_plugin_dir}/rabbit_hot_backup_session.beam)
 
-if(HOT_BACKUP_FUZZ)
-    # Compiled once more, with the instrumentation that leads the fuzzer to new paths.
-    get_target_property(erlang_port_sources erlang_port SOURCES)
-    list(FILTER erlang_port_sources INCLUDE REGEX "^(external|term)")
-    list(TRANSFORM erlang_port_sources PREPEND ${PROJECT_SOURCE_DIR}/erlang_port/)
-    add_executable(fuzz_external_term fuzz_external_term.cpp ${erlang_port_sources})
-    target_compile_options(fuzz_external_term PRIVATE -fsanitize=fuzzer)
-    target_link_options(fuzz_external_term PRIVATE -fsanitize=fuzzer)
-    target_link_libraries(fuzz_external_term PRIVATE hot_backup_base)
-endif()
+get_target_property(term_sources erlang_port SOURCES)
+list(FILTER term_sources INCLUDE REGEX "^(external|term)")
+list(TRANSFORM term_sources PREPEND erlang_port/)
+add_fuzzer(fuzz_external_term ${term_sources} sidecar/base/text.cpp)
