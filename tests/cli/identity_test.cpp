@@ -173,6 +173,13 @@ TEST_CASE("latest passes over an empty successor, and warns") {
                Contains("of rabbit@a") && Contains("WARNING") && Contains(real));
 }
 
+TEST_CASE("an empty predecessor makes nothing ambiguous") {
+    History history;
+    history.add("rabbit@a", {"empty"}, 0);
+    const auto real = history.add("rabbit@a", {"real"});
+    CHECK_THAT(history.restore("rabbit@a").output, restores(real));
+}
+
 TEST_CASE("a successor with queues is ambiguous until the change is acknowledged") {
     History history;
     const auto real = history.add("rabbit@a", {"real"});

@@ -89,9 +89,9 @@ void narrow_down(Contenders& contenders, const DataIdentity& own) {
         return one.lineage.newest().id < other.lineage.newest().id &&
                is_listed(other.lineage.newest().supersedes, one);
     });
-    // An empty successor.
+    // An empty successor, or a node that was backed up empty before it joined its cluster.
     eliminate(contenders, [](const Contender& one, const Contender& other) {
-        return !one.has_queues() && other.has_queues() && other.began_before(one) &&
+        return !one.has_queues() && other.has_queues() &&
                one.lineage.shares_name_with(other.lineage);
     });
     // A former name.
