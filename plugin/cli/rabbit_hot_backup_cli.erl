@@ -160,7 +160,8 @@ setting_output({setting, #{name := Name, value := Value, next_runs := Runs} = Se
         true -> {ok, json(Setting)};
         false ->
             NextRun = [[", next at ", Next] || [Next | _] <- [Runs]],
-            {ok, text("~ts is ~ts on this node~ts", [Name, value_text(Value), NextRun])}
+            Period = [[" (", Words, ")"] || #{period := Words} <- [Setting]],
+            {ok, text("~ts is ~ts~ts on this node~ts", [Name, value_text(Value), Period, NextRun])}
     end;
 setting_output(Other, Options) ->
     'Elixir.RabbitMQ.CLI.DefaultOutput':output(Other, Options).

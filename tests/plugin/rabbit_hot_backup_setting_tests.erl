@@ -10,6 +10,7 @@
                 "false", "True", "yes", "cluster", "node", "zstd", "utc", "local", "mars", "5%", "05%", "99%",
                 "100%", "%", "50MB", "50mb", "50Mb", "50 MB", "1TB", "1.5GB", "3GB", "1KB",
                 "2h", "2H", "59s", "60s", "90m", "1.5h", "3650d", "3651d", "521w", "1d12h", "2 h", "00",
+                "90min", "90MIN", "1h30min", "6mo", "6MO", "122mo", "0mo", "-1y", "1y", "11y", "1.5y",
                 "30 2 * * *", "30  2 * * mon-fri", "*/5 * 1,15 jan-mar 7", "@daily", "@DAILY",
                 "@reboot", "61 2 * * *", "30 2 * *", "none", "None", "1000000000000000"]).
 
@@ -23,6 +24,22 @@ agreement_test_() ->
          || #{name := Name} = Setting <- settable(), Text <- ?TEXTS],
         [?assertEqual({Text, error}, {Text, here(setting(<<"schedule">>), Text)}) || Text <- ?ONLY_HERE]
     end}.
+
+%% The broker has to boot, so the schema passes it on.
+a_capital_m_is_ambiguous_test_() ->
+    {timeout, 60, fun() ->
+        Setting = setting(<<"retention.keep_within">>),
+        ?assertEqual({ok, {ambiguous, "6M"}}, in_schema(schema(), Setting, "6M")),
+        {error, Reason} = rabbit_hot_backup_setting:read(Setting, <<"6M">>),
+        ?assertNotEqual(nomatch, string:find(Reason, "ambiguous"))
+    end}.
+
+periods_are_spelled_out_test() ->
+    [begin
+         {ok, Period} = here(setting(<<"retention.keep_within">>), Text),
+         ?assertEqual(Words, rabbit_hot_backup_setting:spell_out(Period))
+     end || {Text, Words} <- [{"6m", <<"6 minutes">>}, {"60min", <<"1 hour">>},
+                              {"6mo", <<"6 months (180 days)">>}, {"1y", <<"1 year (365 days)">>}]].
 
 %% The sentences, too, where the schema's are ours.
 sentences_test_() ->

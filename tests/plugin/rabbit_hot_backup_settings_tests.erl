@@ -12,6 +12,7 @@ settings_test_() ->
       fun what_makes_no_sense_is_not_taken/0,
       fun a_key_is_never_forgotten/0,
       fun defaults_are_those_of_the_application/0,
+      fun an_ambiguous_period_deletes_nothing/0,
       fun retention_becomes_options/0]}.
 
 nothing_is_required() ->
@@ -96,6 +97,11 @@ answers() ->
                                                            compression, copy_retention]]
         ++ [rabbit_hot_backup_settings:schedule(Job) || Job <- [backup, drill]]
         ++ [rabbit_hot_backup_settings:hook(When) || When <- [before, 'after']].
+
+an_ambiguous_period_deletes_nothing() ->
+    set([{retention, [{keep_within, {ambiguous, "6M"}}, {keep_last, 3}]}]),
+    ?assertEqual([], rabbit_hot_backup_settings:retention()),
+    ?assertMatch([{<<"retention.keep_within">>, _}], rabbit_hot_backup_settings:problems()).
 
 retention_becomes_options() ->
     set([{retention, [{keep_daily, 7}, {keep_last, 3}, {keep_yearly, 0},

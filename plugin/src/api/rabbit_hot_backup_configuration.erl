@@ -12,13 +12,21 @@ look() ->
 
 -spec look(rabbit_hot_backup_parameter:parameter()) -> json().
 look(Parameter) ->
-    #{settings => [#{name => Name, source => Source, settable => Settable,
+    #{settings => [(period(Setting, Value))#{
+                     name => Name, source => Source, settable => Settable,
                      value => written(Setting, Source, Value),
                      default => rabbit_hot_backup_setting:write(Setting, Without)}
                    || {#{name := Name, settable := Settable} = Setting, Source, Value, Without}
                           <- rabbit_hot_backup_settings:all(Parameter)],
       next_runs => next_runs(Parameter),
       problems => problems()}.
+
+-spec period(rabbit_hot_backup_setting:setting(), Value :: term()) -> json().
+%% `6m` is minutes here, and months in other tools.
+period(#{type := age}, Milliseconds) when is_integer(Milliseconds), Milliseconds > 0 ->
+    #{period => rabbit_hot_backup_setting:spell_out(Milliseconds)};
+period(_, _) ->
+    #{}.
 
 -spec written(rabbit_hot_backup_setting:setting(), rabbit_hot_backup_settings:source(), term()) ->
           term().

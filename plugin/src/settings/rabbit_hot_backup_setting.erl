@@ -6,7 +6,7 @@
 -module(rabbit_hot_backup_setting).
 
 -export([all/0, find/1]).
--export([read/2, write/2, is_valid/2, must/1]).
+-export([read/2, write/2, is_valid/2, must/1, spell_out/1]).
 
 -export_type([setting/0, key/0]).
 
@@ -140,9 +140,11 @@ value(pause, Text) ->
 value(age, "0") ->
     {ok, 0};
 value(age, Text) ->
-    %% A number alone would be one of milliseconds, which nobody means.
-    Milliseconds = duration(string:lowercase(Text)),
-    fitting(Milliseconds >= ?SHORTEST_AGE andalso Milliseconds =< ?LONGEST_AGE, Milliseconds);
+    Milliseconds = period(string:lowercase(Text)),
+    case Milliseconds > 0 andalso re:run(Text, "M(?![iIoOsS])", [unicode, {capture, none}]) of
+        match -> {error, ["\"", Text, "\" is ambiguous: write min for minutes, or mo for months"]};
+        _ -> fitting(Milliseconds >= ?SHORTEST_AGE andalso Milliseconds =< ?LONGEST_AGE, Milliseconds)
+    end;
 value(bytes, Text) ->
     case re:run(Text, "^([0-9]{1,15})([kmg]b)?$", [caseless, {capture, all_but_first, list}]) of
         {match, [Number | Unit]} ->
@@ -194,10 +196,21 @@ milliseconds(Text) ->
         _ -> duration(string:lowercase(Text))
     end.
 
+-spec period(string()) -> non_neg_integer().
+%% As duration/1, with `min`, and with whole months and years. A number alone would be one of
+%% milliseconds, which nobody means.
+period(Text) ->
+    case string:to_integer(Text) of
+        {Count, Unit} when is_integer(Count), Unit =:= "mo" orelse Unit =:= "y" ->
+            max(0, Count) * milliseconds_of(Unit);
+        _ ->
+            duration(lists:append(string:replace(Text, "min", "m", all)))
+    end.
+
 -spec duration(string()) -> non_neg_integer().
 duration(Text) ->
     Part = "([0-9]{0,9}\\.[0-9]{1,9}|[1-9][0-9]{0,9})(ms|[fwdhms])",
-    case re:run(Text, ["^(", Part, ")+$"], [{capture, none}]) of
+    case re:run(Text, ["^(", Part, ")+$"], [unicode, {capture, none}]) of
         match ->
             {match, Parts} = re:run(Text, Part, [global, {capture, all_but_first, list}]),
             ceil(lists:sum([number(Number) * milliseconds_of(Unit) || [Number, Unit] <- Parts]));
@@ -219,7 +232,24 @@ milliseconds_of("m") -> 60 * 1000;
 milliseconds_of("h") -> 60 * 60 * 1000;
 milliseconds_of("d") -> 24 * 60 * 60 * 1000;
 milliseconds_of("w") -> 7 * milliseconds_of("d");
-milliseconds_of("f") -> 2 * milliseconds_of("w").
+milliseconds_of("f") -> 2 * milliseconds_of("w");
+milliseconds_of("mo") -> 30 * milliseconds_of("d");
+milliseconds_of("y") -> 365 * milliseconds_of("d").
+
+-spec spell_out(Milliseconds :: pos_integer()) -> binary().
+%% As the program does: "6 minutes", "6 months (180 days)".
+spell_out(Milliseconds) ->
+    In = fun(Unit, Word) ->
+                 Count = Milliseconds div milliseconds_of(Unit),
+                 [integer_to_list(Count), " ", Word, ["s" || Count =/= 1]]
+         end,
+    [{Unit, Word} | _] =
+        [Known || {Name, _} = Known <- [{"y", "year"}, {"mo", "month"}, {"w", "week"}, {"d", "day"},
+                                        {"h", "hour"}, {"m", "minute"}, {"s", "second"},
+                                        {"ms", "millisecond"}],
+                  Milliseconds rem milliseconds_of(Name) =:= 0],
+    iolist_to_binary([In(Unit, Word),
+                      [[" (", In("d", "day"), ")"] || milliseconds_of(Unit) > milliseconds_of("d")]]).
 
 -spec must(setting()) -> iodata().
 %% What it must be, in the words of priv/schema.
@@ -232,7 +262,8 @@ must(#{type := days}) -> "a number of days from 1d to 9999d, as 30d";
 must(#{type := hook} = Setting) -> must(Setting#{type := path});
 must(#{type := pause}) -> "from 1ms to 10s";
 must(#{type := hook_timeout}) -> "from 1s to 1d";
-must(#{type := age}) -> "a time with its unit, as 90m, 2h or 7d (from 1m to 3650d), or 0";
+must(#{type := age}) ->
+    "a time with its unit, as 90min, 2h, 7d, 4w, 6mo or 1y (from 1min to 3650d), or 0";
 must(#{type := bytes}) -> "a number of bytes, as 50MB (or KB, GB)";
 must(#{type := space}) ->
     "a number of bytes, as 20GB, or a part of the file system, as 5% (up to 99%)";

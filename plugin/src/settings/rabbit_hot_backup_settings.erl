@@ -62,7 +62,18 @@ warn() ->
 problems() ->
     rabbit_hot_backup_parameter:problems(rabbit_hot_backup_parameter:read())
         ++ [{Name, iolist_to_binary([Name, " in this node's configuration must be ", Must])}
-            || {Name, Must} <- misconfigured()].
+            || {Name, Must} <- misconfigured()]
+        ++ [Problem || Key <- [retention, copy_retention], Problem <- ambiguous_period(Key)].
+
+-spec ambiguous_period(retention | copy_retention) -> [rabbit_hot_backup_parameter:problem()].
+%% Of rabbitmq.conf, unless the parameter replaces it.
+ambiguous_period(Key) ->
+    {ok, #{name := Name} = Setting} = rabbit_hot_backup_setting:find({Key, keep_within}),
+    [{Name, unicode:characters_to_binary(
+              [Name, " = ", Text, " in this node's configuration is ambiguous, so no backup is "
+               "deleted: write min for minutes, or mo for months"])}
+     || {ambiguous, Text} <- [configured_rule(keep_within, value(Key))],
+        rabbit_hot_backup_parameter:value(Setting, rabbit_hot_backup_parameter:read()) =:= none].
 
 -spec misconfigured() -> [{Name :: binary(), Must :: iodata()}].
 misconfigured() ->
@@ -258,10 +269,16 @@ retention() ->
     retention(retention).
 
 -spec retention(retention | copy_retention) -> [{rule(), pos_integer()}].
+%% Without a period that cannot be read, the other rules would delete what it was meant to keep.
 retention(Key) ->
     Parameter = rabbit_hot_backup_parameter:read(),
-    [{Rule, Count} || Rule <- rules(), Count <- [holds({Key, Rule}, Parameter)],
-                      is_integer(Count), Count > 0].
+    {ok, #{name := Period}} = rabbit_hot_backup_setting:find({Key, keep_within}),
+    case lists:keymember(Period, 1,
+                         ambiguous_period(Key) ++ rabbit_hot_backup_parameter:problems(Parameter)) of
+        true -> [];
+        false -> [{Rule, Count} || Rule <- rules(), Count <- [holds({Key, Rule}, Parameter)],
+                                   is_integer(Count), Count > 0]
+    end.
 
 -spec written_retention() -> #{rule() => pos_integer() | binary()}.
 %% The same, each as one would write it.
@@ -316,6 +333,7 @@ is_retention(Rules) ->
     is_list(Rules) andalso lists:all(fun is_rule/1, Rules).
 
 -spec is_rule(term()) -> boolean().
+is_rule({keep_within, {ambiguous, Text}}) -> io_lib:printable_list(Text);
 is_rule({Rule, Count}) -> lists:member(Rule, rules()) andalso is_integer(Count) andalso Count >= 0;
 is_rule(_) -> false.
 
