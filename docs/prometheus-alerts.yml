@@ -49,6 +49,14 @@ groups:
           summary: "The last check ({{ $labels.kind }}) of a backup of {{ $labels.instance }} found damage or differences"
           description: "Make a new backup now, run `rabbitmq-hot-backup verify --all`, and look for the reason on the disk."
 
+      - alert: RabbitMQBackupIdentityChanged
+        expr: rabbitmq_hot_backup_identity_changed == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has other data than its earlier backups: it may have lost its volume"
+          description: "Restore the backup that `rabbitmqctl hot_backup_status` names. If the change is intended, add `--acknowledge-identity`."
+
       - alert: RabbitMQBackupFails
         expr: sum by (instance, kind, reason) (increase(rabbitmq_hot_backup_failures_total{reason!="cancelled"}[1h])) > 0
         labels:

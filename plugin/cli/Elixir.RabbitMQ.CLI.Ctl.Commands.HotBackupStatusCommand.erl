@@ -9,11 +9,13 @@
 
 -spec usage() -> binary().
 usage() ->
-    <<"hot_backup_status [--seen]">>.
+    <<"hot_backup_status [--seen] [--acknowledge-identity]">>.
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
-    [{<<"--seen">>, <<"you have taken note of the last failure: it is not shown again">>}].
+    [{<<"--seen">>, <<"you have taken note of the last failure: it is not shown again">>},
+     {<<"--acknowledge-identity">>,
+      <<"the node's data was replaced on purpose: the change of its identity is no longer reported">>}].
 
 -spec usage_doc_guides() -> [binary()].
 usage_doc_guides() ->
@@ -34,7 +36,7 @@ scopes() ->
 
 -spec switches() -> [{atom(), atom()}].
 switches() ->
-    [{seen, boolean}].
+    [{seen, boolean}, {acknowledge_identity, boolean}].
 
 -spec aliases() -> [{atom(), atom()}].
 aliases() ->
@@ -57,6 +59,13 @@ banner(_, #{node := Node}) ->
     <<"Hot backups of node ", (atom_to_binary(Node))/binary>>.
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
+run(Arguments, #{acknowledge_identity := true} = Options) ->
+    case rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_identity_change, acknowledge,
+                                    [rabbit_hot_backup_cli:actor()]) of
+        {answer, ok} -> run(Arguments, maps:remove(acknowledge_identity, Options));
+        {answer, {error, Error}} -> rabbit_hot_backup_cli:failure(Error);
+        Other -> Other
+    end;
 run(_, Options) ->
     case {rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_overview, status, []), Options} of
         {{answer, #{unseen_failure := #{'when' := Time}}} = Answer, #{seen := true}} ->
@@ -93,6 +102,10 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
      ["Schedule: ", schedule(Backup, NextBackup)],
      ["Restore drills: ", schedule(Drill, NextDrill)],
      ["Last success: ", success(Success)]]
+        ++ [["Identity: ", Identity] || #{identity := <<Identity/binary>>} <- [Status]]
+        ++ [["WARNING: ", Message, "."] || #{identity_change := #{message := Message}} <- [Status]]
+        ++ [["Retention keeps every backup of the last ", Period]
+            || #{retention_period := <<Period/binary>>} <- [Status]]
         ++ case Running of
                [] -> ["Running: nothing"];
                _ -> [["Running: ", job(Job)] || Job <- Running]

@@ -13,6 +13,7 @@
 dispatcher() ->
     [resource("/hot-backup/status", node, status),
      resource("/hot-backup/failure/seen", node, seen),
+     resource("/hot-backup/identity/acknowledge", node, acknowledge),
      resource("/hot-backup/settings", settings, settings),
      resource("/hot-backup/settings/check", settings, check),
      resource("/hot-backup/prune", node, prune),

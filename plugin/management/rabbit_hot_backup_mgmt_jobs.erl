@@ -66,7 +66,8 @@ selection(Body, More) ->
     Types = More#{queues => texts, vhosts => texts, all => boolean, as => text,
                   definitions_only => boolean, if_empty => boolean, to_vhost => text,
                   queue_type => text, users => boolean, permissions => boolean,
-                  parameters => boolean, everything => boolean, messages => text, grep => text},
+                  parameters => boolean, everything => boolean, messages => text, grep => text,
+                  source => text},
     case rabbit_hot_backup_mgmt_body:fields(Body, Types) of
         {ok, Selection} ->
             case is_something(Selection) of

@@ -4,12 +4,12 @@
 
 -export([methods/1, answer/3]).
 
--type name() :: status | seen | prune | last_verified.
+-type name() :: status | seen | acknowledge | prune | last_verified.
 
 -type reply() :: rabbit_hot_backup_mgmt_reply:answer().
 
 -spec methods(name()) -> [binary()].
-methods(Name) when Name =:= prune; Name =:= seen -> [<<"POST">>];
+methods(Name) when Name =:= prune; Name =:= seen; Name =:= acknowledge -> [<<"POST">>];
 methods(_) -> [<<"HEAD">>, <<"GET">>].
 
 -spec answer(get | post, name(), rabbit_hot_backup_mgmt_resource:request()) -> reply().
@@ -18,6 +18,11 @@ answer(get, status, _) ->
 answer(post, seen, #{body := Body, actor := Actor}) ->
     case rabbit_hot_backup_mgmt_body:fields(Body, #{'when' => text}) of
         {ok, Fields} -> seen(Fields, Actor);
+        {error, Error} -> {error, Error}
+    end;
+answer(post, acknowledge, #{actor := Actor}) ->
+    case rabbit_hot_backup_identity_change:acknowledge(Actor) of
+        ok -> no_content;
         {error, Error} -> {error, Error}
     end;
 answer(post, prune, #{body := Body, actor := Actor}) ->
@@ -87,7 +92,7 @@ prune_asked(#{keep_within := Text} = Rules, How, Actor) when is_binary(Text) ->
     case rabbit_hot_backup_setting:read(Setting, Text) of
         {ok, Time} when Time > 0 -> prune_asked(Rules#{keep_within := Time}, How, Actor);
         {ok, 0} -> {error, rabbit_hot_backup_protocol:error(
-                             usage, "keep_within has to be a time above 0, as 90m, 2h or 7d")};
+                             usage, "keep_within has to be a time above 0, as 90min, 2h or 7d")};
         {error, Reason} -> {error, rabbit_hot_backup_protocol:error(usage, "~ts", [Reason])}
     end;
 prune_asked(Rules, How, Actor) ->

@@ -10,20 +10,27 @@
 status() ->
     #{jobs := Running, port := Port, repository := Path} = rabbit_hot_backup:status(),
     Space = rabbit_hot_backup_catalogue:space(),
-    {Error, LastSuccess, Left} =
+    {Error, LastSuccess, Left, Candidates} =
         rabbit_hot_backup_catalogue:view(
           fun({Backups, Problem}) ->
                   {Problem, rabbit_hot_backup_health:last_success(Backups),
-                   rabbit_hot_backup_health:backups_left(Backups, Space)}
+                   rabbit_hot_backup_health:backups_left(Backups, Space),
+                   rabbit_hot_backup_identity_change:candidates(Backups)}
           end),
     #{node => node(),
       version => rabbit_hot_backup_compat:plugin_version(),
+      identity => text(rabbit_hot_backup_identity:id()),
+      identity_change => identity_change(rabbit_hot_backup_identity_change:pending(Candidates)),
       repository => repository(Path, Space, Error),
       program => rabbit_hot_backup_json:program(Port),
       running => [rabbit_hot_backup_json:job_in_list(Job) || Job <- Running],
       last_failure => last_failure(rabbit_hot_backup_monitor:last_failure()),
       schedule => schedule(rabbit_hot_backup_schedule:status()),
       retention => rabbit_hot_backup_settings:written_retention(),
+      retention_period => case rabbit_hot_backup_settings:retention() of
+                              [{keep_within, Period} | _] -> rabbit_hot_backup_setting:spell_out(Period);
+                              _ -> null
+                          end,
       settings => settings(),
       unseen_failure => unseen_failure(rabbit_hot_backup_unseen:last()),
       last_success => last_success(LastSuccess),
@@ -49,6 +56,12 @@ repository(Path, Space, Error) ->
                    undefined -> null;
                    _ -> rabbit_hot_backup_json:error(Error)
                end}.
+
+-spec identity_change([rabbit_hot_backup_identity_change:earlier()]) -> part() | null.
+identity_change([]) ->
+    null;
+identity_change(Earlier) ->
+    #{earlier => Earlier, message => rabbit_hot_backup_identity_change:describe(Earlier)}.
 
 -spec last_failure(rabbit_hot_backup_monitor:failure() | none) -> part() | null.
 last_failure(none) ->

@@ -73,7 +73,9 @@ var actions = {
         page.prune = undefined;
         return send('POST', '/prune', Object.assign({dry_run: true}, rules))
             .then(function(answer) {
-                if (answer.ok) page.prune = {rules: rules, decisions: answer.body.findings};
+                if (!answer.ok) return;
+                page.prune = {rules: rules, decisions: answer.body.findings,
+                              period: answer.body.result.keep_within};
             });
     },
     prune: function() {
@@ -92,6 +94,10 @@ var actions = {
     },
     seen: function(button) {
         return send('POST', '/failure/seen', {when: button.getAttribute('data-when')});
+    },
+    acknowledge_identity: function() {
+        return confirm('Was the data of this node replaced on purpose? No backup is deleted.') ?
+            send('POST', '/identity/acknowledge', {}) : undefined;
     },
     toggle: function(button) {
         var key = button.getAttribute('data-key');

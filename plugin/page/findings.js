@@ -48,11 +48,21 @@ function finding_text(finding) {
         return queue_text(finding) + ' had ' +
             fmt_plural(finding.messages, 'message', 'messages') +
             ' already: those of the backup are behind them';
+    case 'other_identity':
+        return 'the node was also backed up with other data, last in ' + origin_text(finding);
+    case 'candidate':
+        return 'may be meant: ' + origin_text(finding);
     case 'blocked':
         return 'the broker took no messages for a while: its alarm for ' +
             fmt_value(finding.alarms) + ' was on';
     }
     return page_text(finding.message || finding.reason || finding.text || 'something else');
+}
+
+function origin_text(origin) {
+    return 'backup ' + origin.backup + ' of ' + (origin.node || 'cluster ' + origin.cluster) + ': ' +
+        fmt_plural(origin.queues, 'queue', 'queues') +
+        (is_number(origin.messages) ? ', ' + fmt_plural(origin.messages, 'message', 'messages') : '');
 }
 
 // How the broker that a drill has booted differs from what the backup says.
@@ -138,6 +148,7 @@ var keep_reasons = {
     within: 'younger than the rule says',
     last: 'one of the last', hourly: 'hourly', daily: 'daily', weekly: 'weekly',
     monthly: 'monthly', yearly: 'yearly', protected: 'protected',
+    other_node: 'of another node', other_identity: 'of other data than this node has now',
     locked: 'under object lock in the store',
     newest_intact: 'the newest that is known to be intact',
     newest_readable: 'the newest that may be intact',

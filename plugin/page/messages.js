@@ -12,7 +12,8 @@ function load_messages(look) {
         return with_status(answers.status, {
             id: look.id, vhost: look.vhost, queue: look.queue, question: look.question,
             answer: look.answer, ticked: look.ticked,
-            plan: look.plan, selection: look.selection, target: look.target, job: answers.job
+            plan: look.plan, selection: look.selection, target: look.target, job: answers.job,
+            source: look.source
         });
     });
 }

@@ -25,6 +25,7 @@ function load_restore(restore) {
             id: restore.id, vhost: restore.vhost, which: restore.which, chosen: restore.chosen,
             backup: answers[1], queues: answers[2], listings: restore.listings,
             plan: restore.plan, selection: restore.selection, target: restore.target,
+            source: restore.source,
             job: answers[0].job
         });
     });
@@ -122,6 +123,7 @@ function plan_selection(restore, selection) {
         if (!answer.ok) return;
         restore.plan = answer.body.findings;
         restore.selection = selection;
+        restore.source = answer.body.result.source;
     });
 }
 

@@ -142,7 +142,9 @@ function find_moment(list) {
         show_error({message: 'no moment is filled in', hint: 'Fill in the date and the time.'});
         return;
     }
-    var backup = backup_at(list.timeline.backups, moment);
+    // Another node's backups count only where this one has none.
+    var own = list.timeline.backups.filter(function(one) { return one.foreign !== 'node'; });
+    var backup = backup_at(own.length > 0 ? own : list.timeline.backups, moment);
     if (!backup) {
         show_error({message: 'there is no backup of ' + fmt_time(moment) + ' or before'});
         return;

@@ -15,6 +15,7 @@ start(_Type, _Arguments) ->
         ok ->
             ok = rabbit_hot_backup_settings:take_back(),
             ok = rabbit_hot_backup_settings:warn(),
+            ok = rabbit_hot_backup_identity:start(),
             ok = load_nap(),
             start();
         {error, Reasons} -> {error, {modules_not_loaded, Reasons}}
@@ -51,6 +52,7 @@ prep_stop(State) ->
 
 -spec stop(term()) -> ok.
 stop(_State) ->
+    ok = rabbit_hot_backup_identity:stop(),
     ok = rabbit_hot_backup_settings:keep(),
     ok = rabbit_hot_backup_prometheus:deregister(),
     ok = unload_nap(),

@@ -179,6 +179,7 @@ TEST_CASE("every operation answers as the document says") {
     const Json orders{{"queues", {"//orders"}}, {"definitions_only", true}};
     const std::vector<Call> calls{
         {"GET", "/status", 200},
+        {"POST", "/identity/acknowledge", 204},
         {"POST", "/failure/seen", 204},
         {"POST", "/failure/seen", 400, "", {{"when", 7}}},
         {"GET", "/settings", 200},

@@ -31,7 +31,7 @@ is_rabbitmq(Module) ->
                           rabbit_db_queue, rabbit_db_vhost,
                           rabbit_auth_backend_internal, rabbit_binding, rabbit_exchange, rabbit_vhost, rabbit_event, rabbit_nodes, rabbit_khepri, khepri_machine, rabbit_prelaunch,
                           rabbit_prelaunch_conf, rabbit_feature_flags, rabbit_disk_monitor,
-                          ra, ra_leaderboard, ra_system, rabbit_fifo, rabbit_quorum_queue, osiris_counters, rabbit_definitions, rabbit_alarm, rabbit_json,
+                          ra, ra_directory, ra_leaderboard, ra_system, rabbit_fifo, rabbit_quorum_queue, osiris_counters, rabbit_definitions, rabbit_alarm, rabbit_json,
                           rabbit_queue_type, rabbit_queue_location, rabbit_registry, rabbit_amqqueue, amqqueue, rabbit_misc, rabbit_basic, rabbit_runtime_parameters,
                           rabbit_binary_parser, credit_flow, mc_amqpl, prometheus_model_helpers,
                           rabbit_mgmt_util, rabbit_mgmt_headers]).

@@ -71,6 +71,31 @@ TEST_CASE("scheduled backups are copied, and the copies have a retention of thei
     CHECK(run_cli({"verify", "--all", "-r", files / "copies"}).exit_code == 0);
 }
 
+TEST_CASE("a copy is verified, and one that is damaged is reported and removes nothing") {
+    const TempDir files;
+    BrokerOptions options;
+    options.configuration = "hot_backup.copy_to = " + (files / "copies").string() +
+                            "\nhot_backup.copy_to.retention.keep_last = 1\n";
+    const Broker broker(std::move(options));
+    REQUIRE(run_now(broker) == "done");
+    wait_for("the verification of the copy", 60s, [&] {
+        const auto copies = backups(files / "copies");
+        return copies.size() == 1 && copies.front().contains("verified") &&
+               copies.front()["verified"].is_object();
+    });
+
+    write_hook(files / "program",
+               "case \"$*\" in *verify*/copies*) truncate -s 100 '" + (files / "copies").string() +
+                   "'/packs/*.pack;; esac\nexec '" + cli_path().string() + "' \"$@\"\n");
+    set(broker, "executable", '"' + (files / "program").string() + '"');
+    REQUIRE(run_now(broker) == "done");
+    expect_last_failure(broker, "reason => damaged");
+    CHECK(backups(files / "copies").size() == 2);
+    CHECK(
+        broker.eval("{ok, #{copy_check := {_, Good}}} = rabbit_hot_backup_monitor:metrics(), Good.")
+            .is_atom("false"));
+}
+
 TEST_CASE("no backup waits for a copy that hangs, and the copies are made up for") {
     const TempDir files;
     const Broker broker{BrokerOptions{}};

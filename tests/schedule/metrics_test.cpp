@@ -98,6 +98,7 @@ TEST_CASE("metrics tell of backups, good ones and failed ones") {
         CHECK(value(after, "completed_total", R"({kind="backup"})") == 1);
         CHECK(value(after, "backups") == 1);
         CHECK(value(after, "repository_readable") == 1);
+        CHECK(value(after, "identity_changed") == 0);
         CHECK(value(after, "last_size_bytes") == listed["bytes"].get<double>());
         CHECK(value(after, "last_new_bytes") == listed["new_bytes"].get<double>());
         CHECK(value(after, "last_compression_ratio") == listed["compression_ratio"].get<double>());

@@ -73,6 +73,16 @@ TEST_CASE("a scheduled backup is verified, older ones go, and hooks are told") {
         CHECK(run_now(broker) == "failed");
         CHECK(backups(broker.repository()) == listed);
         expect_last_failure(broker, "min_free_space");
+        wait_for("the failure in the log", 30s,
+                 [&] { return broker.log().find("min_free_space wants") != std::string::npos; });
+    }
+    SECTION("too little free space lets the retention go first, which keeps the last good one") {
+        set(broker, "min_free_space", "1 bsl 60");
+        set(broker, "retention", "[{keep_last,1}]");
+        CHECK(run_now(broker) == "failed");
+        const auto left = backups(broker.repository());
+        REQUIRE(left.size() == 1);
+        CHECK(left.back()["backup"] == listed.back()["backup"]);
     }
     SECTION("one that does not verify removes nothing") {
         set(broker, "retention", "[{keep_last,1}]");

@@ -40,6 +40,7 @@ spec:
                       fieldRef:
                         fieldPath: metadata.namespace
                   # An ID, when a backup may be made meanwhile: all pods have to restore the same one.
+                  # Also when the cluster has run with other data since, which makes latest ambiguous.
                   - name: BACKUP
                     value: latest
                   - name: RABBITMQ_HOT_BACKUP_REPOSITORY

@@ -54,7 +54,8 @@ spec:
                         # The broker starts at the same time as this container.
                         until rabbitmq-hot-backup create --node "rabbit@$POD.hot-nodes.$NAMESPACE" \
                             --cookie-file /var/lib/rabbitmq/.erlang.cookie; do sleep 30; done
-                        rabbitmq-hot-backup prune --keep-hourly 48 --keep-daily 7
+                        rabbitmq-hot-backup prune --source "rabbit@$POD.hot-nodes.$NAMESPACE" \
+                            --keep-hourly 48 --keep-daily 7
                         sleep 3600
                     done
                 resources:

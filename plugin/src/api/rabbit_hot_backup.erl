@@ -41,7 +41,8 @@
                        rate_limit => pos_integer(), if_empty => boolean(),
                        to_vhost => binary(), queue_type => binary(), users => boolean(),
                        permissions => boolean(), parameters => boolean(),
-                       everything => boolean(), messages => binary(), grep => binary()}.
+                       everything => boolean(), messages => binary(), grep => binary(),
+                       source => binary()}.
 %% What of a backup comes back, as `restore --into` takes it, whose options have these names:
 %% `queues` as `VHOST/NAME`, patterns allowed; `as` is another name for the one queue; `messages`
 %% is `--message`.
@@ -183,6 +184,7 @@ restore_arguments(Backup, Selection) ->
         ++ [["--as=", Name] || #{as := Name} <- [Selection]]
         ++ [["--message=", Numbers] || #{messages := Numbers} <- [Selection]]
         ++ [["--grep=", Text] || #{grep := Text} <- [Selection], Text =/= <<>>]
+        ++ [["--source=", Source] || #{source := Source} <- [Selection]]
         ++ [["--to-vhost=", VHost] || #{to_vhost := VHost} <- [Selection]]
         ++ [["--queue-type=", Type] || #{queue_type := Type} <- [Selection]]
         ++ [Option || {Name, Option} <- [{all, "--all"}, {everything, "--everything"},

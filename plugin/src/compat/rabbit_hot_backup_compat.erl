@@ -13,7 +13,7 @@
 -export([rabbitmq_version/0, cluster_name/0, data_dir/0, plugins/0, plugin_version/0]).
 -export([variables/0]).
 -export([is_booted/0, disk_free_limit/0]).
--export([metadata_store/0]).
+-export([metadata_store/0, store_fingerprint/0, is_first_boot/0, imports_definitions_at_boot/0]).
 -export([members/0, running/0, is_disc_node/0]).
 -export([configuration_files/0, directories/0, node_files/0, path/1]).
 -export([ra_directories/0, stream_offsets/0, stream_replicas/0]).
@@ -22,10 +22,11 @@
 -export([decode_json/1, encode_json/1]).
 -export([global_parameter/1, set_global_parameter/3]).
 
--export_type([configuration_file/0, place/0, queue/0]).
+-export_type([configuration_file/0, place/0, queue/0, store_fingerprint/0]).
 
 -type configuration_file() :: {Role :: binary(), Path :: file:filename_all()}.
 -type place() :: #{role := binary(), path := binary()}.
+-type store_fingerprint() :: {mnesia | khepri, term()}.
 -type queue() :: {VHost :: binary(), Name :: binary()}.
 
 -spec log(logger:level(), io:format(), [term()]) -> ok.
@@ -244,6 +245,39 @@ metadata_store() ->
         true -> khepri;
         false -> mnesia
     end.
+
+-spec store_fingerprint() -> store_fingerprint() | none.
+%% A value that is drawn when the metadata store is created, and that no definitions file has: the
+%% cookie of Mnesia's schema without its node name, or the UID of Khepri's Ra server. None while the
+%% store is down, and in a VM without RabbitMQ.
+store_fingerprint() ->
+    try
+        case application:get_key(rabbit, vsn) =/= undefined andalso metadata_store() of
+            false ->
+                none;
+            mnesia ->
+                {Cookie, _Node} = mnesia:table_info(schema, cookie),
+                {mnesia, Cookie};
+            khepri ->
+                <<Uid/binary>> = ra_directory:uid_of(coordination, rabbit_khepri:get_store_id()),
+                {khepri, Uid}
+        end
+    catch
+        _:_ -> none
+    end.
+
+-spec is_first_boot() -> boolean().
+%% Whether the data directory was empty when RabbitMQ started. It counts its starts in this file.
+is_first_boot() ->
+    file:consult(<<(data_dir())/binary, "/rabbit_serial">>) =:= {ok, [1]}.
+
+-spec imports_definitions_at_boot() -> boolean().
+%% The management plugin imports its file before any plugin starts.
+imports_definitions_at_boot() ->
+    lists:any(fun({Application, Setting}) ->
+                      not lists:member(application:get_env(Application, Setting, none), [none, []])
+              end, [{rabbit, load_definitions}, {rabbit, definitions},
+                    {rabbitmq_management, load_definitions}]).
 
 -spec members() -> [node()].
 %% All nodes of the cluster, whether they run or not: of a node by itself only that.

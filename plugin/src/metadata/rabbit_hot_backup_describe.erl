@@ -19,7 +19,12 @@
 -spec info() -> rabbit_hot_backup_protocol:details().
 %% What the plugin says in its hello.
 info() ->
-    #{plugin_version => rabbit_hot_backup_compat:plugin_version(),
+    Data = case rabbit_hot_backup_identity:current() of
+               #{id := Id, supersedes := Others} -> #{data_identity => Id, supersedes => Others};
+               none -> #{}
+           end,
+    Data#{
+      plugin_version => rabbit_hot_backup_compat:plugin_version(),
       node => atom_to_binary(node()),
       cluster => rabbit_hot_backup_compat:cluster_name(),
       rabbitmq_version => rabbit_hot_backup_compat:rabbitmq_version(),
@@ -30,6 +35,7 @@ info() ->
 -spec describe() -> rabbit_hot_backup_protocol:details().
 %% A port program lives for months: what it heard in the hello may be wrong by now.
 describe() ->
+    ok = rabbit_hot_backup_identity:refresh(),
     DataDir = rabbit_hot_backup_compat:data_dir(),
     #{identity => info(),
       disc_node => rabbit_hot_backup_compat:is_disc_node(),

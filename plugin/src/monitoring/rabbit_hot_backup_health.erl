@@ -5,9 +5,18 @@
 
 -spec last_verified(Seconds :: pos_integer()) -> ok | {failed, Reason :: binary()}.
 %% Whether there is a backup of this node that is not older than this and was found intact when it
-%% was looked at last.
+%% was looked at last. Recent backups of data that has silently replaced other data are no comfort.
 last_verified(Seconds) ->
-    {Backups, Error} = rabbit_hot_backup_catalogue:list(),
+    {Backups, _} = Listing = rabbit_hot_backup_catalogue:list(),
+    case rabbit_hot_backup_identity_change:pending(
+           rabbit_hot_backup_identity_change:candidates(Backups)) of
+        [] -> last_verified(Seconds, Listing);
+        Earlier -> {failed, rabbit_hot_backup_identity_change:describe(Earlier)}
+    end.
+
+-spec last_verified(Seconds :: pos_integer(), rabbit_hot_backup_catalogue:listing()) ->
+          ok | {failed, Reason :: binary()}.
+last_verified(Seconds, {Backups, Error}) ->
     case rabbit_hot_backup_listing:newest_verified(rabbit_hot_backup_listing:of_node(Backups)) of
         {ok, #{<<"backup">> := Id} = Backup} ->
             Age = age_of(Backup),

@@ -11,7 +11,7 @@
 -export([start_link/1]).
 
 %% Telling.
--export([failed/2, failed/3, done/1, planned/1]).
+-export([failed/2, failed/3, done/1, planned/1, copy_checked/1]).
 
 %% Asking.
 -export([metrics/0, last_failure/0]).
@@ -58,9 +58,14 @@
                      running := #{rabbit_hot_backup_jobs:kind() => non_neg_integer()},
                      planned := #{backup | drill => rabbit_hot_backup_cron:seconds()},
                      readable := boolean(),
+                     earlier := [rabbit_hot_backup_identity_change:earlier()],
+                     logged := rabbit_hot_backup_log_throttle:digest(),
+                     copy_check => {Time :: float(), IsGood :: boolean()},
                      repository => repository()}.
 %% `unresolved`: the last failures of jobs that nothing of their sort has followed that went well.
 %% `readable`: whether the repository could be looked at; if not, `repository` is as it was last.
+%% `earlier`: other identities of this node that were not acknowledged then. `copy_check`: the last
+%% verification of a copy.
 
 %% How often the repository is looked at, and whether Prometheus is there, in milliseconds.
 -define(LOOK, 300000).
@@ -78,14 +83,23 @@ start_link(Collector) ->
     end.
 
 -spec failed(step(), rabbit_hot_backup_protocol:error()) -> ok.
-%% Counts a failure that is not the end of a job: the ends of jobs are known here.
+%% Logs and counts a failure that is not the end of a job: the ends of jobs are known here.
 failed(Step, Error) ->
     failed(Step, Error, none).
 
 -spec failed(step(), rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none) -> ok.
 %% The same, of a job that is told of by who began it.
 failed(Step, Error, Id) ->
+    %% Jobs and hooks log their own ends.
+    _ = [rabbit_hot_backup_compat:log(error, "~ts: ~ts", [failure_title(Step),
+                                                          rabbit_hot_backup_protocol:format_error(Error)])
+         || Id =:= none, Step =/= hook],
     gen_server:cast(?MODULE, {failed, Step, Error, Id}).
+
+-spec failure_title(step()) -> iodata().
+failure_title(space) -> failure_title(backup);
+failure_title({skipped, Job}) -> failure_title(Job);
+failure_title(Job) -> ["the scheduled ", atom_to_list(Job), " failed"].
 
 -spec done(job()) -> ok.
 done(Job) ->
@@ -95,6 +109,10 @@ done(Job) ->
 %% When something is due next.
 planned(Planned) ->
     gen_server:cast(?MODULE, {planned, Planned}).
+
+-spec copy_checked(IsGood :: boolean()) -> ok.
+copy_checked(IsGood) ->
+    gen_server:cast(?MODULE, {copy_checked, IsGood}).
 
 -spec metrics() -> {ok, metrics()} | none.
 %% None while the plugin starts or stops.
@@ -127,7 +145,8 @@ init(Collector) ->
     ?MODULE = ets:new(?MODULE, [named_table, protected, {read_concurrency, true}]),
     ok = rabbit_hot_backup_jobs:subscribe(),
     Metrics = #{done => #{}, failures => #{}, unresolved => #{}, running => #{}, planned => #{},
-                pauses => {[{Bound, 0} || Bound <- ?BOUNDS], 0, 0}, readable => true},
+                pauses => {[{Bound, 0} || Bound <- ?BOUNDS], 0, 0}, readable => true,
+                earlier => [], logged => rabbit_hot_backup_log_throttle:new()},
     {ok, publish(Metrics), {continue, {start, Collector}}}.
 
 -spec handle_continue({start, module()}, metrics()) -> {noreply, metrics()}.
@@ -146,6 +165,8 @@ handle_cast({failed, Step, Error, Id}, Metrics) ->
     {noreply, publish(with_failure(Job, Reason, Error, Id, Metrics))};
 handle_cast({done, Job}, Metrics) ->
     {noreply, publish(with_done(Job, Metrics))};
+handle_cast({copy_checked, IsGood}, Metrics) ->
+    {noreply, publish(Metrics#{copy_check => {os:system_time(millisecond) / 1000, IsGood}})};
 handle_cast({planned, Planned}, Metrics) ->
     {noreply, publish(Metrics#{planned := Planned})}.
 
@@ -169,6 +190,7 @@ handle_info(look, Metrics) ->
                 false -> ?BOOTING
             end,
     _ = erlang:send_after(Pause, self(), look),
+    ok = rabbit_hot_backup_identity:refresh(),
     {noreply, publish(with_repository(Metrics))};
 handle_info(_, Metrics) ->
     {noreply, Metrics}.
@@ -265,12 +287,30 @@ with_repository(Metrics) ->
         andalso rabbit_hot_backup_catalogue:view(fun look/1) of
         false -> Metrics;
         unreadable -> Metrics#{readable := false};
-        Repository -> Metrics#{readable := true, repository => with_space(Repository)}
+        {Repository, Candidates} ->
+            with_earlier(rabbit_hot_backup_identity_change:pending(Candidates),
+                         Metrics#{readable := true, repository => with_space(Repository)})
     end.
 
--spec look(rabbit_hot_backup_catalogue:listing()) -> repository() | unreadable.
+-spec look(rabbit_hot_backup_catalogue:listing()) ->
+          {repository(), rabbit_hot_backup_identity_change:candidates()} | unreadable.
 look({[], #{code := Code}}) when Code =/= not_found -> unreadable;
-look({Backups, _}) -> repository(Backups).
+look({Backups, _}) -> {repository(Backups), rabbit_hot_backup_identity_change:candidates(Backups)}.
+
+-spec with_earlier([rabbit_hot_backup_identity_change:earlier()], metrics()) -> metrics().
+%% The log has it at once, and then every hour.
+with_earlier([], Metrics) ->
+    Metrics#{earlier := []};
+with_earlier(Earlier, #{logged := Logged} = Metrics) ->
+    Event = [Identity || #{identity := Identity} <- Earlier],
+    case rabbit_hot_backup_log_throttle:add(Event, erlang:monotonic_time(millisecond), Logged) of
+        {tell, _, Next} ->
+            rabbit_hot_backup_compat:log(warning, "~ts",
+                                         [rabbit_hot_backup_identity_change:describe(Earlier)]),
+            Metrics#{earlier := Earlier, logged := Next};
+        {quiet, Next} ->
+            Metrics#{earlier := Earlier, logged := Next}
+    end.
 
 -spec with_space(repository()) -> repository().
 with_space(Repository) ->

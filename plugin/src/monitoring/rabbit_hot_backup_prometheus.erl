@@ -77,7 +77,7 @@ families(Metrics) ->
 
 -spec jobs(rabbit_hot_backup_monitor:metrics()) -> [family()].
 jobs(#{done := Done, failures := Failures, pauses := Pauses, running := Running,
-       planned := Planned, readable := Readable}) ->
+       planned := Planned, readable := Readable, earlier := Earlier}) ->
     Jobs = [backup, verify, drill, restore, copy],
     [{"completed_total", counter, "Jobs that went well since the plugin was started",
       [{[{kind, Job}], maps:get(Job, Done, 0)} || Job <- [prune | Jobs]]},
@@ -90,7 +90,10 @@ jobs(#{done := Done, failures := Failures, pauses := Pauses, running := Running,
      {"next_run_timestamp_seconds", gauge, "When a job is due by schedule",
       [{[{kind, Job}], Time} || {Job, Time} <- maps:to_list(Planned)]},
      {"repository_readable", gauge, "Whether the repository could be looked at",
-      [case Readable of true -> 1; false -> 0 end]}].
+      [case Readable of true -> 1; false -> 0 end]},
+     {"identity_changed", gauge,
+      "Whether the node's data was replaced since an earlier backup, and nobody has acknowledged it",
+      [min(1, length(rabbit_hot_backup_identity_change:unacknowledged(Earlier)))]}].
 
 -spec no_failures() -> map().
 %% A counter that appears with its first failure never rises, as Prometheus sees it.
@@ -106,7 +109,8 @@ no_failures() ->
 
 -spec repository(rabbit_hot_backup_monitor:metrics()) -> [family()].
 repository(#{repository := #{backups := Backups, protected := Protected, unreadable := Unreadable,
-                             checks := Checks} = Repository}) ->
+                             checks := OfRepository} = Repository} = Metrics) ->
+    Checks = maps:to_list(OfRepository) ++ [{copy, Check} || #{copy_check := Check} <- [Metrics]],
     Now = os:system_time(millisecond) / 1000,
     Space = maps:get(space, Repository, #{}),
     [{"backups", gauge, "Backups in the repository", [Backups]},
@@ -119,10 +123,10 @@ repository(#{repository := #{backups := Backups, protected := Protected, unreada
      {"repository_capacity_bytes", gauge, "The size of the repository's file system",
       [Total || #{total_bytes := Total} <- [Space]]},
      {"last_check_timestamp_seconds", gauge, "When a backup of this node was checked last",
-      [{[{kind, Job}], Time} || {Job, {Time, _}} <- maps:to_list(Checks)]},
+      [{[{kind, Job}], Time} || {Job, {Time, _}} <- Checks]},
      {"last_check_ok", gauge, "Whether that check found nothing",
       [{[{kind, Job}], case IsGood of true -> 1; false -> 0 end}
-       || {Job, {_, IsGood}} <- maps:to_list(Checks)]}]
+       || {Job, {_, IsGood}} <- Checks]}]
         ++ newest(Repository, Now);
 repository(#{}) ->
     [].

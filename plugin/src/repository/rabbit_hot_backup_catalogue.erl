@@ -8,7 +8,7 @@
 
 -export([start_link/0]).
 -export([list/0, view/1, timeline/1, space/0, show/1, part/3, definitions/1]).
--export([protect/2, unprotect/1, note/3, delete/1, prune/2]).
+-export([protect/2, unprotect/1, note/3, delete/1, prune/2, own_backups/0]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
 -export_type([listing/0, space/0, pruning/0]).
@@ -173,12 +173,20 @@ delete(Backup) ->
           {ok, [rabbit_hot_backup_program:object()]}
         | {error, rabbit_hot_backup_protocol:error()}.
 %% Removes what the rules, as the program's options, do not keep; or only says what it would remove.
+%% It concerns this node's own backups only.
 prune(Rules, dry_run) ->
-    rabbit_hot_backup_program:run(in_repository("prune") ++ Rules ++ ["--dry-run"], ?LOOK);
+    rabbit_hot_backup_program:run(in_repository("prune") ++ own_backups() ++ Rules ++ ["--dry-run"],
+                                  ?LOOK);
 prune(Rules, {remove, LockPatience}) ->
     Patience = ["--retry-lock=", integer_to_list(LockPatience div 1000)],
-    rabbit_hot_backup_program:run(in_repository("prune") ++ [Patience | Rules],
+    rabbit_hot_backup_program:run(in_repository("prune") ++ own_backups() ++ [Patience | Rules],
                                   LockPatience + ?REMOVE).
+
+-spec own_backups() -> [iodata()].
+%% The options that restrict `prune` to the backups of this node's present data.
+own_backups() ->
+    [["--source=", atom_to_binary(node())]
+     | [["--identity=", Id] || Id <- [rabbit_hot_backup_identity:id()], Id =/= none]].
 
 -spec run(Command :: string(), Backup :: binary(), [iodata()], pos_integer()) ->
           {ok, [rabbit_hot_backup_program:object()]}

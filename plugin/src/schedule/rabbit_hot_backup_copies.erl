@@ -23,6 +23,8 @@
 %% How long another writer there is waited for, and how long a retention may take then.
 -define(PATIENCE, 3600000).
 -define(REMOVE, 600000).
+%% How long the verification of a copy may take.
+-define(VERIFY, 24 * 3600000).
 
 -spec start_link() -> {ok, pid()} | {error, term()}.
 start_link() ->
@@ -81,7 +83,7 @@ run(Directory, Stuck) ->
     case glance(Directory, Stuck) of
         none ->
             ok = rabbit_hot_backup_jobs:subscribe(),
-            case copy(Directory) of
+            case copy_making_room(Directory) of
                 ok -> ok;
                 {error, Error, Job} -> failed(Error, Job)
             end,
@@ -95,24 +97,40 @@ run(Directory, Stuck) ->
     end.
 
 -spec failed(rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none) -> ok.
-%% The end of a job is in the log already.
 failed(Error, Job) ->
-    _ = [rabbit_hot_backup_compat:log(error, "backups are not copied: ~ts",
-                                      [rabbit_hot_backup_protocol:format_error(Error)])
-         || Job =:= none],
     rabbit_hot_backup_monitor:failed(copy, Error, Job).
 
 -spec glance(Directory :: binary(), stuck()) -> stuck().
 %% A process that waits for a dead server cannot even be killed: one of them is enough.
 glance(Directory, none) ->
     case rabbit_hot_backup_program:run_all(["list", "--repository", Directory], ?GLANCE, ?LOOK) of
-        {late, Process} -> Process;
-        _ -> none
+        {late, Process} ->
+            Process;
+        {ok, Objects} ->
+            ok = rabbit_hot_backup_identity_change:note_copies(
+                   [Copy || #{<<"message_type">> := <<"summary">>} = Copy <- Objects]),
+            none;
+        {error, _, _} ->
+            none
     end;
 glance(Directory, Stuck) ->
     case rabbit_hot_backup_os_process:wait(Stuck, 0) of
         gone -> glance(Directory, none);
         running -> Stuck
+    end.
+
+-spec copy_making_room(Directory :: binary()) ->
+          ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
+%% Where space is lacking, the retention comes first, and the copy gets a second try.
+copy_making_room(Directory) ->
+    case copy(Directory) of
+        {error, Error, _} = Failed ->
+            case rabbit_hot_backup_disk_full:is_cause_of(Error) andalso prune(Directory) of
+                {ok, [_ | _]} -> copy(Directory);
+                _ -> Failed
+            end;
+        ok ->
+            ok
     end.
 
 -spec copy(Directory :: binary()) ->
@@ -128,10 +146,11 @@ copy(Directory) ->
     case rabbit_hot_backup_task:start(Order, Arguments) of
         {ok, Id} ->
             receive
-                {job_ended, #{id := Id, state := done, result := #{<<"to_id">> := There}}} ->
+                {job_ended, #{id := Id, state := done,
+                              result := #{<<"to_id">> := There, <<"copied">> := Copied}}} ->
                     ok = remember(Directory, There, Known),
-                    prune(Directory, rabbit_hot_backup_settings:retention_options(
-                                       rabbit_hot_backup_settings:copy_retention()));
+                    verify_and_prune(Directory, [Backup || rabbit_hot_backup_settings:verify_after_backup(),
+                                                           Backup <- Copied]);
                 {job_ended, #{id := Id, error := Error}} ->
                     {error, Error, Id};
                 {job_ended, #{id := Id}} ->
@@ -154,14 +173,41 @@ remember(Directory, Id, _) ->
               [Directory, rabbit_hot_backup_protocol:format_error(Error)])
     end.
 
--spec prune(Directory :: binary(), [iodata()]) ->
+-spec verify_and_prune(Directory :: binary(), Copied :: [binary()]) ->
           ok | {error, rabbit_hot_backup_protocol:error(), none}.
-prune(_, []) ->
-    ok;
-prune(Directory, Options) ->
-    Arguments = ["prune", "--repository", Directory,
-                 ["--retry-lock=", integer_to_list(?PATIENCE div 1000)] | Options],
-    case rabbit_hot_backup_program:run(Arguments, ?PATIENCE + ?REMOVE) of
+%% As in the repository, nothing is removed unless the new copies are intact. The verification is no
+%% job, because a scheduled backup would wait for that.
+verify_and_prune(Directory, [Backup | Others]) ->
+    case rabbit_hot_backup_program:run(["verify", Backup, "--new", "--repository", Directory], ?VERIFY) of
+        {ok, _} ->
+            ok = rabbit_hot_backup_monitor:copy_checked(true),
+            verify_and_prune(Directory, Others);
+        {error, #{code := damaged}} ->
+            ok = rabbit_hot_backup_monitor:copy_checked(false),
+            {error, rabbit_hot_backup_protocol:error(
+                      damaged, "the copy of backup ~ts in ~ts is damaged", [Backup, Directory],
+                      "Run `rabbitmq-hot-backup verify --all` there, and check that disk."), none};
+        {error, Error} ->
+            {error, Error, none}
+    end;
+verify_and_prune(Directory, []) ->
+    case prune(Directory) of
         {ok, _} -> ok;
         {error, Error} -> {error, Error, none}
+    end.
+
+-spec prune(Directory :: binary()) ->
+          {ok, Removed :: [binary()]} | {error, rabbit_hot_backup_protocol:error()}.
+prune(Directory) ->
+    case rabbit_hot_backup_settings:retention_options(rabbit_hot_backup_settings:copy_retention()) of
+        [] ->
+            {ok, []};
+        Rules ->
+            Arguments = ["prune", "--repository", Directory,
+                         ["--retry-lock=", integer_to_list(?PATIENCE div 1000)]
+                         | rabbit_hot_backup_catalogue:own_backups() ++ Rules],
+            case rabbit_hot_backup_program:run(Arguments, ?PATIENCE + ?REMOVE) of
+                {ok, Objects} -> {ok, [Id || #{<<"removed">> := Ids} <- Objects, Id <- Ids]};
+                {error, Error} -> {error, Error}
+            end
     end.

@@ -16,16 +16,18 @@
 -type order() :: backup
                | due
                | {part, Backup :: binary(), Coordinator :: node()}
+               | make_room
                | drill
                | {missed, fun((Newest :: rabbit_hot_backup_cron:seconds()) -> boolean())}.
 %% `due`: a backup, unless another node makes it. `part`: another node made the backup, and this one
-%% verifies and prunes its part. `missed`: as `due`, if a backup was missed since the newest one.
+%% verifies and prunes its part. `make_room`: that part failed for lack of space.
+%% `missed`: as `due`, if a backup was missed since the newest one.
 
 -type outcome() :: done | failed | nothing.
 %% The exit reason is `{shutdown, Outcome}`.
 
 -type run() :: #{schedule => pid(), backup => binary(), manifest => binary(), verified_later => true,
-                 failed_job => rabbit_hot_backup_jobs:id(),
+                 failed_job => rabbit_hot_backup_jobs:id(), removed => non_neg_integer(),
                  noted => {Text :: iodata(), UnixMilliseconds :: integer()}}.
 %% `noted`: what is to be said in the backup's log when there is one.
 
@@ -57,8 +59,8 @@ start_link(Order) ->
 
 -spec run(order(), Schedule :: pid()) -> outcome().
 run(backup, Schedule) ->
-    Result = steps([fun before_hook/1, fun check_space/1, fun back_up/1, fun verify/1,
-                    fun copy/1, fun prune/1], #{schedule => Schedule}),
+    Result = steps([fun before_hook/1, fun back_up_making_room/1, fun verify/1, fun copy/1,
+                    fun prune/1], #{schedule => Schedule}),
     After = after_hook(Result),
     outcome([report(Result), report(After)]);
 run(due, Schedule) ->
@@ -76,6 +78,9 @@ run({part, Backup, Coordinator}, Schedule) ->
         false -> outcome([report(steps([fun verify/1, fun copy/1, fun prune/1],
                                   #{schedule => Schedule, backup => Backup}))])
     end;
+run(make_room, _) ->
+    _ = make_room(),
+    nothing;
 run(drill, _) ->
     case rabbit_hot_backup_election:drill() of
         ours ->
@@ -243,11 +248,43 @@ hook_text(When, Path, Result, Milliseconds) ->
     io_lib:format("hook ~ts the backup, ~ts: ~ts, in ~.1f s",
                   [When, Path, Outcome, Milliseconds / 1000]).
 
--spec check_space(run()) -> result().
-check_space(Run) ->
-    case rabbit_hot_backup_space:check() of
-        ok -> {ok, Run};
-        {error, Error} -> {failed, space, Error, Run}
+-spec back_up_making_room(run()) -> result().
+%% Where space is lacking, the retention comes first, and the backup gets a second try.
+back_up_making_room(Run) ->
+    case back_up_if(rabbit_hot_backup_space:check(), Run) of
+        {failed, _, Error, _} = Failed ->
+            case rabbit_hot_backup_disk_full:is_cause_of(Error) andalso make_room() of
+                true -> back_up_if(rabbit_hot_backup_space:check_again(), Run);
+                false -> Failed
+            end;
+        Done ->
+            Done
+    end.
+
+-spec back_up_if(Space :: ok | {error, rabbit_hot_backup_protocol:error()}, run()) -> result().
+back_up_if(ok, Run) -> back_up(Run);
+back_up_if({error, Error}, Run) -> {failed, space, Error, Run}.
+
+-spec make_room() -> HasRemoved :: boolean().
+%% Applies the retention as it is configured, which always keeps the newest intact backup.
+make_room() ->
+    Newest = rabbit_hot_backup_catalogue:view(
+               fun({Backups, _}) ->
+                       rabbit_hot_backup_listing:newest_verified(rabbit_hot_backup_listing:of_node(Backups))
+               end),
+    Result = case Newest of
+                 {ok, #{<<"backup">> := Backup}} -> prune(#{backup => Backup}, 0);
+                 none -> prune(#{}, 0)
+             end,
+    _ = report(Result),
+    case Result of
+        {ok, #{removed := Removed}} when Removed > 0 ->
+            rabbit_hot_backup_compat:log(
+              warning, "the repository is short of space: the retention has removed ~b backups "
+              "before the next one is made", [Removed]),
+            true;
+        _ ->
+            false
     end.
 
 -spec back_up(run()) -> result().
@@ -338,24 +375,31 @@ copy(Run) ->
 prune(#{verified_later := true} = Run) ->
     {ok, Run};
 prune(Run) ->
-    case rabbit_hot_backup_settings:retention_options(
-           rabbit_hot_backup_settings:retention()) of
-        [] -> {ok, Run};
-        Options -> prune(Options, Run)
+    prune(Run, ?CHECK_PATIENCE).
+
+-spec prune(run(), Patience :: non_neg_integer()) -> result().
+%% Other nodes have so many milliseconds to verify their parts of the run's backup.
+prune(Run, Patience) ->
+    Options = rabbit_hot_backup_settings:retention_options(rabbit_hot_backup_settings:retention()),
+    Deadline = erlang:monotonic_time(millisecond) + Patience,
+    case {Options, Run} of
+        {[], _} ->
+            {ok, Run};
+        {_, #{backup := Backup}} ->
+            case await_others(Backup, Deadline) of
+                ok -> remove(Options, Run);
+                {error, Error} -> {failed, prune, Error, Run}
+            end;
+        {_, #{}} ->
+            remove(Options, Run)
     end.
 
--spec prune([iodata()], run()) -> result().
-prune(Options, #{backup := Backup} = Run) ->
-    Deadline = erlang:monotonic_time(millisecond) + ?CHECK_PATIENCE,
-    case await_others(Backup, Deadline) of
-        ok ->
-            case rabbit_hot_backup:prune(Options, {remove, ?PATIENCE}, rabbit_hot_backup_jobs:scheduler()) of
-                {ok, _} ->
-                    ok = rabbit_hot_backup_monitor:done(prune),
-                    {ok, Run};
-                {error, Error} ->
-                    {failed, prune, Error, Run}
-            end;
+-spec remove([iodata()], run()) -> result().
+remove(Options, Run) ->
+    case rabbit_hot_backup:prune(Options, {remove, ?PATIENCE}, rabbit_hot_backup_jobs:scheduler()) of
+        {ok, Objects} ->
+            ok = rabbit_hot_backup_monitor:done(prune),
+            {ok, Run#{removed => length([Id || #{<<"removed">> := Ids} <- Objects, Id <- Ids])}};
         {error, Error} ->
             {failed, prune, Error, Run}
     end.

@@ -1,0 +1,222 @@
+%% The identity of this node's data: docs/identity.md.
+%%
+%% It starts as RabbitMQ's internal_cluster_id, which is all that older backups have. An import of
+%% definitions can overwrite that, and an export would carry a parameter of ours to other brokers.
+%% So it is kept in a file beside the data directory, with a fingerprint of the metadata store: a
+%% file that has outlived its data does not count. The members of a cluster adopt the oldest.
+-module(rabbit_hot_backup_identity).
+
+-export([start/0, stop/0, refresh/0]).
+-export([current/0, id/0, supersede/1]).
+-export([resolve/2]).
+
+-export_type([id/0, identity/0, evidence/0]).
+
+-type id() :: binary().
+
+-type identity() :: #{id := id(),
+                      since := integer(),
+                      supersedes := [id()],
+                      restored := boolean(),
+                      store := rabbit_hot_backup_compat:store_fingerprint(),
+                      cluster_id := term()}.
+%% `since`: Unix time in microseconds. `supersedes`: other identities that the operator has
+%% acknowledged. `restored`: the data comes from a restore, and what that replaced is not known yet.
+%% `store` and `cluster_id`: as they were last seen.
+
+-type evidence() :: #{store := rabbit_hot_backup_compat:store_fingerprint(),
+                      cluster_id := term(),
+                      is_imported := boolean(),
+                      restored_as := id() | none}.
+%% What a starting plugin finds. `is_imported`: the data began with this boot, and its cluster ID may
+%% come from a definitions file. `restored_as`: what a restore has left in the data directory.
+
+%% How long other members may take to answer, in milliseconds.
+-define(ANSWER, 2000).
+
+-spec start() -> ok.
+%% A VM without RabbitMQ has no identity.
+start() ->
+    case rabbit_hot_backup_compat:store_fingerprint() of
+        none ->
+            forget();
+        Store ->
+            Stored = read(),
+            Evidence = #{store => Store, cluster_id => cluster_id(), restored_as => restored_as(),
+                         is_imported => rabbit_hot_backup_compat:is_first_boot()
+                             andalso rabbit_hot_backup_compat:imports_definitions_at_boot()},
+            #{id := Id} = Identity = with_peers(resolve(Stored, Evidence)),
+            _ = [rabbit_hot_backup_compat:log(
+                   warning, "the identity of this node's data has changed from ~ts to ~ts", [Old, Id])
+                 || #{id := Old} <- [Stored], Old =/= Id],
+            _ = store(Identity) =:= ok andalso file:delete(restore_marker()),
+            ok
+    end.
+
+-spec stop() -> ok.
+%% The node may be reset before the plugin starts again.
+stop() ->
+    _ = update(fun observed/1),
+    forget().
+
+-spec refresh() -> ok.
+%% Follows an import of definitions, the migration to Khepri, and the other members.
+refresh() ->
+    _ = update(fun(Identity) -> with_peers(observed(Identity)) end),
+    ok.
+
+-spec current() -> identity() | none.
+%% Other members call this.
+current() ->
+    application:get_env(rabbitmq_hot_backup, data_identity, none).
+
+-spec id() -> id() | none.
+id() ->
+    case current() of
+        #{id := Id} -> Id;
+        none -> none
+    end.
+
+-spec supersede([id()]) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% Records that this data is meant to replace that of the others. A member that is down learns it
+%% when it starts.
+supersede(Others) ->
+    Result = update(fun(#{supersedes := Known} = Identity) ->
+                            Identity#{supersedes := lists:usort(Known ++ Others), restored := false}
+                    end),
+    _ = rpc:multicall(peers(), ?MODULE, refresh, [], 2 * ?ANSWER),
+    Result.
+
+-spec resolve(Stored :: identity() | none, evidence()) -> identity().
+%% The identity of a starting node, before other members are asked.
+resolve(Stored, #{restored_as := Id} = Evidence) when Id =/= none ->
+    Known = [Other || #{id := Same, supersedes := Others} <- [Stored], Same =:= Id, Other <- Others],
+    (new(Id, Evidence))#{restored := true, supersedes := Known};
+resolve(#{store := Store, cluster_id := ClusterId} = Stored, #{store := Store, cluster_id := ClusterId}) ->
+    Stored;
+resolve(#{store := Store} = Stored, #{store := Store, cluster_id := ClusterId}) ->
+    %% An import that the plugin has missed, or the node has joined a cluster, whose identity wins.
+    Stored#{cluster_id := ClusterId, since := os:system_time(microsecond)};
+resolve(#{store := {mnesia, _}, cluster_id := ClusterId} = Stored,
+        #{store := {khepri, _} = Store, cluster_id := ClusterId, is_imported := false}) ->
+    Stored#{store := Store};
+resolve(Stored, #{cluster_id := ClusterId, is_imported := IsImported} = Evidence) ->
+    OfOtherData = [Id || #{id := Own, cluster_id := Seen} <- [Stored], Id <- [Own, Seen]],
+    case is_id(ClusterId) andalso not IsImported andalso not lists:member(ClusterId, OfOtherData) of
+        true -> new(ClusterId, Evidence);
+        false -> new(random_id(), Evidence)
+    end.
+
+%% ------------------------------------------------------------------
+
+-spec new(id(), evidence()) -> identity().
+new(Id, #{store := Store, cluster_id := ClusterId}) ->
+    #{id => Id, since => os:system_time(microsecond), supersedes => [], restored => false,
+      store => Store, cluster_id => ClusterId}.
+
+-spec is_id(term()) -> boolean().
+%% An import can set the cluster ID to anything.
+is_id(Id) ->
+    is_binary(Id) andalso re:run(Id, "^[!-~]{1,200}\\z", [{capture, none}]) =:= match.
+
+-spec random_id() -> id().
+random_id() ->
+    <<Number:128>> = crypto:strong_rand_bytes(16),
+    iolist_to_binary(io_lib:format("data-~32.16.0b", [Number])).
+
+-spec cluster_id() -> term().
+cluster_id() ->
+    case rabbit_hot_backup_compat:global_parameter(internal_cluster_id) of
+        {ok, Id} -> Id;
+        none -> none
+    end.
+
+-spec observed(identity()) -> identity().
+%% While the plugin runs, the data stays the same. A store that does not answer changes nothing.
+observed(Identity) ->
+    maps:merge(Identity,
+               maps:filter(fun(_, Value) -> Value =/= none end,
+                           #{store => rabbit_hot_backup_compat:store_fingerprint(),
+                             cluster_id => cluster_id()})).
+
+-spec with_peers(identity()) -> identity().
+with_peers(Own) ->
+    {Answers, _} = rpc:multicall(peers(), ?MODULE, current, [], ?ANSWER),
+    All = [Own | [Answer || #{id := _} = Answer <- Answers]],
+    {Since, Id} = lists:min([{Time, Of} || #{since := Time, id := Of} <- All]),
+    Own#{id := Id, since := Since,
+         supersedes := lists:usort([Other || #{id := Of, supersedes := Others} <- All, Of =:= Id,
+                                             Other <- Others])}.
+
+-spec peers() -> [node()].
+peers() ->
+    [Node || Node <- rabbit_hot_backup_compat:members(), lists:member(Node, nodes())].
+
+-spec update(fun((identity()) -> identity())) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+update(Change) ->
+    Update = fun() ->
+                     case current() of
+                         none -> ok;
+                         Identity -> store_if_changed(Change(Identity), Identity)
+                     end
+             end,
+    global:trans({?MODULE, self()}, Update, [node()]).
+
+-spec store_if_changed(New :: identity(), Old :: identity()) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}.
+store_if_changed(Same, Same) -> ok;
+store_if_changed(New, _) -> store(New).
+
+-spec store(identity()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% It applies until the plugin stops even if the file cannot be written.
+store(Identity) ->
+    ok = application:set_env(rabbitmq_hot_backup, data_identity, Identity),
+    case read() =:= Identity orelse write(Identity) of
+        {error, Reason} ->
+            Error = rabbit_hot_backup_protocol:error(
+                      failed, "~ts cannot be written, so the identity of this node's data may be "
+                      "forgotten at a restart: ~ts", [file(), file:format_error(Reason)],
+                      "RabbitMQ's user has to be able to write there."),
+            rabbit_hot_backup_compat:log(warning, "~ts", [rabbit_hot_backup_protocol:format_error(Error)]),
+            {error, Error};
+        _ ->
+            ok
+    end.
+
+-spec forget() -> ok.
+forget() ->
+    application:unset_env(rabbitmq_hot_backup, data_identity).
+
+-spec read() -> identity() | none.
+read() ->
+    case file:consult(file()) of
+        {ok, [#{id := Id, since := _, supersedes := _, restored := _, store := _, cluster_id := _} = Identity]}
+          when is_binary(Id) ->
+            Identity;
+        _ ->
+            none
+    end.
+
+-spec write(identity()) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
+write(Identity) ->
+    Temporary = <<(file())/binary, "~">>,
+    Text = unicode:characters_to_binary(io_lib:format("~p.~n", [Identity])),
+    case file:write_file(Temporary, Text, [raw, sync]) of
+        ok -> file:rename(Temporary, file());
+        {error, Reason} -> {error, Reason}
+    end.
+
+-spec file() -> binary().
+file() ->
+    <<(rabbit_hot_backup_compat:data_dir())/binary, "-backup_identity">>.
+
+-spec restored_as() -> id() | none.
+restored_as() ->
+    case file:read_file(restore_marker()) of
+        {ok, Id} when Id =/= <<>> -> Id;
+        _ -> none
+    end.
+
+-spec restore_marker() -> binary().
+restore_marker() ->
+    <<(rabbit_hot_backup_compat:data_dir())/binary, "/hot_backup_identity">>.
