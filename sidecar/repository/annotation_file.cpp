@@ -8,14 +8,6 @@ namespace {
 constexpr std::string_view annotation_format = "rabbitmq-hot-backup mark";
 constexpr unsigned annotation_version = 1;
 
-// What cannot be removed, the next sweep removes.
-void remove_if_possible(FileSystem& file_system, const Path& path) {
-    try {
-        file_system.remove(path);
-    } catch (const Error&) {
-    }
-}
-
 std::string text_of(std::string_view backup_id, std::string_view annotation,
                     const std::vector<OrderedJson>& lines) {
     std::string text = to_line(OrderedJson{{"format", annotation_format},
@@ -67,19 +59,10 @@ void write_annotation(const Repository& repository, const AnnotationsLock& /*hel
     file_system.sync_directory(repository.directory());
 
     // On a network file system that does not share the flock, two writers still do not meet.
-    const Path temporary = annotation_path(repository, backup_id, annotation) +=
-        "." + random_uuid() + std::string(unfinished_annotation);
-    try {
-        const auto file = file_system.create(temporary);
-        file_system.inherit_owner(temporary);
-        file->append(text_of(backup_id, annotation, lines));
-        file->sync();
-        file_system.rename(temporary, annotation_path(repository, backup_id, annotation));
-    } catch (const Error&) {
-        remove_if_possible(file_system, temporary);
-        throw;
-    }
-    file_system.sync_directory(repository.annotations());
+    const auto file =
+        file_system.new_file(annotation_path(repository, backup_id, annotation), Writers::several);
+    file->append(text_of(backup_id, annotation, lines));
+    file->commit();
 }
 
 std::vector<Fields> read_annotation(const Repository& repository, std::string_view backup_id,

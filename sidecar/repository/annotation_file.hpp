@@ -26,9 +26,6 @@ private:
     std::unique_ptr<OpenFile> file_;
 };
 
-// What the file is called until it is whole: "ID.protected.UUID.tmp".
-inline constexpr std::string_view unfinished_annotation = ".tmp";
-
 // The name of the file: "ID.protected".
 std::string annotation_name(std::string_view backup_id, std::string_view annotation);
 Path annotation_path(const Repository& repository, std::string_view backup_id,

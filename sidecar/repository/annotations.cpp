@@ -225,8 +225,7 @@ void AnnotationIndex::collect_garbage(const std::vector<std::string_view>& backu
     std::vector<std::string> stray;
     std::ranges::copy_if(names_, std::back_inserter(stray), [&](const std::string& name) {
         const auto id = backup_of_annotation(name);
-        return (name.ends_with(unfinished_annotation) ||
-                !std::ranges::binary_search(backup_ids, id)) &&
+        return (name.ends_with(temporary_suffix) || !std::ranges::binary_search(backup_ids, id)) &&
                is_backup_id(id);
     });
     if (stray.empty()) {

@@ -13,7 +13,7 @@ std::chrono::sys_seconds end_of_lock(const FileSystem& file_system) {
     return std::chrono::ceil<std::chrono::days>(now()) + file_system.object_lock();
 }
 
-std::set<Path> files_needed_by(const Repository& repository, ManifestReader manifest) {
+std::set<Path> files_needed_by(const Repository& repository, ManifestReader& manifest) {
     std::set<Path> files{repository.directory() / "repository.json"};
     if (repository.master_keys()) {
         for (const auto& name : repository.file_system().list(repository.keys())) {
@@ -36,7 +36,8 @@ std::set<Path> retained_with(const Repository& repository, const std::string& ma
         return {};
     }
     try {
-        return files_needed_by(repository, repository.read_manifest(manifest_id));
+        auto manifest = repository.read_manifest(manifest_id);
+        return files_needed_by(repository, manifest);
     } catch (const Error& error) {
         if (!is_damage(error)) {
             throw;
@@ -59,29 +60,24 @@ void retain_all(FileSystem& file_system, std::span<const Path> files,
 
 }  // namespace
 
-void publish_manifest(const Repository& repository, const std::string& manifest_id,
-                      const std::string& earlier, const std::function<void()>& poll) {
+void retain_backup(const Repository& repository, NewFile& file, ManifestReader& manifest,
+                   const std::string& parent, const std::function<void()>& poll) {
     auto& file_system = repository.file_system();
-    const Path path = repository.manifest_path(manifest_id);
-    const Path temporary = Path(path) += temporary_suffix;
     if (file_system.object_lock().count() == 0) {
-        file_system.rename(temporary, path);
         return;
     }
     const auto until = end_of_lock(file_system);
     std::vector<Path> files;
-    std::ranges::set_difference(files_needed_by(repository, {file_system, temporary, manifest_id}),
-                                retained_with(repository, earlier, until),
+    std::ranges::set_difference(files_needed_by(repository, manifest),
+                                retained_with(repository, parent, until),
                                 std::back_inserter(files));
     retain_all(file_system, files, until, poll);
-    file_system.retain(temporary, until);
-    file_system.rename(temporary, path);
+    file.retain(until);
 }
 
-void retain_cluster(const Repository& repository, const Path& temporary) {
-    auto& file_system = repository.file_system();
-    if (file_system.object_lock().count() > 0) {
-        file_system.retain(temporary, end_of_lock(file_system));
+void retain_cluster(const Repository& repository, NewFile& file) {
+    if (repository.file_system().object_lock().count() > 0) {
+        file.retain(end_of_lock(repository.file_system()));
     }
 }
 

@@ -9,14 +9,14 @@
 
 namespace hot_backup {
 
-// Gives the manifest its name, which it has with `.tmp` now. Where the operator wants object lock,
-// the backup has it afterwards; where the store refuses that, it is not published. `earlier`: a
-// backup that it shares packs with, or empty. `poll` is called between requests.
-void publish_manifest(const Repository& repository, const std::string& manifest_id,
-                      const std::string& earlier, const std::function<void()>& poll);
+// Applies object lock, where the operator wants it, to all that the backup needs and to `file`, its
+// manifest, which is committed next. `parent`: a backup that it shares packs with, or empty. `poll`
+// is called between requests.
+void retain_backup(const Repository& repository, NewFile& file, ManifestReader& manifest,
+                   const std::string& parent, const std::function<void()>& poll);
 
-// For a manifest of a cluster's backup that is about to get its name.
-void retain_cluster(const Repository& repository, const Path& temporary);
+// The same for the manifest of a cluster backup.
+void retain_cluster(const Repository& repository, NewFile& file);
 
 // Until when the store keeps a backup; nothing when it may be deleted.
 std::optional<Timestamp> locked_until(const Repository& repository, std::string_view backup_id);

@@ -86,17 +86,11 @@ Description read_description(FileSystem& file_system, const Path& directory) {
 
 void write_description(FileSystem& file_system, const Path& directory,
                        const Description& description) {
-    const Path temporary = directory / "repository.json.tmp";
-    file_system.remove(temporary);
-    const auto file = file_system.create(temporary);
-    file_system.inherit_owner(temporary);
+    const auto file = file_system.new_file(description_path(directory));
     file->append(
         repository_description(description.birth, description.version, description.encrypted));
-    file->sync();
     // repository.json says that the rest is there, so the rest must not be lost without it.
-    file_system.sync_directory(directory);
-    file_system.rename(temporary, description_path(directory));
-    file_system.sync_directory(directory);
+    file->commit([&] { file_system.sync_directory(directory); });
 }
 
 // Makes what is in a repository; repository.json last. With a key it is encrypted.

@@ -172,16 +172,10 @@ void Repository::write_cluster(const Lock& lock, std::string_view cluster_id,
     file_system_->make_directory(cluster_manifests());
     file_system_->inherit_owner(cluster_manifests());
     file_system_->sync_directory(directory_);
-    const Path temporary = Path(path) += temporary_suffix;
-    file_system_->remove(temporary);
-    const auto file = file_system_->create(temporary);
-    file_system_->inherit_owner(temporary);
+    const auto file = file_system_->new_file(path);
     file->append(text);
-    file->sync();
-    retain_cluster(*this, temporary);
-    lock.throw_unless_held();
-    file_system_->rename(temporary, path);
-    file_system_->sync_directory(cluster_manifests());
+    retain_cluster(*this, *file);
+    file->commit([&] { lock.throw_unless_held(); });
 }
 
 }  // namespace hot_backup

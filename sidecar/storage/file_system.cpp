@@ -1,5 +1,7 @@
 #include "sidecar/storage/file_system.hpp"
 
+#include "sidecar/base/random_uuid.hpp"
+
 #include <cerrno>
 #include <system_error>
 
@@ -50,7 +52,48 @@ std::string hint_for(int error_number, const Path& path) {
     }
 }
 
+class TemporaryFile final : public NewFile {
+public:
+    TemporaryFile(DiskFileSystem& disk, const Path& temporary, Path path)
+        : NewFile(disk.create(temporary)),
+          disk_(disk),
+          temporary_(temporary),
+          path_(std::move(path)) {}
+
+    ~TemporaryFile() override {
+        try {
+            if (!renamed_) {
+                disk_.remove(temporary_);
+            }
+        } catch (const Error&) {
+            // The next writer removes it.
+        }
+    }
+
+private:
+    void publish() override {
+        disk_.rename(temporary_, path_);
+        renamed_ = true;
+        disk_.sync_directory(path_.parent_path());
+    }
+
+    DiskFileSystem& disk_;
+    const Path temporary_;
+    const Path path_;
+    bool renamed_ = false;
+};
+
 }  // namespace
+
+std::unique_ptr<NewFile> DiskFileSystem::new_file(const Path& path, Writers writers) {
+    Path temporary = path;
+    temporary += writers == Writers::several ? '.' + random_uuid() : "";
+    temporary += temporary_suffix;
+    remove(temporary);
+    auto file = std::make_unique<TemporaryFile>(*this, temporary, path);
+    inherit_owner(temporary);
+    return file;
+}
 
 bool FileSystem::is_called(const Path& path, OpenFile& file) {
     const auto found = status(path);
@@ -71,11 +114,14 @@ std::uint64_t FileSystem::used(const Path& directory) {
     return bytes;
 }
 
-std::string read_whole(FileSystem& file_system, const Path& path) {
-    const auto file = file_system.open(path);
-    std::string text(file->status().size, '\0');
-    text.resize(file->read_at(0, text));
+std::string read_whole(OpenFile& file) {
+    std::string text(file.status().size, '\0');
+    text.resize(file.read_at(0, text));
     return text;
+}
+
+std::string read_whole(FileSystem& file_system, const Path& path) {
+    return read_whole(*file_system.open(path));
 }
 
 bool is_within(std::string_view path, std::string_view directory) {

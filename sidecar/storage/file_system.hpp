@@ -13,6 +13,7 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -95,6 +96,45 @@ public:
     virtual bool try_lock() = 0;
 };
 
+// A file that gets its name only when it is complete. If it is destroyed before commit(), nothing
+// remains of it, and a file that has the name is unchanged.
+class NewFile {
+public:
+    NewFile(const NewFile&) = delete;
+    NewFile& operator=(const NewFile&) = delete;
+    virtual ~NewFile() = default;
+
+    void append(std::string_view bytes) { content_->append(bytes); }
+    OpenFile& content() noexcept { return *content_; }
+    // Passes the content through a `Layer` that takes the file below it, such as encryption.
+    template <class Layer, class... Arguments>
+    void add_layer(Arguments&&... arguments) {
+        content_ =
+            std::make_unique<Layer>(std::move(content_), std::forward<Arguments>(arguments)...);
+    }
+    // As FileSystem::retain(), from commit() on.
+    virtual void retain(std::chrono::sys_seconds /*until*/) {}
+
+    // Makes the content durable, then its name, which it takes from any file that has it.
+    // `last_check` is called between the two, and may throw.
+    void commit(const std::function<void()>& last_check = [] {}) {
+        content_->sync();
+        last_check();
+        publish();
+    }
+
+protected:
+    explicit NewFile(std::unique_ptr<OpenFile> content) : content_(std::move(content)) {}
+
+private:
+    virtual void publish() = 0;
+
+    std::unique_ptr<OpenFile> content_;
+};
+
+// Of one NewFile's name. `several`: no lock is certain to keep them apart.
+enum class Writers { one, several };
+
 class FileSystem {
 public:
     FileSystem() = default;
@@ -104,6 +144,7 @@ public:
 
     // A new, empty file; fails when there is one.
     virtual std::unique_ptr<OpenFile> create(const Path& path) = 0;
+    virtual std::unique_ptr<NewFile> new_file(const Path& path, Writers writers = Writers::one) = 0;
     // For reading. Error not_found when there is none; damaged when it is not a regular file.
     virtual std::unique_ptr<OpenFile> open(const Path& path) = 0;
     // For reading and writing; made when there is none. Anything but a regular file is an error,
@@ -119,8 +160,6 @@ public:
     virtual Space space(const Path& path) = 0;
     // Leaves an existing directory as it is.
     virtual void make_directory(const Path& path) = 0;
-    // Replaces what is called `to`.
-    virtual void rename(const Path& from, const Path& to) = 0;
     // Gives the space of these bytes back: they read as zeros from then on, and the file stays as
     // long as it is. False where the file system does not know how.
     virtual bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) = 0;
@@ -157,17 +196,25 @@ public:
     // For how long the operator wants backups kept by object lock; 0: not at all.
     virtual std::chrono::days object_lock() const noexcept { return {}; }
     // Nobody can destroy the file before that time, nor one that replaces it. Never shortens it.
-    // A temporary file is retained at the moment when it gets its name.
     virtual void retain(const Path& /*path*/, std::chrono::sys_seconds /*until*/) {}
     // In the past where it is not retained, or not there.
     virtual std::chrono::sys_seconds retained_until(const Path& /*path*/) { return {}; }
 };
 
+// A file system that can rename: there a NewFile is a temporary file beside its final name.
+class DiskFileSystem : public FileSystem {
+public:
+    std::unique_ptr<NewFile> new_file(const Path& path, Writers writers = Writers::one) final;
+    // Replaces what is called `to`.
+    virtual void rename(const Path& from, const Path& to) = 0;
+};
+
 // All of a small file.
+std::string read_whole(OpenFile& file);
 std::string read_whole(FileSystem& file_system, const Path& path);
 
 // The real one. It has no state.
-FileSystem& posix_file_system();
+DiskFileSystem& posix_file_system();
 
 // The Error for a system call that failed: "cannot <action> <path>: <reason>", with a hint where
 // one helps. Its code is not_found when there is no such file, else failed. Every implementation of

@@ -209,7 +209,7 @@ private:
     std::uint64_t written_behind_ = 0;
 };
 
-class PosixFileSystem final : public FileSystem {
+class PosixFileSystem final : public DiskFileSystem {
 public:
     std::unique_ptr<OpenFile> create(const Path& path) override {
         auto file = std::make_unique<PosixFile>(
@@ -377,7 +377,7 @@ private:
 
 }  // namespace
 
-FileSystem& posix_file_system() {
+DiskFileSystem& posix_file_system() {
     static PosixFileSystem file_system;
     return file_system;
 }

@@ -72,7 +72,7 @@ void fail_every_call(const Fault& kind,
 
 // Runs `action` on a disk that fails. Anything but an Error that says where it happened ends the
 // test.
-void run_faulty(FileSystem& disk, const Fault& fault, bool& struck, bool& failed,
+void run_faulty(DiskFileSystem& disk, const Fault& fault, bool& struck, bool& failed,
                 const std::function<void(FileSystem&)>& action) {
     FaultyFileSystem faulty(disk, fault);
     try {
@@ -208,7 +208,7 @@ TEST_CASE("a verification meets a fault at every call") {
 
 TEST_CASE("a backup on a real disk meets a fault at every call") {
     std::unique_ptr<harness::TempDir> place;
-    FileSystem& disk = posix_file_system();
+    DiskFileSystem& disk = posix_file_system();
     fail_every_call(
         {.error = EIO},
         [&](const Fault& fault, bool& struck, bool& failed) {

@@ -42,9 +42,10 @@ struct Fault {
     std::function<void()> meanwhile = {};
 };
 
-class FaultyFileSystem final : public hot_backup::FileSystem {
+class FaultyFileSystem final : public hot_backup::DiskFileSystem {
 public:
-    FaultyFileSystem(FileSystem& below, Fault fault) : below_(below), fault_(std::move(fault)) {}
+    FaultyFileSystem(DiskFileSystem& below, Fault fault)
+        : below_(below), fault_(std::move(fault)) {}
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
     std::unique_ptr<OpenFile> open(const Path& path) override;
@@ -70,7 +71,7 @@ public:
     void pass(Call call, const Path& path);
 
 private:
-    FileSystem& below_;
+    DiskFileSystem& below_;
     Fault fault_;
     std::uint64_t counted_ = 0;
 };

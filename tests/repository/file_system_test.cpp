@@ -127,7 +127,7 @@ TEST_CASE("a write that is cut short goes on, and the error names the file") {
 
 TEST_CASE("an error says what, where and why") {
     const harness::TempDir place;
-    FileSystem& disk = posix_file_system();
+    DiskFileSystem& disk = posix_file_system();
     const Error missing = error_of([&] { disk.open(place / "none"); });
     CHECK(missing.code() == ErrorCode::not_found);
     CHECK(missing.what() ==

@@ -22,7 +22,7 @@ namespace {
 
 struct Place {
     harness::TempDir directory;
-    FileSystem& disk = posix_file_system();
+    DiskFileSystem& disk = posix_file_system();
 
     Path lock() const { return directory / "lock"; }
     std::string content() const { return harness::read_file(lock()); }

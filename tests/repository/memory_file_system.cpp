@@ -89,7 +89,7 @@ SharedNode copy_of(const SharedNode& root) {
 MemoryFileSystem::MemoryFileSystem() : root_(make_node(FileStatus::Type::directory)) {}
 
 MemoryFileSystem::MemoryFileSystem(const MemoryFileSystem& other)
-    : FileSystem(),
+    : DiskFileSystem(),
       root_(copy_of(other.root_)),
       last_inode_(other.last_inode_),
       refuses_holes_(other.refuses_holes_) {}

@@ -17,7 +17,7 @@ using hot_backup::FileStatus;
 using hot_backup::OpenFile;
 using hot_backup::Path;
 
-class MemoryFileSystem final : public hot_backup::FileSystem {
+class MemoryFileSystem final : public hot_backup::DiskFileSystem {
 public:
     MemoryFileSystem();
     // Has both states of `other`, and shares nothing with it. No file is open or locked.

@@ -62,24 +62,19 @@ TEST_CASE("a file is an object when it is synced, and not before") {
     CHECK(store.contents->uploads.empty());
 }
 
-TEST_CASE("a temporary file is in no store before it has its name") {
+TEST_CASE("a new file is in no store before it is committed") {
     Fixture store;
     for (const std::size_t size : {10U, 1'000'000U}) {
         CAPTURE(size);
         const auto content = sample_bytes(size);
         const Path path = root / "manifests" / std::to_string(size);
-        const Path temporary = Path(path) += ".tmp";
         const auto before = store.contents->keys();
-        store.write(temporary, content);
-        CHECK(store.contents->keys() == before);
-        CHECK(store.files.status(temporary)->size == size);
-        store.files.rename(temporary, path);
-        CHECK_FALSE(store.files.status(temporary));
+        const auto file = store.files.new_file(path);
+        file->append(content);
+        file->commit([&] { CHECK(store.contents->keys() == before); });
         CHECK((store.read(path) == content));
-        store.write(temporary, content);
-        store.files.remove(temporary);
-        CHECK(error_of([&] { store.files.rename(temporary, path); }).code() ==
-              ErrorCode::not_found);
+        store.files.new_file(path)->append(sample_bytes(size, 2));
+        CHECK((store.read(path) == content));
     }
     CHECK(store.contents->uploads.empty());
 }

@@ -60,7 +60,7 @@ void forget(std::vector<Piece>& pieces) {
 
 // Marks the pieces that another backup names, too. Returns whether that one names more of what is
 // not younger than the manifest with this ID.
-bool annotation_named(ManifestReader& other, std::string_view id, PiecesByPack& packs) {
+bool mark_named(ManifestReader& other, std::string_view id, PiecesByPack& packs) {
     bool names_more = false;
     PackName name;
     std::vector<Piece>* pieces = nullptr;
@@ -129,13 +129,14 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
         const auto manifests =
             cluster ? choose_parts(backup_id, *cluster) : choose_manifest(backup_id);
         std::uint64_t bytes = 0;
-        std::map<std::string, std::string> nodes;
         for (const std::string& id : manifests) {
             auto manifest = from_source([&] { return source_.read_manifest(id); });
-            nodes[id] = manifest.summary().node;
-            bytes += copy_manifest(id, manifest);
+            bytes += copy_packs(id, manifest);
+            if (!manifest.lists().empty()) {
+                target_.raise_version(lock_);
+            }
         }
-        publish(backup_id, nodes, cluster);
+        publish(backup_id, manifests, cluster);
         return bytes;
     } catch (const NotCopied& error) {
         // A deletion removes the manifest before it gives back what the backup needed.
@@ -193,15 +194,6 @@ std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
     }
     std::ranges::sort(manifests);
     return manifests;
-}
-
-std::uint64_t BackupCopy::copy_manifest(const std::string& manifest_id, ManifestReader& manifest) {
-    const auto bytes = copy_packs(manifest_id, manifest);
-    if (!manifest.lists().empty()) {
-        target_.raise_version(lock_);
-    }
-    stage(manifest_id, manifest);
-    return bytes;
 }
 
 std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestReader& manifest) {
@@ -268,10 +260,10 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
     const auto& ids = known->second;
     const auto after = ids.upper_bound(manifest_id);
     // One that cannot be read is of no use, and in nobody's way: nothing is removed beside it.
-    const auto annotation = [&](const std::string& id) -> std::optional<bool> {
+    const auto mark = [&](const std::string& id) -> std::optional<bool> {
         try {
             auto manifest = target_.read_manifest(id);
-            return annotation_named(manifest, manifest_id, packs);
+            return mark_named(manifest, manifest_id, packs);
         } catch (const Error& error) {
             if (!is_damage(error)) {
                 throw;
@@ -284,7 +276,7 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
     };
     for (auto before = after; before != ids.begin();) {
         --before;
-        if (!annotation(*before)) {
+        if (!mark(*before)) {
             continue;
         }
         for (const auto& [name, pieces] : packs) {
@@ -295,7 +287,7 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
         break;
     }
     for (auto next = after; next != ids.end(); ++next) {
-        if (const auto names_more = annotation(*next)) {
+        if (const auto names_more = mark(*next)) {
             one_history = one_history && !*names_more;
             break;
         }
@@ -319,12 +311,8 @@ void BackupCopy::require_room(std::uint64_t bytes) const {
     }
 }
 
-void BackupCopy::stage(const std::string& manifest_id, const ManifestReader& manifest) const {
-    auto& file_system = target_.file_system();
-    const Path path = target_.manifest_path(manifest_id) += temporary_suffix;
-    file_system.remove(path);
-    const auto file = file_system.create(path);
-    file_system.inherit_owner(path);
+std::unique_ptr<NewFile> BackupCopy::stage(const ManifestReader& manifest) const {
+    auto file = target_.file_system().new_file(target_.manifest_path(manifest.backup_id()));
     const auto from = from_source([&] { return source_.file_system().open(manifest.path()); });
     const auto size = from->status().size;
     Checksum checksum;
@@ -339,11 +327,11 @@ void BackupCopy::stage(const std::string& manifest_id, const ManifestReader& man
             0, std::min<std::uint64_t>(buffer.size(), sealed - std::min(sealed, done))));
         file->append(buffer);
     }
-    if (file->status().size != size || checksum.digest() != manifest.digest()) {
+    if (file->content().status().size != size || checksum.digest() != manifest.digest()) {
         throw NotCopied(ErrorCode::damaged,
                         manifest.path().string() + " is damaged: it changed while it was read");
     }
-    file->sync();
+    return file;
 }
 
 // Before the backup is published: nobody may find it there without its protection.
@@ -367,29 +355,30 @@ void BackupCopy::copy_annotations(const std::string& backup_id) const {
         file_system.inherit_owner(target_.annotations());
         file_system.sync_directory(target_.directory());
         const AnnotationsLock annotations_lock(target_);
-        const Path temporary = Path(path) += temporary_suffix;
-        file_system.remove(temporary);
-        const auto file = file_system.create(temporary);
-        file_system.inherit_owner(temporary);
+        const auto file = file_system.new_file(path);
         file->append(text);
-        file->sync();
-        file_system.rename(temporary, path);
-        file_system.sync_directory(target_.annotations());
+        file->commit();
     }
 }
 
-void BackupCopy::publish(const std::string& backup_id,
-                         const std::map<std::string, std::string>& nodes,
+void BackupCopy::publish(const std::string& backup_id, const std::vector<std::string>& manifests,
                          const std::optional<std::string>& cluster) {
-    copy_annotations(backup_id);
-    lock_.throw_unless_held();
-    for (const auto& [id, node] : nodes) {
-        auto& of_node = known_[node];
-        publish_manifest(target_, id, of_node.empty() ? "" : *of_node.rbegin(),
-                         [&] { lock_.throw_unless_held(); });
-        of_node.insert(id);
+    // All are staged first: a damaged one leaves no other part behind.
+    std::vector<std::pair<ManifestReader, std::unique_ptr<NewFile>>> staged;
+    for (const std::string& id : manifests) {
+        auto manifest = from_source([&] { return source_.read_manifest(id); });
+        auto file = stage(manifest);
+        staged.emplace_back(std::move(manifest), std::move(file));
     }
-    target_.file_system().sync_directory(target_.manifests());
+    copy_annotations(backup_id);
+    const auto check_lock = [&] { lock_.throw_unless_held(); };
+    for (auto& [manifest, file] : staged) {
+        auto& of_node = known_[manifest.summary().node];
+        retain_backup(target_, *file, manifest, of_node.empty() ? "" : *of_node.rbegin(),
+                      check_lock);
+        file->commit(check_lock);
+        of_node.insert(manifest.backup_id());
+    }
     if (cluster) {
         target_.publish_cluster(lock_, backup_id, *cluster);
     }

@@ -58,16 +58,15 @@ private:
     std::vector<std::string> choose_manifest(const std::string& manifest_id) const;
     std::vector<std::string> choose_parts(const std::string& cluster_id,
                                           const std::string& text) const;
-    std::uint64_t copy_manifest(const std::string& manifest_id, ManifestReader& manifest);
     std::uint64_t copy_packs(const std::string& manifest_id, ManifestReader& manifest);
     bool mark_what_is_there(const std::string& manifest_id, const std::string& node,
                             PiecesByPack& packs) const;
     void require_room(std::uint64_t bytes) const;
     void give_up() const noexcept;
-    void stage(const std::string& manifest_id, const ManifestReader& manifest) const;
+    std::unique_ptr<NewFile> stage(const ManifestReader& manifest) const;
     void copy_annotations(const std::string& backup_id) const;
-    // `nodes`: of its manifests, by ID. `cluster`: the text of its manifest, of a cluster backup.
-    void publish(const std::string& backup_id, const std::map<std::string, std::string>& nodes,
+    // `cluster`: the text of its manifest, of a cluster backup.
+    void publish(const std::string& backup_id, const std::vector<std::string>& manifests,
                  const std::optional<std::string>& cluster);
     // The name of a file of the backup that needs the bytes there; empty: none.
     std::string file_at(const std::string& manifest_id, const std::string& pack,

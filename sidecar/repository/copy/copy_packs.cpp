@@ -71,10 +71,7 @@ private:
 class TargetPack {
 public:
     TargetPack(const Repository& repository, const std::string& name, std::uint64_t size)
-        : file_system_(repository.file_system()),
-          path_(repository.pack_path(name)),
-          written_path_(path_),
-          size_(size) {
+        : file_system_(repository.file_system()), path_(repository.pack_path(name)), size_(size) {
         const auto status = file_system_.status(path_);
         was_there_ = status && status->size > 0;
         if (!was_there_) {
@@ -99,37 +96,32 @@ public:
             return false;
         }
         buffer_.resize(piece.size);
-        return file_->read_at(piece.offset, buffer_) == piece.size &&
+        return file().read_at(piece.offset, buffer_) == piece.size &&
                checksum(buffer_) == piece.digest;
     }
 
     void write(std::uint64_t offset, std::string_view bytes) {
-        file_->write_at(offset, bytes);
+        file().write_at(offset, bytes);
         gathered_ += bytes.size();
         if (gathered_ >= copy_portion) {
-            file_->write_behind(copy_window);
+            file().write_behind(copy_window);
             gathered_ = 0;
         }
     }
 
     void finish() {
-        if (file_->status().size < size_) {
+        if (file().status().size < size_) {
             write(size_ - 1, std::string_view("\0", 1));
         }
-        file_->sync();
-        file_.reset();
-        if (written_path_ != path_) {
-            file_system_.rename(written_path_, path_);
-        }
+        replacement_ ? replacement_->commit() : file_->sync();
     }
 
 private:
+    OpenFile& file() { return replacement_ ? replacement_->content() : *file_; }
+
     // What an archive left of a pack has no room for more: all of it goes to where it was.
     void spread(PackReader& known, const std::string& name) {
-        written_path_ += temporary_suffix;
-        file_system_.remove(written_path_);
-        file_ = file_system_.create(written_path_);
-        file_system_.inherit_owner(written_path_);
+        replacement_ = file_system_.new_file(path_);
         write(0, pack_header(name));
         for (const ByteRange& range : known.table()->ranges()) {
             for (std::uint64_t done = 0; done < range.size;) {
@@ -143,11 +135,11 @@ private:
 
     FileSystem& file_system_;
     Path path_;
-    Path written_path_;  // another one until finish()
     std::uint64_t size_;
     std::uint64_t gathered_ = 0;
     bool was_there_ = false;
     std::unique_ptr<OpenFile> file_;
+    std::unique_ptr<NewFile> replacement_;  // instead of file_
     std::string buffer_;
 };
 

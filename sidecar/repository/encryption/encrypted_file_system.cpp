@@ -22,6 +22,14 @@ std::unique_ptr<OpenFile> EncryptedFileSystem::create(const Path& path) {
                               : std::move(file);
 }
 
+std::unique_ptr<NewFile> EncryptedFileSystem::new_file(const Path& path, Writers writers) {
+    auto file = below_.new_file(path, writers);
+    if (is_encrypted(path)) {
+        file->add_layer<EncryptedFile>(path, masters_, EncryptedFile::Mode::write);
+    }
+    return file;
+}
+
 std::unique_ptr<OpenFile> EncryptedFileSystem::open(const Path& path) {
     auto file = below_.open(path);
     return is_encrypted(path) ? std::make_unique<EncryptedFile>(std::move(file), path, masters_,

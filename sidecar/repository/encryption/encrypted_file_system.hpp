@@ -20,6 +20,7 @@ public:
         : below_(below), repository_(std::move(repository)), masters_(std::move(masters)) {}
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
+    std::unique_ptr<NewFile> new_file(const Path& path, Writers writers = Writers::one) override;
     std::unique_ptr<OpenFile> open(const Path& path) override;
     std::unique_ptr<OpenFile> open_or_create(const Path& path) override;
     std::unique_ptr<OpenFile> open_for_lock(const Path& path) override {
@@ -29,7 +30,6 @@ public:
     std::vector<std::string> list(const Path& directory) override { return below_.list(directory); }
     Space space(const Path& path) override { return below_.space(path); }
     void make_directory(const Path& path) override { below_.make_directory(path); }
-    void rename(const Path& from, const Path& to) override { below_.rename(from, to); }
     // Of the ranges the blocks that lie in them as a whole.
     bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override;
     void remove(const Path& path) override { below_.remove(path); }

@@ -216,15 +216,9 @@ void KeyRing::rotate(MasterKeys& masters) {
 void KeyRing::write(FileSystem& file_system, const Path& keys) {
     ++change_;
     for (const char* name : ring_files) {
-        const Path path = keys / name;
-        const Path temporary = Path(path) += temporary_suffix;
-        file_system.remove(temporary);
-        const auto file = file_system.create(temporary);
-        file_system.inherit_owner(temporary);
+        const auto file = file_system.new_file(keys / name);
         file->append(text());
-        file->sync();
-        file_system.rename(temporary, path);
-        file_system.sync_directory(keys);
+        file->commit();
     }
     problem_.clear();
 }

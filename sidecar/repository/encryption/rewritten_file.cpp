@@ -1,7 +1,5 @@
 #include "sidecar/repository/encryption/rewritten_file.hpp"
 
-#include "sidecar/repository/format/names.hpp"
-
 #include <algorithm>
 
 namespace hot_backup {
@@ -10,7 +8,6 @@ RewrittenFile::RewrittenFile(FileSystem& below, std::unique_ptr<OpenFile> file, 
                              std::shared_ptr<const MasterKeys> masters)
     : below_(below),
       path_(std::move(path)),
-      new_path_(Path(path_) += temporary_suffix),
       masters_(std::move(masters)),
       old_(std::make_unique<EncryptedFile>(std::move(file), path_, masters_,
                                            EncryptedFile::Mode::salvage)) {}
@@ -21,13 +18,11 @@ std::uint64_t RewrittenFile::size() {
 
 void RewrittenFile::write_at(std::uint64_t offset, std::string_view bytes) {
     if (!new_) {
-        below_.remove(new_path_);
-        new_ = std::make_unique<EncryptedFile>(below_.create(new_path_), new_path_, masters_,
-                                               EncryptedFile::Mode::write);
-        below_.inherit_owner(new_path_);
+        new_ = below_.new_file(path_);
+        new_->add_layer<EncryptedFile>(path_, masters_, EncryptedFile::Mode::write);
     }
     carry_over(offset);
-    new_->write_at(offset, bytes);
+    new_->content().write_at(offset, bytes);
     carried_ = std::max(carried_, offset + bytes.size());
 }
 
@@ -38,7 +33,7 @@ void RewrittenFile::carry_over(std::uint64_t end) {
         buffer_.resize(old_->read_at(carried_, buffer_));
         // What was given back takes no space in the new file either. Its end has to be there.
         if (!is_hole(buffer_) || carried_ + buffer_.size() == old_->status().size) {
-            new_->write_at(carried_, buffer_);
+            new_->content().write_at(carried_, buffer_);
         }
         carried_ += buffer_.size();
     }
@@ -49,7 +44,7 @@ std::size_t RewrittenFile::read_at(std::uint64_t offset, std::span<char> buffer)
         return old_->read_at(offset, buffer);
     }
     const auto there = std::min<std::uint64_t>(buffer.size(), carried_ - offset);
-    const auto got = new_->read_at(offset, buffer.first(there));
+    const auto got = new_->content().read_at(offset, buffer.first(there));
     return got < buffer.size() ? got + old_->read_at(offset + got, buffer.subspan(got)) : got;
 }
 
@@ -67,7 +62,7 @@ void RewrittenFile::clear() {
 
 void RewrittenFile::write_behind(std::uint64_t window) {
     if (new_) {
-        new_->write_behind(window);
+        new_->content().write_behind(window);
     }
 }
 
@@ -76,9 +71,7 @@ void RewrittenFile::sync() {
         return;
     }
     carry_over(old_->status().size);
-    new_->sync();
-    below_.rename(new_path_, path_);
-    below_.sync_directory(path_.parent_path());
+    new_->commit();
     new_.reset();
     carried_ = 0;
     old_ = std::make_unique<EncryptedFile>(below_.open(path_), path_, masters_,

@@ -36,11 +36,10 @@ private:
 
     FileSystem& below_;
     Path path_;
-    Path new_path_;
     std::shared_ptr<const MasterKeys> masters_;
     std::unique_ptr<EncryptedFile> old_;
-    std::unique_ptr<EncryptedFile> new_;  // from the first write on
-    std::uint64_t carried_ = 0;           // up to here new_ has all
+    std::unique_ptr<NewFile> new_;  // from the first write on
+    std::uint64_t carried_ = 0;     // up to here new_ has all
     std::string buffer_;
 };
 

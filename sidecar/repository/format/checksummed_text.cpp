@@ -45,7 +45,6 @@ Digest ChecksummedTextWriter::seal() {
     flush();
     const Digest digest = checksum_.digest();
     file_.append(seal_line(digest));
-    file_.sync();
     return digest;
 }
 

@@ -27,7 +27,7 @@ public:
 
     // `line` holds no line feed.
     void write_line(std::string_view line);
-    // Writes the last line and syncs the file. Returns the digest that the line holds.
+    // Writes the last line. Returns the digest that the line holds.
     Digest seal();
 
 private:

@@ -264,7 +264,11 @@ Digest write_manifest(OpenFile& file, std::string_view backup_id, const Summary&
 }
 
 ManifestReader::ManifestReader(FileSystem& file_system, const Path& path, std::string backup_id)
-    : file_system_(&file_system), text_(file_system, path), backup_id_(std::move(backup_id)) {
+    : ManifestReader(file_system, ChecksummedTextReader(file_system, path), std::move(backup_id)) {}
+
+ManifestReader::ManifestReader(FileSystem& file_system, ChecksummedTextReader text,
+                               std::string backup_id)
+    : file_system_(&file_system), text_(std::move(text)), backup_id_(std::move(backup_id)) {
     try {
         const Fields head = parse_object(read_format_line(text_, format, version_with_lists));
         if (head.text("backup") != backup_id_) {

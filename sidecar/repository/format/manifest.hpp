@@ -159,6 +159,8 @@ public:
     // Checks the seal and reads the summary. Error not_found: no such manifest; damaged: it is not
     // what was written; failed: a newer version wrote it.
     ManifestReader(FileSystem& file_system, const Path& path, std::string backup_id);
+    // Of a text that is not published yet; its name is the path that it will have.
+    ManifestReader(FileSystem& file_system, ChecksummedTextReader text, std::string backup_id);
 
     const std::string& backup_id() const noexcept { return backup_id_; }
     const Summary& summary() const noexcept { return summary_; }

@@ -23,12 +23,10 @@ public:
 
     // The bytes of the ranges, one after the other.
     void append(std::string_view bytes) { file_->append(bytes); }
-    void finish();
+    void finish() { file_->commit(); }
 
 private:
-    FileSystem& file_system_;
-    Path path_;
-    std::unique_ptr<OpenFile> file_;
+    std::unique_ptr<NewFile> file_;
 };
 
 }  // namespace hot_backup

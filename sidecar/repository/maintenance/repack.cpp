@@ -73,12 +73,10 @@ std::uint64_t repack(const Repository& repository, const Lock& lock) {
                 throw;
             }
             // It stays as it is. `verify` tells of damage, and a later deletion may have room.
-            file_system.remove(repository.pack_path(name) += temporary_suffix);
             continue;
         }
         bytes += before - std::min(before, size_of(name));
     }
-    file_system.sync_directory(repository.packs());
     return bytes;
 }
 

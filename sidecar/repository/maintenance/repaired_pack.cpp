@@ -17,7 +17,7 @@ RepairedPack::RepairedPack(const Repository& repository, const std::string& name
         return;
     }
     original_ = file_system_.open(path_);
-    file_ = file_system_.create(Path(path_) += temporary_suffix);
+    copy_ = file_system_.new_file(path_);
 }
 
 void RepairedPack::write(std::uint64_t place, std::string_view bytes) {
@@ -26,7 +26,7 @@ void RepairedPack::write(std::uint64_t place, std::string_view bytes) {
         return;
     }
     copy_up_to(place);
-    file_->append(bytes);
+    copy_->append(bytes);
     copied_ += bytes.size();
 }
 
@@ -43,7 +43,7 @@ void RepairedPack::copy_up_to(std::uint64_t end) {
             }
             std::ranges::fill(block, '\0');
         }
-        file_->append(block);
+        copy_->append(block);
         poll_();
     }
 }
@@ -54,8 +54,7 @@ void RepairedPack::finish() {
         return;
     }
     copy_up_to(original_->status().size);
-    file_->sync();
-    file_system_.rename(Path(path_) += temporary_suffix, path_);
+    copy_->commit();
 }
 
 }  // namespace hot_backup

@@ -24,7 +24,8 @@ private:
     const Path path_;
     const std::function<void()> poll_;
     std::unique_ptr<OpenFile> file_;
-    std::unique_ptr<OpenFile> original_;  // where file_ is a copy
+    std::unique_ptr<NewFile> copy_;  // instead, where it cannot be changed in place
+    std::unique_ptr<OpenFile> original_;
     std::uint64_t copied_ = 0;
 };
 

@@ -268,17 +268,7 @@ Summary BackupWriter::publish(Summary summary, Timestamp finished,
     give_back_unnamed(after_sync);
     summary.finished = finished;
     fill_in(summary);
-    write_manifest(summary);
-    after_sync();
-    read_back();
-    repository_.raise_version(lock_);
-    lock_.throw_unless_held();
-    manifest_may_be_visible_ = true;
-    publish_manifest(repository_, id_, earlier_ ? earlier_->id() : "", [&] {
-        after_sync();
-        lock_.throw_unless_held();
-    });
-    file_system_.sync_directory(repository_.manifests());
+    publish_manifest(summary, after_sync);
     step.done(State::published);
     return summary;
 }
@@ -400,18 +390,31 @@ std::vector<PackUse> BackupWriter::uses() const {
     return uses_of(bytes);
 }
 
-void BackupWriter::write_manifest(const Summary& summary) {
-    const auto file = file_system_.create(temporary_manifest());
-    file_system_.inherit_owner(temporary_manifest());
-    const Digest digest = hot_backup::write_manifest(*file, id_, summary, lists_, uses());
-    published_ = {digest, file->status().size};
+void BackupWriter::publish_manifest(const Summary& summary,
+                                    const std::function<void()>& after_sync) {
+    const auto file = file_system_.new_file(repository_.manifest_path(id_));
+    const Digest digest = write_manifest(file->content(), id_, summary, lists_, uses());
+    published_ = {digest, file->content().status().size};
+    file->commit([&] {
+        after_sync();
+        auto manifest = read_back(file->content());
+        repository_.raise_version(lock_);
+        retain_backup(repository_, *file, manifest, earlier_ ? earlier_->id() : "", [&] {
+            after_sync();
+            lock_.throw_unless_held();
+        });
+        lock_.throw_unless_held();
+        manifest_may_be_visible_ = true;
+    });
 }
 
 // What was taken over from the earlier backup was read when that was.
-void BackupWriter::read_back() const {
+ManifestReader BackupWriter::read_back(OpenFile& file) const {
     const auto open_pack = [this](const std::string& name) { return repository_.open_pack(name); };
     try {
-        ManifestReader manifest(file_system_, temporary_manifest(), id_);
+        ManifestReader manifest(
+            file_system_, ChecksummedTextReader(repository_.manifest_path(id_), read_whole(file)),
+            id_);
         auto lists = manifest.lists();
         if (!lists.empty() && backup_of_pack(lists.back().extents.front().pack.text()) == id_) {
             lists.erase(lists.begin(), lists.end() - 1);
@@ -419,6 +422,7 @@ void BackupWriter::read_back() const {
             while (files.next()) {
             }
         }
+        return manifest;
     } catch (const BadField& bad) {
         throw not_readable(bad.what());
     } catch (const Error& error) {
@@ -439,7 +443,6 @@ Error BackupWriter::not_readable(const char* reason) const {
 void BackupWriter::discard() {
     // Without the lock, another writer is at work here.
     lock_.throw_unless_held();
-    file_system_.remove(temporary_manifest());
     if (manifest_may_be_visible_) {
         // While a manifest may still name them, also after a power cut, the packs stay.
         file_system_.remove(repository_.manifest_path(id_));
@@ -448,10 +451,6 @@ void BackupWriter::discard() {
     for (const PackSize& pack : packs_.packs()) {
         file_system_.remove(repository_.pack_path(pack.name));
     }
-}
-
-Path BackupWriter::temporary_manifest() const {
-    return repository_.manifest_path(id_) += ".tmp";
 }
 
 }  // namespace hot_backup

@@ -141,12 +141,11 @@ private:
     void for_each_extent(const std::function<void(const Extent&)>& take) const;
     void give_back_unnamed(const std::function<void()>& after_each) const;
     std::vector<PackUse> uses() const;
-    void write_manifest(const Summary& summary);
+    void publish_manifest(const Summary& summary, const std::function<void()>& after_sync);
     // Only a manifest that this program can read is published.
-    void read_back() const;
+    ManifestReader read_back(OpenFile& file) const;
     Error not_readable(const char* reason) const;
     void discard();
-    Path temporary_manifest() const;
 
     const Repository& repository_;
     FileSystem& file_system_;

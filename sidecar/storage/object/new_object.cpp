@@ -1,7 +1,5 @@
 #include "sidecar/storage/object/new_object.hpp"
 
-#include "sidecar/base/error.hpp"
-
 #include <algorithm>
 #include <utility>
 
@@ -41,21 +39,17 @@ void NewObject::wait_for_parts(std::size_t left) {
     }
 }
 
-void NewObject::publish(const std::string& key) {
+void NewObject::publish() {
     if (!upload_) {
-        retained_until_ ? store_.put_retained(key, rest_, *retained_until_)
-                        : store_.put(key, rest_);
+        retained_until_ ? store_.put_retained(key_, rest_, *retained_until_)
+                        : store_.put(key_, rest_);
         return;
-    }
-    if (key != key_) {
-        throw Error(ErrorCode::failed, "object " + key_ + " cannot become " + key,
-                    "Report this: it is a mistake in rabbitmq-hot-backup.");
     }
     send(std::exchange(rest_, {}));
     wait_for_parts(0);
     upload_->complete();
     if (retained_until_) {
-        store_.retain(key, *retained_until_);
+        store_.retain(key_, *retained_until_);
     }
 }
 

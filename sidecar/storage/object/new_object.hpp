@@ -29,9 +29,8 @@ public:
         retained_until_ = std::max(retained_until_.value_or(until), until);
     }
 
-    // Under the key that was named at the beginning, or as long as all of it is here under another
-    // one. The store has all of it when this returns.
-    void publish(const std::string& key);
+    // The store has all of it when this returns.
+    void publish();
     const std::string& key() const noexcept { return key_; }
 
 private:

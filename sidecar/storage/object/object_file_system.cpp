@@ -16,30 +16,17 @@ FileStatus directory_status(const std::string& place) {
     return {FileStatus::Type::directory, 0, {std::hash<std::string>()(place), 0}, {}};
 }
 
-}  // namespace
-
-// One that is written for the first time.
-class ObjectFileSystem::NewFile final : public UnchangingFile {
+class ObjectWriter final : public UnchangingFile {
 public:
-    NewFile(ObjectFileSystem& owner, Path path, std::string key)
-        : UnchangingFile(std::move(path)), owner_(owner), key_(std::move(key)) {
-        const bool unnamed = key_.ends_with(temporary_suffix);
-        object_ = std::make_shared<NewObject>(
-            *owner_.store_, unnamed ? key_.substr(0, key_.size() - temporary_suffix.size()) : key_);
-    }
+    ObjectWriter(Path path, std::shared_ptr<NewObject> object, std::function<void()> on_sync)
+        : UnchangingFile(std::move(path)),
+          object_(std::move(object)),
+          on_sync_(std::move(on_sync)) {}
 
     void append(std::string_view bytes) override {
         ask_store(path(), "write to", [&] { object_->append(bytes); });
     }
-    void sync() override {
-        if (key_.ends_with(temporary_suffix)) {
-            const std::lock_guard lock(owner_.mutex_);
-            owner_.unnamed_[key_] = object_;
-            return;
-        }
-        ask_store(path(), "write to", [&] { object_->publish(key_); });
-        owner_.index_.note_written(key_);
-    }
+    void sync() override { on_sync_(); }
     std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override {
         const std::string* content = object_->content();
         if (content == nullptr) {
@@ -47,37 +34,40 @@ public:
         }
         return offset < content->size() ? content->copy(buffer.data(), buffer.size(), offset) : 0;
     }
-    FileStatus status() override { return status_of({key_, object_->size(), {}, {}}); }
+    FileStatus status() override { return status_of({object_->key(), object_->size(), {}, {}}); }
 
 private:
-    ObjectFileSystem& owner_;
-    std::string key_;
     std::shared_ptr<NewObject> object_;
-};
-
-namespace {
-
-// One that has no name yet is read where it is.
-class UnnamedReader final : public UnchangingFile {
-public:
-    UnnamedReader(Path path, std::string key, std::shared_ptr<NewObject> object)
-        : UnchangingFile(std::move(path)), key_(std::move(key)), object_(std::move(object)) {
-        if (object_->content() == nullptr) {
-            throw SystemError(EOPNOTSUPP, "read before it has its name", UnchangingFile::path());
-        }
-    }
-    std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override {
-        const std::string& content = *object_->content();
-        return offset < content.size() ? content.copy(buffer.data(), buffer.size(), offset) : 0;
-    }
-    FileStatus status() override { return status_of({key_, object_->size(), {}, {}}); }
-
-private:
-    std::string key_;
-    std::shared_ptr<NewObject> object_;
+    std::function<void()> on_sync_;
 };
 
 }  // namespace
+
+class ObjectFileSystem::PendingObject final : public NewFile {
+public:
+    PendingObject(ObjectFileSystem& owner, const Path& path,
+                  const std::shared_ptr<NewObject>& object)
+        : NewFile(std::make_unique<ObjectWriter>(path, object, [] {})),
+          owner_(owner),
+          path_(path),
+          object_(object) {}
+
+    void retain(std::chrono::sys_seconds until) override { object_->retain(until); }
+
+private:
+    void publish() override {
+        // The object that is replaced passes its retention on.
+        if (const auto until = owner_.retained_until(path_);
+            until > std::chrono::system_clock::now()) {
+            object_->retain(until);
+        }
+        owner_.publish(path_, *object_);
+    }
+
+    ObjectFileSystem& owner_;
+    const Path path_;
+    std::shared_ptr<NewObject> object_;
+};
 
 ObjectFileSystem::ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root,
                                    const StoreLockTimes& times, std::chrono::days object_lock)
@@ -107,24 +97,27 @@ std::string ObjectFileSystem::key_of(const Path& path) const {
     return *key;
 }
 
-std::shared_ptr<NewObject> ObjectFileSystem::find_unnamed(const std::string& key) {
-    const std::lock_guard lock(mutex_);
-    const auto found = unnamed_.find(key);
-    return found == unnamed_.end() ? nullptr : found->second;
+void ObjectFileSystem::publish(const Path& path, NewObject& object) {
+    ask_store(path, "write to", [&] { object.publish(); });
+    index_.note_written(object.key());
 }
 
 std::unique_ptr<OpenFile> ObjectFileSystem::create(const Path& path) {
     if (status(path)) {
         throw SystemError(EEXIST, "create", path);
     }
-    return std::make_unique<NewFile>(*this, path, key_of(path));
+    const auto object = std::make_shared<NewObject>(*store_, key_of(path));
+    return std::make_unique<ObjectWriter>(path, object,
+                                          [this, path, object] { publish(path, *object); });
+}
+
+std::unique_ptr<NewFile> ObjectFileSystem::new_file(const Path& path, Writers /*writers*/) {
+    return std::make_unique<PendingObject>(*this, path,
+                                           std::make_shared<NewObject>(*store_, key_of(path)));
 }
 
 std::unique_ptr<OpenFile> ObjectFileSystem::open(const Path& path) {
     const auto key = key_of(path);
-    if (auto unnamed = find_unnamed(key)) {
-        return std::make_unique<UnnamedReader>(path, key, std::move(unnamed));
-    }
     const auto found = ask_store(path, "open", [&] { return index_.find(key); });
     if (!found) {
         throw SystemError(ENOENT, "open", path);
@@ -156,10 +149,6 @@ std::optional<FileStatus> ObjectFileSystem::status(const Path& path) {
     if (!key || key->empty()) {
         return directory_status(root_);  // also what holds the repository is there
     }
-    if (key->ends_with(temporary_suffix)) {
-        const auto unnamed = find_unnamed(*key);
-        return unnamed ? std::optional(status_of({*key, unnamed->size(), {}, {}})) : std::nullopt;
-    }
     return ask_store(path, "examine", [&]() -> std::optional<FileStatus> {
         if (const auto found = index_.find(*key)) {
             return status_of(*found);
@@ -181,16 +170,6 @@ std::vector<std::string> ObjectFileSystem::list(const Path& directory) {
             names.push_back(name);
         }
     }
-    const auto prefix = key.empty() ? "" : key + '/';
-    {
-        const std::lock_guard lock(mutex_);
-        for (const auto& [unnamed, object] : unnamed_) {
-            if (unnamed.starts_with(prefix) &&
-                unnamed.find('/', prefix.size()) == std::string::npos) {
-                names.push_back(unnamed.substr(prefix.size()));
-            }
-        }
-    }
     std::ranges::sort(names);
     return names;
 }
@@ -209,33 +188,12 @@ void ObjectFileSystem::make_directory(const Path& path) {
     index_.note_written(key + '/');
 }
 
-void ObjectFileSystem::rename(const Path& from, const Path& to) {
-    const auto key = key_of(from);
-    const auto object = find_unnamed(key);
-    if (!object) {
-        throw SystemError(ENOENT, "rename to", to);
-    }
-    const auto name = key_of(to);
-    if (const auto until = retained_until(to); until > std::chrono::system_clock::now()) {
-        object->retain(until);
-    }
-    ask_store(to, "rename to", [&] { object->publish(name); });
-    index_.note_written(name);
-    const std::lock_guard lock(mutex_);
-    unnamed_.erase(key);
-}
-
 bool ObjectFileSystem::punch_holes(const Path&, const std::vector<ByteRange>&) {
     return false;
 }
 
 void ObjectFileSystem::remove(const Path& path) {
     const auto key = key_of(path);
-    if (key.ends_with(temporary_suffix)) {
-        const std::lock_guard lock(mutex_);
-        unnamed_.erase(key);
-        return;
-    }
     ask_store(path, "remove", [&] { store_->remove({key}); });
     index_.note_removed(key);
 }
@@ -283,9 +241,7 @@ void ObjectFileSystem::forget_unfinished(const Path& directory) {
 }
 
 void ObjectFileSystem::retain(const Path& path, std::chrono::sys_seconds until) {
-    if (const auto unnamed = find_unnamed(key_of(path))) {
-        unnamed->retain(until);
-    } else if (retained_until(path) < until) {
+    if (retained_until(path) < until) {
         ask_store(path, "lock", [&] { store_->retain(key_of(path), until); });
     }
 }

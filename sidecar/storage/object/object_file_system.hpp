@@ -1,20 +1,18 @@
 // Object file system: presents object storage as a FileSystem, for one repository. docs/format.md,
 // "In a store".
 //
-// A path below the root is a key. A directory is a key prefix; make_directory() puts an empty
-// object to represent it. A file becomes an object atomically when it is synced, or for a `.tmp`
-// file when it is renamed. So partial files are never visible, and the unfinished upload of a dead
-// process is not an object: the next writer aborts it.
+// A path below the root is a key. A directory is a common prefix; make_directory() puts an empty
+// object that stands for it. A file becomes an object atomically: one of create() when it is
+// synced, a NewFile when it is committed. So nobody sees a partial file, and the next writer aborts
+// the uploads of a process that died.
 //
-// Objects are immutable and can only be replaced whole.
+// Objects are immutable. A replacement replaces the whole object.
 #pragma once
 
 #include "sidecar/storage/object/new_object.hpp"
 #include "sidecar/storage/object/object_file.hpp"
 
-#include <map>
 #include <memory>
-#include <mutex>
 
 namespace hot_backup {
 
@@ -25,6 +23,7 @@ public:
                      const StoreLockTimes& times = {}, std::chrono::days object_lock = {});
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
+    std::unique_ptr<NewFile> new_file(const Path& path, Writers writers = Writers::one) override;
     std::unique_ptr<OpenFile> open(const Path& path) override;
     std::unique_ptr<OpenFile> open_or_create(const Path& path) override;
     std::unique_ptr<OpenFile> open_for_lock(const Path& path) override;
@@ -32,7 +31,6 @@ public:
     std::vector<std::string> list(const Path& directory) override;
     Space space(const Path& path) override;
     void make_directory(const Path& path) override;
-    void rename(const Path& from, const Path& to) override;
     bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override;
     void remove(const Path& path) override;
     void inherit_owner(const Path&) override {}
@@ -48,12 +46,12 @@ public:
     std::chrono::sys_seconds retained_until(const Path& path) override;
 
 private:
-    class NewFile;
+    class PendingObject;
 
     // Nothing for what is not below the root.
     std::optional<std::string> key_below_root(const Path& path) const;
     std::string key_of(const Path& path) const;
-    std::shared_ptr<NewObject> find_unnamed(const std::string& key);
+    void publish(const Path& path, NewObject& object);
 
     std::unique_ptr<ObjectStore> store_;
     const std::string root_;
@@ -61,9 +59,6 @@ private:
     const std::chrono::days object_lock_;
     ObjectIndex index_;
     BlockCache blocks_;
-    std::mutex mutex_;
-    // What was written as `.tmp`, by that name's key, until it gets its name.
-    std::map<std::string, std::shared_ptr<NewObject>> unnamed_;
 };
 
 }  // namespace hot_backup
