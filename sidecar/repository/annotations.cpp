@@ -1,6 +1,7 @@
 #include "sidecar/repository/annotations.hpp"
 
 #include "sidecar/base/json_fields.hpp"
+#include "sidecar/base/version.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 
@@ -139,6 +140,18 @@ bool unprotect(const Repository& repository, std::string_view backup_id) {
     return true;
 }
 
+Check finished_check(std::chrono::steady_clock::time_point begin, std::uint64_t findings,
+                     std::uint64_t bytes, std::string rabbitmq_version) {
+    const auto duration = std::chrono::duration_cast<std::chrono::microseconds>(
+        std::chrono::steady_clock::now() - begin);
+    return {now(),
+            findings,
+            static_cast<std::uint64_t>(duration.count()),
+            bytes,
+            std::string(program_version),
+            std::move(rabbitmq_version)};
+}
+
 void record_check(const Repository& repository, std::string_view backup_id, CheckKind kind,
                   const Check& check, const std::vector<OrderedJson>& findings) {
     const auto words = words_of(kind);
@@ -164,6 +177,17 @@ void record_check(const Repository& repository, std::string_view backup_id, Chec
                          {OrderedJson{{"when", to_text(check.when)}}});
     }
     write_annotation(repository, lock, backup_id, words.annotation, lines);
+}
+
+std::optional<Error> try_to_record(const Repository& repository, std::string_view backup_id,
+                                   CheckKind kind, const Check& check,
+                                   const std::vector<OrderedJson>& findings) {
+    try {
+        record_check(repository, backup_id, kind, check, findings);
+        return std::nullopt;
+    } catch (const Error& error) {
+        return error;
+    }
 }
 
 std::vector<Json> read_findings(const Repository& repository, std::string_view backup_id,

@@ -30,6 +30,10 @@ struct Check {
     bool operator==(const Check&) const = default;
 };
 
+// A Check that ends now, by this program.
+Check finished_check(std::chrono::steady_clock::time_point begin, std::uint64_t findings,
+                     std::uint64_t bytes, std::string rabbitmq_version = {});
+
 enum class CheckKind {
     verified,  // by checksums
     booted,    // by a restore drill
@@ -59,6 +63,10 @@ bool unprotect(const Repository& repository, std::string_view backup_id);
 // `findings`: what was found, as `--json` prints it; the first most_kept_findings of it are kept.
 void record_check(const Repository& repository, std::string_view backup_id, CheckKind kind,
                   const Check& check, const std::vector<OrderedJson>& findings = {});
+// The same, but it returns the Error.
+std::optional<Error> try_to_record(const Repository& repository, std::string_view backup_id,
+                                   CheckKind kind, const Check& check,
+                                   const std::vector<OrderedJson>& findings);
 inline constexpr std::size_t most_kept_findings = 1000;
 // Those of the last check; none when its mark cannot be read.
 std::vector<Json> read_findings(const Repository& repository, std::string_view backup_id,

@@ -82,14 +82,6 @@ std::vector<std::string> choose(const Repository& source, const Arguments& argum
     return ids;
 }
 
-// What a retention has removed from the target does not come back.
-void keep_newer(const Repository& source, const Repository& target, std::vector<std::string>& ids) {
-    const auto last = std::find_if(ids.rbegin(), ids.rend(), [&](const std::string& id) {
-        return has_copy(source, target, id);
-    });
-    ids.erase(ids.begin(), last.base());
-}
-
 struct Outcome {
     std::vector<std::string> copied;
     std::vector<std::string> not_copied;

@@ -156,7 +156,9 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
         auto check = finished_check(begin, count, bytes, options.rabbitmq.version);
         check.boot_us = static_cast<std::uint64_t>(
             std::chrono::duration_cast<std::chrono::microseconds>(drill.boot_time).count());
-        return record_or_warn(repository, id, CheckKind::booted, check, findings, output);
+        return report_recording(repository, id, CheckKind::booted, check,
+                                try_to_record(repository, id, CheckKind::booted, check, findings),
+                                output);
     };
     try {
         drill = hold_drill(backup, options, callbacks, [&](const Difference& found) {

@@ -1,6 +1,5 @@
 #include "sidecar/cli/output/annotations_output.hpp"
 
-#include "sidecar/base/version.hpp"
 #include "sidecar/repository/backup_log.hpp"
 
 #include <algorithm>
@@ -93,20 +92,19 @@ std::string format_age(std::chrono::seconds age) {
                                : std::to_string(seconds / (24 * hour)) + " d";
 }
 
-bool record_or_warn(const Repository& repository, std::string_view backup_id, CheckKind kind,
-                    const Check& check, const std::vector<OrderedJson>& findings, Output& output) {
-    try {
-        record_check(repository, backup_id, kind, check, findings);
-        log_or_warn(repository, backup_id,
-                    {check.when, kind == CheckKind::booted ? "booted" : "verified",
-                     describe_outcome(check, kind)},
-                    output);
-        return true;
-    } catch (const Error& error) {
+bool report_recording(const Repository& repository, std::string_view backup_id, CheckKind kind,
+                      const Check& check, const std::optional<Error>& not_recorded,
+                      Output& output) {
+    if (not_recorded) {
         output.warning("the backup does not remember that it was verified: " +
-                       std::string(error.what()));
+                       std::string(not_recorded->what()));
         return false;
     }
+    log_or_warn(repository, backup_id,
+                {check.when, kind == CheckKind::booted ? "booted" : "verified",
+                 describe_outcome(check, kind)},
+                output);
+    return true;
 }
 
 void log_or_warn(const Repository& repository, std::string_view backup_id, LogEvent event,
@@ -116,18 +114,6 @@ void log_or_warn(const Repository& repository, std::string_view backup_id, LogEv
     } catch (const Error& error) {
         output.warning("the log of the backup lacks this: " + std::string(error.what()));
     }
-}
-
-Check finished_check(std::chrono::steady_clock::time_point begin, std::uint64_t findings,
-                     std::uint64_t bytes, std::string rabbitmq_version) {
-    const auto duration = std::chrono::duration_cast<std::chrono::microseconds>(
-        std::chrono::steady_clock::now() - begin);
-    return {now(),
-            findings,
-            static_cast<std::uint64_t>(duration.count()),
-            bytes,
-            std::string(program_version),
-            std::move(rabbitmq_version)};
 }
 
 }  // namespace hot_backup

@@ -24,17 +24,13 @@ std::string describe_outcome(const Check& check, CheckKind kind);
 // "45 s", "12 min", "3 h", "4 d": one unit. "0 s" of what is yet to come.
 std::string format_age(std::chrono::seconds age);
 
-// Writes the mark, and a line into the backup's log. A repository that may only be read is no
-// reason for a verification to fail: then it is a warning. Returns whether it is written.
-bool record_or_warn(const Repository& repository, std::string_view backup_id, CheckKind kind,
-                    const Check& check, const std::vector<OrderedJson>& findings, Output& output);
+// Adds a check to the backup's log if it was recorded, and warns if it was not: a read-only
+// repository is no reason for a verification to fail. Returns whether it was recorded.
+bool report_recording(const Repository& repository, std::string_view backup_id, CheckKind kind,
+                      const Check& check, const std::optional<Error>& not_recorded, Output& output);
 
 // What was done is done, also when the log cannot be written to.
 void log_or_warn(const Repository& repository, std::string_view backup_id, LogEvent event,
                  Output& output);
-
-// A Check that ends now, by this program.
-Check finished_check(std::chrono::steady_clock::time_point begin, std::uint64_t findings,
-                     std::uint64_t bytes, std::string rabbitmq_version = {});
 
 }  // namespace hot_backup

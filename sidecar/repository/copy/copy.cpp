@@ -106,6 +106,13 @@ bool has_copy(const Repository& source, const Repository& target,
     return false;  // whoever copies it is told why
 }
 
+void keep_newer(const Repository& source, const Repository& target, std::vector<std::string>& ids) {
+    const auto last = std::find_if(ids.rbegin(), ids.rend(), [&](const std::string& id) {
+        return has_copy(source, target, id);
+    });
+    ids.erase(ids.begin(), last.base());
+}
+
 BackupCopy::BackupCopy(const Repository& source, const Repository& target, const Lock& lock,
                        CopyCallbacks callbacks)
     : source_(source), target_(target), lock_(lock), callbacks_(std::move(callbacks)) {

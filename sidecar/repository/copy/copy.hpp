@@ -40,6 +40,10 @@ public:
 // may have more.
 bool has_copy(const Repository& source, const Repository& target, const std::string& backup_id);
 
+// Keeps those of `ids`, oldest first, that are newer than the last one that the target has: what
+// retention has deleted there does not come back.
+void keep_newer(const Repository& source, const Repository& target, std::vector<std::string>& ids);
+
 class BackupCopy {
 public:
     // All outlive it. The lock is that of the target.

@@ -18,6 +18,7 @@ struct Finding {
     std::uint64_t offset = 0;   // a file: and the extent's offset there
     std::uint64_t extents = 0;  // a file: how many of its extents are damaged
     std::string reason;
+    std::string node = {};  // in a cluster backup: whose part it is in
 };
 
 struct VerifyReport {

@@ -1,0 +1,171 @@
+#include "sidecar/repository/maintenance/backup_verification.hpp"
+
+#include "sidecar/definitions/snapshot_reader.hpp"
+#include "sidecar/repository/maintenance/cluster_parts.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
+
+namespace hot_backup {
+namespace {
+
+// Bytes that are what was written may still make no sense, should a fault of ours have written
+// them: what we understand is read through from the first item to the last.
+void read_through(std::string_view path, VerifyReport& report, const std::function<void()>& read) {
+    try {
+        read();
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::damaged) {
+            throw;
+        }
+        Finding finding;
+        finding.what = Finding::What::file;
+        finding.name = path;
+        finding.reason = error.what();
+        report.findings.push_back(std::move(finding));
+    }
+}
+
+void read_contents_through(const Repository& repository, VerifyReport& report) {
+    if (has_metadata(repository.read_manifest(report.backup_id).summary())) {
+        read_through(snapshot_path, report, [&] {
+            StoredSnapshot snapshot(repository, report.backup_id);
+            SnapshotIndex::scan(snapshot);
+        });
+    }
+    read_through(statistics_path, report,
+                 [&] { read_statistics(repository, report.backup_id, [](QueueStatistics) {}); });
+}
+
+class BackupVerification {
+public:
+    BackupVerification(const std::vector<Repository>& repositories, const std::string& id,
+                       TrustedExtents trusted, const CallbacksOfNode& callbacks)
+        : repositories_(repositories),
+          home_(repositories.front()),
+          id_(id),
+          trusted_(trusted),
+          callbacks_(callbacks) {}
+
+    BackupVerdict run() {
+        const auto begin = std::chrono::steady_clock::now();
+        if (home_.has_cluster(id_)) {
+            check_cluster();
+        } else {
+            add(&home_, {}, verify_backup(home_, id_, callbacks_of({}), trusted_));
+        }
+        verdict_.check = finished_check(begin, verdict_.findings.size(), bytes_);
+        if (verdict_.conclusive) {
+            record();
+        }
+        return std::move(verdict_);
+    }
+
+private:
+    VerifyCallbacks callbacks_of(const std::string& node) const {
+        return callbacks_ ? callbacks_(node) : VerifyCallbacks();
+    }
+
+    // Returns whether it is intact. `repository`: null for a part that is missing.
+    bool add(const Repository* repository, const std::string& node, VerifyReport report) {
+        if (report.whole()) {
+            read_contents_through(*repository, report);
+        }
+        verdict_.files += report.files;
+        bytes_ += report.bytes;
+        for (const Finding& finding : report.findings) {
+            verdict_.findings.emplace_back(finding).node = node;
+        }
+        return report.whole();
+    }
+
+    void check_cluster() {
+        auto& parts = verdict_.parts.emplace();
+        ClusterManifest manifest;
+        try {
+            manifest = home_.read_cluster(id_);
+        } catch (const Error& error) {
+            if (!is_damage(error)) {
+                throw;
+            }
+            verdict_.findings.push_back(
+                {Finding::What::manifest, "clusters/" + id_ + ".cluster", {}, 0, 0, error.what()});
+            return;
+        }
+        bool any_checked = false;
+        for (const PlacedPart& placed : place_parts(repositories_, id_, manifest)) {
+            parts.push_back({placed.part, check_part(placed)});
+            any_checked = any_checked || parts.back().state != PartVerdict::State::not_checked;
+        }
+        verdict_.conclusive = verdict_.conclusive && any_checked;
+    }
+
+    PartVerdict::State check_part(const PlacedPart& placed) {
+        if (placed.state == PartState::elsewhere) {
+            if (repositories_.size() == 1) {
+                return PartVerdict::State::not_checked;
+            }
+            verdict_.conclusive = false;
+        }
+        const std::string& node = placed.part.node;
+        const bool whole =
+            add(placed.repository, node, verify_part(placed, callbacks_of(node), trusted_));
+        return placed.state != PartState::here ? PartVerdict::State::missing
+               : whole                         ? PartVerdict::State::whole
+                                               : PartVerdict::State::damaged;
+    }
+
+    void record() {
+        std::vector<OrderedJson> findings;
+        for (const Finding& finding : verdict_.findings) {
+            findings.push_back(to_json(id_, finding));
+        }
+        verdict_.not_recorded =
+            try_to_record(home_, id_, CheckKind::verified, verdict_.check, findings);
+    }
+
+    const std::vector<Repository>& repositories_;
+    const Repository& home_;
+    const std::string& id_;
+    const TrustedExtents trusted_;
+    const CallbacksOfNode& callbacks_;
+    BackupVerdict verdict_;
+    std::uint64_t bytes_ = 0;
+};
+
+}  // namespace
+
+BackupVerdict verify_and_record(const std::vector<Repository>& repositories, const std::string& id,
+                                TrustedExtents trusted, const CallbacksOfNode& callbacks) {
+    return BackupVerification(repositories, id, trusted, callbacks).run();
+}
+
+const char* name_of(Finding::What what) {
+    switch (what) {
+        case Finding::What::manifest:
+            return "manifest";
+        case Finding::What::pack:
+            return "pack";
+        case Finding::What::file:
+            return "file";
+    }
+    return "file";
+}
+
+OrderedJson to_json(const std::string& backup_id, const Finding& finding) {
+    OrderedJson json{{"message_type", "damage"},
+                     {"backup", backup_id},
+                     {"what", name_of(finding.what)},
+                     {"name", finding.name},
+                     {"reason", finding.reason}};
+    if (!finding.node.empty()) {
+        json["node"] = finding.node;
+    }
+    if (!finding.pack.empty()) {
+        json["pack"] = finding.pack;
+        json["offset"] = finding.offset;
+        json["extents"] = finding.extents;
+    }
+    return json;
+}
+
+}  // namespace hot_backup
