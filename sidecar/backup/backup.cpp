@@ -323,22 +323,28 @@ Summary write_and_publish(const Work& work) {
     return work.writer.publish(std::move(summary), now(), [&] { work.broker.keep_alive(); });
 }
 
-// What was found damaged in an earlier backup gets its bytes back. The new one is good without.
+// Damaged packs of earlier backups get the bytes that the node still has. The new backup is intact
+// either way.
 void repair_parent(Broker& broker, const Repository& repository, const Lock& lock,
-                   const DamagedBackup& damaged, BackupResult& result) {
-    try {
-        const auto repaired =
-            repair(repository, lock, damaged, result.id, [&] { broker.keep_alive(); });
-        if (repaired.repaired_extents > 0) {
-            result.warnings.push_back(
-                "damage in backup " + damaged.checked +
-                " was healed (extents: " + std::to_string(repaired.repaired_extents) +
-                ", left: " + std::to_string(repaired.left) +
-                "): check it with `rabbitmq-hot-backup verify " + damaged.checked + "`");
+                   const ParentBackup& parent, BackupResult& result) {
+    for (const std::string& pack : parent.damaged_packs()) {
+        const auto subject = "pack " + pack + " of earlier backups ";
+        try {
+            const auto [repaired, left] =
+                repair_pack(repository, lock, pack,
+                            supply_from_backup(repository, pack, parent.id(), result.id),
+                            [&] { broker.keep_alive(); });
+            if (repaired + left > 0) {
+                result.warnings.push_back(subject + "was missing or damaged (extents repaired: " +
+                                          std::to_string(repaired) +
+                                          ", still corrupt: " + std::to_string(left) +
+                                          "). This backup does not use it. Check the others with "
+                                          "`rabbitmq-hot-backup verify --all`");
+            }
+        } catch (const std::exception& error) {
+            result.warnings.push_back(subject +
+                                      "is damaged, and could not be repaired: " + error.what());
         }
-    } catch (const std::exception& error) {
-        result.warnings.push_back("what is damaged in backup " + damaged.checked +
-                                  " is not healed: " + error.what());
     }
 }
 
@@ -417,9 +423,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         // The backup exists from here on: a plugin that cannot be told any more does not undo it.
         broker.on_interrupt({});
         pin_repository(broker, repository, plan.node, result.warnings);
-        if (parent_backup.damaged()) {
-            repair_parent(broker, repository, *lock, *parent_backup.damaged(), result);
-        }
+        repair_parent(broker, repository, *lock, parent_backup, result);
         try {
             broker.end_job(job.number, {result.id, writer.published().digest.hex(),
                                         result.summary.bytes, nullptr});

@@ -1,8 +1,10 @@
 #include "sidecar/backup/parent_backup.hpp"
 
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
+#include "sidecar/repository/pack_damage.hpp"
 
 #include <algorithm>
 #include <unordered_map>
@@ -37,7 +39,8 @@ std::unordered_map<std::string, bool> find_left_packs(const Repository& reposito
                                                       Timestamp started) {
     std::unordered_map<std::string, bool> left;
     for (const auto& [pack, used] : uses_of(backup)) {
-        if (started - time_of_backup(backup_of_pack(pack)) > youngest_pack) {
+        // IDs stay ahead of a clock that was set back.
+        if (std::chrono::abs(started - time_of_backup(backup_of_pack(pack))) > youngest_pack) {
             const auto status = repository.file_system().status(repository.pack_path(pack));
             left[pack] = !status || used < status->size / least_use;
         }
@@ -48,13 +51,15 @@ std::unordered_map<std::string, bool> find_left_packs(const Repository& reposito
 // Null when it cannot be read.
 std::shared_ptr<const ParentFiles> read_what_is_of_use(const Repository& repository,
                                                        ManifestReader manifest, Timestamp started,
-                                                       ScrubSchedule scrub) {
+                                                       ScrubSchedule scrub,
+                                                       std::set<std::string>& damaged_packs) {
     std::shared_ptr<ParentFiles> backup;
     try {
         backup = std::make_shared<ParentFiles>(std::move(manifest));
     } catch (const Error&) {
         return nullptr;
     }
+    damaged_packs = backup->leave_unusable(repository);
     const auto left = find_left_packs(repository, *backup, started);
     backup->leave([&](const FileEntry& file, const Extent& extent) {
         const auto found = left.find(extent.pack.text());
@@ -84,17 +89,23 @@ ParentBackup::ParentBackup(const Repository& repository, const GcResult& collect
     if (!newest) {
         return;
     }
-    damaged_ = find_damaged(repository, collected.once_damaged, *newest, node);
-    if (damaged_ || full) {
-        return;
-    }
-    scrub_ = ScrubSchedule(time_of_backup(*newest), started);
     try {
         // Shared: where no thread can be had, std::async takes its arguments a second time.
         const auto manifest = std::make_shared<ManifestReader>(repository.read_manifest(*newest));
         identity_ = {*newest, manifest->digest().hex()};
-        const auto read = [&repository, manifest, started, scrub = scrub_] {
-            return read_what_is_of_use(repository, std::move(*manifest), started, scrub);
+        if (full ||
+            was_found_damaged(repository, repository.cluster_of(*newest).value_or(*newest))) {
+            for (const PackUse& use : manifest->uses()) {
+                if (has_damage_record(repository, use.pack)) {
+                    damaged_packs_->insert(use.pack);
+                }
+            }
+            return;
+        }
+        scrub_ = ScrubSchedule(manifest->summary().started, started);
+        const auto read = [&repository, manifest, started, scrub = scrub_,
+                           damaged = damaged_packs_] {
+            return read_what_is_of_use(repository, std::move(*manifest), started, scrub, *damaged);
         };
         backup_ = std::async(read);
     } catch (const Error&) {
@@ -104,6 +115,13 @@ ParentBackup::ParentBackup(const Repository& repository, const GcResult& collect
 
 std::shared_ptr<const ParentFiles> ParentBackup::backup() const {
     return backup_.valid() ? backup_.get() : nullptr;
+}
+
+std::set<std::string> ParentBackup::damaged_packs() const {
+    if (backup_.valid()) {
+        backup_.wait();
+    }
+    return *damaged_packs_;
 }
 
 EarlierFiles ParentBackup::files(const std::vector<KnownBackup>& known) const {

@@ -5,12 +5,11 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/capture/live_copy.hpp"
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
-#include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/write/parent_files.hpp"
 
 #include <future>
 #include <memory>
-#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -34,8 +33,8 @@ public:
     // `started`: when the new backup began, by which it has its ID. To be called by who holds the
     // lock. Packs that the earlier backup hardly needs any more, and extents that are very old, are
     // left out: stored anew they do not keep a pack from being removed, and nothing is so old that
-    // nobody remembers how it was written. A backup that may share damage is no foundation, and a
-    // `full` backup has none.
+    // nobody remembers how it was written. So are packs that are missing, short, damaged or in cold
+    // storage. A backup that was found damaged is no parent, and a `full` backup has none.
     ParentBackup(const Repository& repository, const GcResult& collected, std::string_view node,
                  Timestamp started, bool full = false);
 
@@ -45,13 +44,17 @@ public:
     // that was set back or copied, with its disk, may show the same states with other bytes.
     EarlierFiles files(const std::vector<KnownBackup>& known) const;
 
-    // What the new backup is to heal.
-    const std::optional<DamagedBackup>& damaged() const noexcept { return damaged_; }
+    // Empty: the node has no backup here.
+    const std::string& id() const noexcept { return identity_.id; }
+    // The packs of that backup that are missing, short or damaged: the new one may repair them.
+    std::set<std::string> damaged_packs() const;
 
 private:
     std::shared_future<std::shared_ptr<const ParentFiles>> backup_;
+    // Filled by the thread that makes backup_.
+    std::shared_ptr<std::set<std::string>> damaged_packs_ =
+        std::make_shared<std::set<std::string>>();
     KnownBackup identity_;
-    std::optional<DamagedBackup> damaged_;
     ScrubSchedule scrub_;
 };
 

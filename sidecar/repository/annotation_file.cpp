@@ -1,5 +1,7 @@
 #include "sidecar/repository/annotation_file.hpp"
 
+#include "sidecar/repository/format/identifier.hpp"
+
 #include <thread>
 
 namespace hot_backup {
@@ -51,7 +53,7 @@ void write_annotation(const Repository& repository, const AnnotationsLock& /*hel
                       std::string_view backup_id, std::string_view annotation,
                       const std::vector<OrderedJson>& lines) {
     FileSystem& file_system = repository.file_system();
-    if (!repository.has_backup(backup_id)) {
+    if (!is_pack_name(backup_id) && !repository.has_backup(backup_id)) {
         throw repository.no_such_backup(backup_id);
     }
     file_system.make_directory(repository.annotations());

@@ -26,6 +26,9 @@ private:
     std::unique_ptr<OpenFile> file_;
 };
 
+// The one annotation that belongs to a pack: there `backup_id` is the name of the pack.
+inline constexpr std::string_view corrupt_annotation = "corrupt";
+
 // The name of the file: "ID.protected".
 std::string annotation_name(std::string_view backup_id, std::string_view annotation);
 Path annotation_path(const Repository& repository, std::string_view backup_id,

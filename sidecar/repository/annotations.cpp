@@ -13,7 +13,6 @@ namespace hot_backup {
 namespace {
 
 constexpr std::string_view protected_annotation = "protected";
-constexpr std::string_view damaged_annotation = "damaged";
 
 struct CheckWords {
     std::string_view annotation;
@@ -61,6 +60,7 @@ Check check_of(const Fields& fields, CheckKind kind) {
     check.program = fields.text("program");
     check.rabbitmq_version = kind == CheckKind::booted ? fields.text("rabbitmq_version") : "";
     check.boot_us = fields.has("boot_us") ? fields.number("boot_us") : 0;
+    check.partial = fields.has("partial") && fields.boolean("partial");
     if (fields.text("outcome") != (check.findings == 0 ? words.good : words.bad)) {
         throw BadField("its outcome is not what its findings say");
     }
@@ -103,8 +103,14 @@ Annotations read_annotations(const Repository& repository, std::string_view back
     });
 }
 
+bool was_found_damaged(const Repository& repository, std::string_view backup_id) {
+    const auto verified = read_annotations(repository, backup_id).verified;
+    return verified && verified->findings > 0;
+}
+
 bool is_protected(const Repository& repository, std::string_view backup_id) {
-    return read_protection(repository, backup_id).has_value();
+    return repository.file_system().probe(
+        annotation_path(repository, backup_id, protected_annotation));
 }
 
 Error protected_error(const Repository& repository, std::string_view backup_id) {
@@ -161,6 +167,9 @@ void record_check(const Repository& repository, std::string_view backup_id, Chec
                         {"program", check.program},
                         {"duration_us", check.duration_us},
                         {"bytes", check.bytes}};
+    if (check.partial) {
+        content["partial"] = true;
+    }
     if (kind == CheckKind::booted) {
         content["rabbitmq_version"] = check.rabbitmq_version;
         if (check.boot_us > 0) {
@@ -172,11 +181,9 @@ void record_check(const Repository& repository, std::string_view backup_id, Chec
     lines.insert(lines.end(), findings.begin(),
                  findings.begin() + static_cast<std::ptrdiff_t>(kept));
     const AnnotationsLock lock(repository);
-    if (kind == CheckKind::verified && check.findings > 0) {
-        write_annotation(repository, lock, backup_id, damaged_annotation,
-                         {OrderedJson{{"when", to_text(check.when)}}});
+    if (!check.partial || check.findings > 0 || !was_found_damaged(repository, backup_id)) {
+        write_annotation(repository, lock, backup_id, words.annotation, lines);
     }
-    write_annotation(repository, lock, backup_id, words.annotation, lines);
 }
 
 std::optional<Error> try_to_record(const Repository& repository, std::string_view backup_id,
@@ -234,23 +241,32 @@ Annotations AnnotationIndex::read(std::string_view backup_id) const {
     });
 }
 
-std::vector<std::string> AnnotationIndex::once_damaged() const {
-    const auto suffix = annotation_name("", damaged_annotation);
-    std::vector<std::string> ids;
+std::vector<std::string> AnnotationIndex::subjects_of(std::string_view annotation) const {
+    const auto suffix = annotation_name("", annotation);
+    std::vector<std::string> subjects;
     for (const std::string& name : names_) {
         if (name.ends_with(suffix)) {
-            ids.emplace_back(backup_of_annotation(name));
+            subjects.push_back(name.substr(0, name.size() - suffix.size()));
         }
     }
-    return ids;
+    const auto is_subject = annotation == corrupt_annotation ? is_pack_name : is_backup_id;
+    std::erase_if(subjects, std::not_fn(is_subject));
+    return subjects;
 }
 
 void AnnotationIndex::collect_garbage(const std::vector<std::string_view>& backup_ids) const {
+    FileSystem& file_system = repository_.file_system();
     std::vector<std::string> stray;
     std::ranges::copy_if(names_, std::back_inserter(stray), [&](const std::string& name) {
         const auto id = backup_of_annotation(name);
-        return (name.ends_with(temporary_suffix) || !std::ranges::binary_search(backup_ids, id)) &&
-               is_backup_id(id);
+        if (name.ends_with(temporary_suffix) || std::ranges::binary_search(backup_ids, id)) {
+            return name.ends_with(temporary_suffix) && is_backup_id(id);
+        }
+        // A damage record goes with its pack. A protection does not go because of a listing alone.
+        return is_backup_id(id) && !name.ends_with(corrupt_annotation) &&
+               (!name.ends_with(protected_annotation) ||
+                !(file_system.probe(repository_.manifest_path(id)) ||
+                  file_system.probe(repository_.cluster_path(id))));
     });
     if (stray.empty()) {
         return;
@@ -259,7 +275,7 @@ void AnnotationIndex::collect_garbage(const std::vector<std::string_view>& backu
         // Who writes a mark just now has such a temporary file.
         const AnnotationsLock lock(repository_, std::chrono::milliseconds{0});
         for (const std::string& name : stray) {
-            repository_.file_system().remove(repository_.annotations() / name);
+            file_system.remove(repository_.annotations() / name);
         }
     } catch (const Error& error) {
         if (error.code() != ErrorCode::locked) {

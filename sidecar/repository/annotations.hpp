@@ -27,6 +27,7 @@ struct Check {
     std::string program;            // its version
     std::string rabbitmq_version;   // of the broker that a drill booted; else empty
     std::uint64_t boot_us = 0;      // of a drill: what RabbitMQ's recovery took; 0: not known
+    bool partial = false;           // `verify --new` skipped bytes that an earlier check had read
     bool operator==(const Check&) const = default;
 };
 
@@ -49,6 +50,8 @@ struct Annotations {
 // What is known of a backup. A check that cannot be read, because it is damaged or a newer version
 // wrote it, is none; a protection that cannot be read protects.
 Annotations read_annotations(const Repository& repository, std::string_view backup_id);
+// Whether its last verification had findings.
+bool was_found_damaged(const Repository& repository, std::string_view backup_id);
 // For a deletion: throws the Error of the system when its mark may be there and cannot be opened.
 bool is_protected(const Repository& repository, std::string_view backup_id);
 // The Error for a deletion of a protected backup.
@@ -60,7 +63,8 @@ void protect(const Repository& repository, std::string_view backup_id,
              const Protection& protection);
 // Returns whether it was protected.
 bool unprotect(const Repository& repository, std::string_view backup_id);
-// `findings`: what was found, as `--json` prints it; the first most_kept_findings of it are kept.
+// `findings`: what was found, as `--json` prints it; the first most_kept_findings of it are kept. A
+// partial check without findings never replaces one that has some.
 void record_check(const Repository& repository, std::string_view backup_id, CheckKind kind,
                   const Check& check, const std::vector<OrderedJson>& findings = {});
 // The same, but it returns the Error.
@@ -72,6 +76,9 @@ inline constexpr std::size_t most_kept_findings = 1000;
 std::vector<Json> read_findings(const Repository& repository, std::string_view backup_id,
                                 CheckKind kind);
 
+// Older versions wrote it for a backup in which a verification had found damage.
+inline constexpr std::string_view damaged_annotation = "damaged";
+
 // The names of the marks that a backup has, such as "ID.protected".
 std::vector<std::string> list_annotations(const Repository& repository, std::string_view backup_id);
 
@@ -82,14 +89,18 @@ public:
 
     // As read_annotations(), without asking for those that are not there. Safe in any thread.
     Annotations read(std::string_view backup_id) const;
-    // The backups that a verification has ever found damaged, oldest first.
-    std::vector<std::string> once_damaged() const;
+    // The backups that have the `damaged_annotation`.
+    std::vector<std::string> once_damaged() const { return subjects_of(damaged_annotation); }
+    // The packs that have a damage record.
+    std::vector<std::string> damaged_packs() const { return subjects_of(corrupt_annotation); }
     // Removes marks of backups other than `backup_ids`, which are in order, and those that were
     // never finished. Leaves it to the next sweep when a mark is being written just now. Needs the
     // Lock.
     void collect_garbage(const std::vector<std::string_view>& backup_ids) const;
 
 private:
+    std::vector<std::string> subjects_of(std::string_view annotation) const;
+
     const Repository& repository_;
     std::vector<std::string> names_;
 };

@@ -47,7 +47,8 @@ struct FileStatus {
     // When it was written or got its name last; of a directory when a name in it came or went.
     std::chrono::nanoseconds changed{};  // since 1970
     std::uint64_t holes = 0;             // of `size`, bytes that take no space
-    bool archived = false;  // in the cold storage of an object store: unreadable for now
+    bool archived = false;    // in the cold storage of an object store: unreadable for now
+    std::uint64_t links = 1;  // its names: hard links
 
     std::uint64_t taken() const noexcept { return size > holes ? size - holes : 0; }
 };
@@ -175,6 +176,9 @@ public:
     // read that one: it is not ours, and what we make in `path` is synced by itself.
     virtual void sync_parent(const Path& path) = 0;
 
+    // Whether there is such a file, asked directly: status() may answer from a listing. For who is
+    // about to delete or replace something because a file is absent.
+    virtual bool probe(const Path& path) { return status(path).has_value(); }
     // Whether the file is still the one with this name: nobody has removed or replaced it.
     virtual bool is_called(const Path& path, OpenFile& file);
     // When a name in the directory came or went last; 0 when there is no such directory.

@@ -43,6 +43,7 @@ FileStatus to_status(const struct stat& status) {
                                             : FileStatus::Type::other;
     result.size = static_cast<std::uint64_t>(status.st_size);
     result.holes = result.size - std::min(result.size, allocated(status));
+    result.links = status.st_nlink;
     result.identity = {status.st_dev, status.st_ino};
     result.changed = S_ISDIR(status.st_mode)
                          ? since_1970(status.st_mtim)

@@ -1,6 +1,7 @@
 // The story of a backup with a fault at every place where one can strike: of the file system, of
 // the plugin, of the operator.
 #include "sidecar/backup/backup.hpp"
+#include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
 
 #include "sidecar/backup/parent_backup.hpp"
@@ -282,13 +283,11 @@ TEST_CASE("what was found damaged is not built upon, and gets its bytes back fro
     CHECK(report.findings[0].name == path);
     // With a backup each minute, the one that was verified is seldom still the newest.
     const bool in_newest = GENERATE(true, false);
-    record_check(repository, in_newest ? second.id : first.id, CheckKind::verified,
-                 {.when = now(), .findings = 1, .program = "0", .rabbitmq_version = ""},
-                 {{{"what", "file"}, {"name", path}}});
+    CHECK(verify_and_record({repository}, in_newest ? second.id : first.id).findings.size() == 1);
 
     const auto third = back_up_with(well_behaved(), files, std::make_shared<Record>());
     CHECK(repository.find_file(third.id, path).extents.at(0).pack.text().starts_with(third.id));
-    CHECK_THAT(third.warnings.back(), Catch::Contains("was healed (extents: 1, left: 0)"));
+    CHECK_THAT(third.warnings.back(), Catch::Contains("(extents repaired: 1, still corrupt: 0)"));
     for (const auto& id : {first.id, second.id, third.id}) {
         CHECK(verify_backup(repository, id).whole());
     }

@@ -86,8 +86,15 @@ TEST_CASE("the last writer of a mark wins") {
     protect(repository, id, {sample_time(), ""});
     CHECK(read_annotations(repository, id).verified == later);
     CHECK(read_annotations(repository, id).protection == Protection{sample_time(), ""});
-    CHECK(AnnotationIndex(repository).once_damaged() == std::vector<std::string>{id});
-    CHECK(disk.list("/r/marks").size() == 4);
+    CHECK(disk.list("/r/marks").size() == 3);
+
+    Check partial = intact;
+    partial.partial = true;
+    record_check(repository, id, CheckKind::verified, partial);
+    CHECK(read_annotations(repository, id).verified == later);
+    record_check(repository, id, CheckKind::verified, intact);
+    record_check(repository, id, CheckKind::verified, partial);
+    CHECK(read_annotations(repository, id).verified == partial);
 }
 
 TEST_CASE("a check that cannot be read is none, and a protection protects all the same") {

@@ -254,8 +254,8 @@ TEST_CASE("a deletion removes the cluster manifest first, then the parts, and no
               repository.read_manifest(other).summary().packs.size());
     }
     SECTION("cut off after the manifest, the rest is in doubt and can be deleted") {
-        // The second removal is the first one of a part.
-        FaultyFileSystem faulty(place.disk, {2, EIO, true, {Call::remove}});
+        // After highest-id.tmp and the cluster manifest, the third removal is that of a part.
+        FaultyFileSystem faulty(place.disk, {3, EIO, true, {Call::remove}});
         {
             const auto broken = Repository::open(faulty, "/r");
             const Lock lock(place.disk, "/r", "delete");

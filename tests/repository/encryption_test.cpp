@@ -154,16 +154,19 @@ TEST_CASE("every changed byte is found, with a key and without") {
     }
 }
 
-TEST_CASE("a missing end is found without a key") {
+TEST_CASE("zeros, an empty file and bytes behind the end are found without a key") {
     Encrypted sample;
     for (const Path& path : sample.disk.files()) {
-        if (path.parent_path().filename() == "packs") {
+        if (const Path folder = path.parent_path().filename();
+            folder == "packs" || folder == "manifests") {
+            CAPTURE(path);
             std::string& content = sample.disk.content(path);
             const std::string whole = content;
-            content = std::string(block_size, '\0') + whole;
-            CHECK(stored_is_whole(sample));
-            content.resize(block_size);
-            CHECK(stored_is_whole(sample));  // a hole
+            for (const auto& damaged : {std::string(whole.size(), '\0'),
+                                        std::string(block_size, '\0') + whole, std::string()}) {
+                content = damaged;
+                CHECK_FALSE(stored_is_whole(sample));
+            }
             content = whole + whole;
             CHECK_FALSE(stored_is_whole(sample));
             content = whole;

@@ -44,8 +44,9 @@ void require_clean(FileSystem& file_system, const Path& directory) {
     const auto packs = file_system.list(repository.packs());
     REQUIRE(std::set<std::string>(packs.begin(), packs.end()) == expected);
     REQUIRE(file_system.list(repository.manifests()).size() == repository.list().size());
-    REQUIRE(file_system.list(directory) ==
-            std::vector<std::string>{"manifests", "packs", "repository.json"});
+    auto names = file_system.list(directory);
+    std::erase(names, "highest-id");
+    REQUIRE(names == std::vector<std::string>{"manifests", "packs", "repository.json"});
 }
 
 // Runs `action` with a fault at its first call, its second call, and so on until it runs through

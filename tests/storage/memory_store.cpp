@@ -49,7 +49,12 @@ private:
 };
 
 StoredObject told(const std::string& key, const Contents::Object& object) {
-    return {key, object.bytes.size(), object.tag, object.written, object.retained_until};
+    return {key,
+            object.bytes.size(),
+            object.tag,
+            object.written,
+            object.retained_until,
+            object.archived};
 }
 
 }  // namespace
@@ -114,6 +119,9 @@ std::size_t MemoryStore::read(const std::string& key, std::uint64_t offset,
     if (found == contents_->objects.end()) {
         throw Error(ErrorCode::not_found, "there is no " + key);
     }
+    if (found->second.archived) {
+        throw Error(ErrorCode::failed, key + " is in cold storage");
+    }
     const std::string& bytes = found->second.bytes;
     return offset < bytes.size() ? bytes.copy(buffer.data(), buffer.size(), offset) : 0;
 }
@@ -153,6 +161,9 @@ ObjectStore::Listing MemoryStore::list(const std::string& prefix, std::string_vi
                    listing.prefixes.empty() || listing.prefixes.back() != below) {
             listing.prefixes.push_back(std::move(below));
         }
+    }
+    if (contents_->falsify) {
+        contents_->falsify(prefix, listing);
     }
     return listing;
 }

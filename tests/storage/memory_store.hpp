@@ -24,10 +24,13 @@ struct Contents {
         std::string tag;
         StoreTime written;
         StoreTime retained_until{};
+        bool archived = false;  // in cold storage: it cannot be read
     };
     std::mutex mutex;
     std::map<std::string, Object> objects;
     std::map<unsigned, std::string> uploads;  // key of each that was begun and has not ended
+    // May falsify the answer to a listing of this prefix.
+    std::function<void(const std::string& prefix, ObjectStore::Listing&)> falsify;
     unsigned last_number = 0;
     std::chrono::milliseconds clock{1'000'000'000};  // tests move it
 

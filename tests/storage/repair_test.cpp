@@ -1,6 +1,5 @@
-// Damage is healed wherever the pack is, and whatever form it has.
+// Damage is repaired wherever the pack is, and whatever form it has.
 #include "sidecar/repository/maintenance/repair.hpp"
-#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
@@ -35,7 +34,7 @@ std::string back_up(const Repository& repository, const std::map<std::string, st
     return writer.id();
 }
 
-TEST_CASE("a flipped bit is healed from a file that has grown since") {
+TEST_CASE("a flipped bit is repaired from a file that has grown since") {
     const bool in_store = GENERATE(false, true);
     const bool encrypted = GENERATE(false, true);
     const bool cut_down = GENERATE(false, true);
@@ -70,14 +69,12 @@ TEST_CASE("a flipped bit is healed from a file that has grown since") {
 
     repository = open_anew();
     REQUIRE_FALSE(verify_backup(repository, second).whole());
-    record_check(repository, second, CheckKind::verified, {now(), 1, 1, 1, "0", ""},
-                 {{{"what", "file"}, {"name", "data/log"}}});
     const auto repair_from = [&](const std::string& content) {
         const auto fresh = back_up(repository, {{"data/log", content}}, true);
-        return repair(repository, Lock(repository.file_system(), root, "create"), {second, second},
-                      fresh, [] {});
+        return repair_pack(repository, Lock(repository.file_system(), root, "create"), pack,
+                           supply_from_backup(repository, pack, second, fresh), [] {});
     };
-    CHECK(repair_from(sample_bytes(300'000, 3)).repaired_extents == 0);
+    CHECK(repair_from(sample_bytes(300'000, 3)).repaired == 0);
     CHECK(repair_from(log + "and more").left == 0);
     repository = open_anew();
     for (const auto& id : repository.list()) {

@@ -52,7 +52,9 @@ void require_clean(Contents& contents, const Repository& repository) {
         }
     }
     std::ranges::sort(expected);
-    REQUIRE(contents.keys() == expected);
+    auto keys = contents.keys();
+    std::erase(keys, "highest-id");
+    REQUIRE(keys == expected);
     REQUIRE(contents.uploads.empty());
 }
 

@@ -88,6 +88,7 @@ struct Outcome {
     std::optional<Error> first_error;
     std::size_t there = 0;
     std::uint64_t bytes = 0;
+    RepairResult repairs;
 };
 
 void report_not_copied(const std::string& id, const NotCopied& error, Outcome& outcome,
@@ -111,6 +112,7 @@ Outcome copy_all(const Repository& source, const Repository& target, const Lock&
         source, target, lock,
         {[&](std::uint64_t done, std::uint64_t total) { output.progress(phase, done, total); },
          throw_if_interrupted});
+    copy.repair();
     for (const auto& id : ids) {
         throw_if_interrupted();
         if (has_copy(source, target, id)) {
@@ -131,6 +133,14 @@ Outcome copy_all(const Repository& source, const Repository& target, const Lock&
         }
     }
     copy.finish();
+    for (const auto& [pack, result] : copy.repairs()) {
+        output.warning(target.pack_path(pack).string() +
+                       " was missing or damaged (extents repaired from the source: " +
+                       std::to_string(result.repaired) + ", still corrupt: " +
+                       std::to_string(result.left) + "). Run `verify --all` in that repository");
+        outcome.repairs.repaired += result.repaired;
+        outcome.repairs.left += result.left;
+    }
     return outcome;
 }
 
@@ -169,7 +179,9 @@ ExitCode copy_command(const Arguments& arguments, Output& output) {
                     {"copied", outcome.copied},
                     {"there", outcome.there},
                     {"not_copied", outcome.not_copied},
-                    {"bytes", outcome.bytes}});
+                    {"bytes", outcome.bytes},
+                    {"repaired_extents", outcome.repairs.repaired},
+                    {"corrupt_extents", outcome.repairs.left}});
     throw_if_incomplete(outcome, target);
     return exit_done;
 }

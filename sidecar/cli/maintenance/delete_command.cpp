@@ -1,9 +1,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/writer_lock.hpp"
-#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>
@@ -60,13 +58,8 @@ ExitCode delete_command(const Arguments& arguments, Output& output) {
     std::sort(ids.begin(), ids.end());
     ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
     for (const auto& id : ids) {
-        if (is_protected(repository, id)) {
-            throw protected_error(repository, id);
-        }
-        if (const auto until = locked_until(repository, id)) {
-            throw Error(ErrorCode::kept,
-                        "backup " + id + " is under object lock until " + to_text(*until),
-                        "Nobody can lift that. Delete it afterwards, or leave it to `prune`.");
+        if (const auto reason = reason_to_keep(repository, id)) {
+            throw Error(*reason);
         }
     }
     for (const auto& id : ids) {

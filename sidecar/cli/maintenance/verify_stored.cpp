@@ -23,12 +23,17 @@ ExitCode verify_stored(const NoKey& reason, Output& output) {
     output.line("stored bytes of " + plural(report.files, "file", "files") + ", " +
                 format_bytes(report.bytes) + ", compared: " +
                 (report.findings.empty() ? "all are what was written" : "not all are whole"));
-    output.warning("nobody looked inside, for " + std::string(reason.what()) +
-                   ". Whether all files of a backup are there can only be told with a key");
+    output.warning(
+        "checked the encrypted files, not their contents: " + std::string(reason.what()) +
+        ". Only a key reveals missing files or deliberate changes" +
+        (report.hole_bytes == 0 ? ""
+                                : ", and whether " + format_bytes(report.hole_bytes) +
+                                      " of zeros are freed space or lost data"));
     output.summary({{"whole", report.findings.empty()},
                     {"looked_inside", false},
                     {"files", report.files},
                     {"bytes", report.bytes},
+                    {"hole_bytes", report.hole_bytes},
                     {"findings", report.findings.size()}});
     if (!report.findings.empty()) {
         throw Error(ErrorCode::damaged,

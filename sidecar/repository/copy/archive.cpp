@@ -3,7 +3,7 @@
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/tar.hpp"
 #include "sidecar/repository/encryption/encrypted_block.hpp"
-#include "sidecar/repository/maintenance/compact_pack.hpp"
+#include "sidecar/repository/format/byte_ranges.hpp"
 
 #include <algorithm>
 

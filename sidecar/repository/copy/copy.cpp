@@ -2,11 +2,13 @@
 
 #include "sidecar/base/text.hpp"
 #include "sidecar/repository/annotations.hpp"
-#include "sidecar/repository/copy/copy_packs.hpp"
+#include "sidecar/repository/copy/source_pack.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
+#include "sidecar/repository/maintenance/pack_editor.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/repository/pack_damage.hpp"
 
 #include <algorithm>
 
@@ -33,6 +35,21 @@ std::optional<Sealed> sealed_at(const Repository& repository, const Path& path) 
     sealed.seal.resize(file->read_at(
         status->size - std::min(status->size, std::uint64_t{seal_size}), sealed.seal));
     return sealed;
+}
+
+bool has_damaged_manifest(const Repository& repository, const std::string& manifest_id) {
+    try {
+        if (repository.has_manifest(manifest_id)) {
+            ChecksummedTextReader(repository.file_system(), repository.manifest_path(manifest_id))
+                .digest();
+        }
+        return false;
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::damaged) {
+            throw;
+        }
+        return true;
+    }
 }
 
 // What fails here is the source's: it is read, and nothing else is done.
@@ -89,7 +106,8 @@ bool has_copy(const Repository& source, const Repository& target,
               const std::string& backup_id) try {
     if (!source.has_cluster(backup_id)) {
         const auto there = sealed_at(target, target.manifest_path(backup_id));
-        return there && there == sealed_at(source, source.manifest_path(backup_id));
+        return there && there == sealed_at(source, source.manifest_path(backup_id)) &&
+               !has_damaged_manifest(target, backup_id);
     }
     const auto there = sealed_at(target, target.cluster_path(backup_id));
     if (!there || there != sealed_at(source, source.cluster_path(backup_id))) {
@@ -97,7 +115,8 @@ bool has_copy(const Repository& source, const Repository& target,
     }
     const auto parts = source.read_cluster(backup_id).parts;
     return std::ranges::all_of(parts, [&](const ClusterPart& part) {
-        return target.has_part(part) || !source.has_part(part);
+        return (target.has_part(part) && !has_damaged_manifest(target, part.backup)) ||
+               !source.has_part(part);
     });
 } catch (const Error& error) {
     if (!is_damage(error) && error.code() != ErrorCode::not_found) {
@@ -123,6 +142,86 @@ BackupCopy::BackupCopy(const Repository& source, const Repository& target, const
          list_by_suffix(target_.file_system(), target_.packs(), temporary_suffix)) {
         lock_.throw_unless_held();
         target_.file_system().remove(target_.packs() / (pack + std::string(temporary_suffix)));
+    }
+    adopt_old_findings(target_, AnnotationIndex(target_).once_damaged());
+}
+
+void BackupCopy::repair() {
+    for (const std::string& pack : AnnotationIndex(target_).damaged_packs()) {
+        repair_from_source(pack);
+    }
+}
+
+void BackupCopy::repair_from_source(const std::string& pack) {
+    std::optional<SourcePack> from;
+    const auto read = [&](const Piece& piece) -> std::optional<std::string> {
+        try {
+            return std::string((from ? *from : from.emplace(source_, pack)).read({&piece, 1}));
+        } catch (const DamagedPack&) {
+            return std::nullopt;
+        }
+    };
+    // Damage that the source cannot repair does not cost each copy a reading of the whole pack.
+    const auto recorded = read_damage_record(target_, pack).value_or(std::vector<Piece>());
+    if (!recorded.empty() && std::ranges::none_of(recorded, [&](const Piece& piece) {
+            return read(piece).has_value();
+        })) {
+        repairs_[pack].left = recorded.size();
+        return;
+    }
+    RepairResult result;
+    try {
+        result = repair_pack(
+            target_, lock_, pack, [&](const Extent& extent) { return read(piece_of(extent)); },
+            callbacks_.interrupt ? callbacks_.interrupt : [] {});
+    } catch (const Error& error) {
+        // One pack that cannot be repaired does not stop the copies of other backups.
+        if (error.code() != ErrorCode::damaged &&
+            dynamic_cast<const PackConflict*>(&error) == nullptr) {
+            throw;
+        }
+        result.left = read_damage_record(target_, pack).value_or(std::vector<Piece>()).size();
+    }
+    if (result.repaired + result.left > 0) {
+        repairs_[pack] = {repairs_[pack].repaired + result.repaired, result.left};
+    }
+}
+
+void BackupCopy::distrust_damaged(PiecesByPack& packs) {
+    UsablePacks usable(target_);
+    for (auto& [name, pieces] : packs) {
+        const auto last = std::find_if(pieces.rbegin(), pieces.rend(), std::mem_fn(&Piece::done));
+        if (last == pieces.rend() || usable.is_usable(name, last->end())) {
+            continue;
+        }
+        const bool reaches = usable.reaches(name, last->end());
+        if (!reaches) {
+            repair_from_source(name);
+        }
+        const auto recorded = read_damage_record(target_, name).value_or(std::vector<Piece>());
+        for (Piece& piece : pieces) {
+            piece.done = piece.done && reaches && !recorded.empty() && !contains(recorded, piece);
+        }
+    }
+}
+
+void BackupCopy::copy_pack(PackEditor& editor, const std::string& pack, std::vector<Piece> pieces,
+                           const std::function<void(std::uint64_t)>& advance) {
+    std::erase_if(pieces, std::mem_fn(&Piece::done));
+    SourcePack from(source_, pack);
+    const PieceSource source{[&](std::span<const Piece> batch) { return from.read(batch); },
+                             advance};
+    try {
+        editor.fill(pack, from.size(), pieces, source);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::damaged ||
+            dynamic_cast<const DamagedPack*>(&error) != nullptr) {
+            throw;
+        }
+        // The target's pack has damage that nobody had found.
+        check_pack(target_, pack, [&] { advance(0); });
+        repair_from_source(pack);
+        editor.fill(pack, from.size(), pieces, source);
     }
 }
 
@@ -170,9 +269,20 @@ void BackupCopy::give_up() const noexcept {
 }
 
 std::vector<std::string> BackupCopy::choose_manifest(const std::string& manifest_id) const {
-    if (target_.has_backup(manifest_id)) {
-        from_source([&] { return source_.read_manifest(manifest_id); });
-        throw taken(manifest_id, target_);
+    FileSystem& file_system = target_.file_system();
+    const Path path = target_.manifest_path(manifest_id);
+    if (target_.has_cluster(manifest_id) || file_system.probe(path)) {
+        const auto size = from_source([&] {
+            return source_.file_system()
+                .open(source_.read_manifest(manifest_id).path())
+                ->status()
+                .size;
+        });
+        // A damaged manifest of the same length is this backup's, and is replaced.
+        if (!has_damaged_manifest(target_, manifest_id) ||
+            file_system.open(path)->status().size != size) {
+            throw taken(manifest_id, target_);
+        }
     }
     return {manifest_id};
 }
@@ -195,7 +305,7 @@ std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
                                 "the part of " + part.node + " in cluster backup " + cluster_id +
                                     " is missing, or not the one that was made");
             }
-        } else if (!target_.has_part(part)) {
+        } else if (has_damaged_manifest(target_, part.backup) || !target_.has_part(part)) {
             manifests.push_back(choose_manifest(part.backup).front());
         }
     }
@@ -218,6 +328,8 @@ std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestRea
         target_.raise_version(lock_, newest_repository_version);
     }
 
+    distrust_damaged(packs);
+
     std::uint64_t total = 0;
     for (const auto& [name, pieces] : packs) {
         for (const Piece& piece : pieces) {
@@ -235,14 +347,15 @@ std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestRea
             callbacks_.progress(done, total);
         }
     };
+    PackEditor editor(target_, lock_);
     for (const auto& [name, pieces] : packs) {
-        const bool is_there = target_.file_system().status(target_.pack_path(name)).has_value();
-        if (is_there && !pieces.empty() && std::ranges::all_of(pieces, &Piece::done)) {
+        if (!pieces.empty() && std::ranges::all_of(pieces, &Piece::done)) {
             continue;
         }
-        lock_.throw_unless_held();
         try {
-            copy_pack(source_, target_, name, pieces, advance);
+            copy_pack(editor, name, pieces, advance);
+        } catch (const PackConflict& error) {
+            throw NotCopied(error.code(), error.what(), error.hint());
         } catch (const DamagedPack& error) {
             const auto file = file_at(manifest_id, name, error.offset());
             throw NotCopied(ErrorCode::damaged,
@@ -297,11 +410,6 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
         if (const auto names_more = mark(*next)) {
             one_history = one_history && !*names_more;
             break;
-        }
-    }
-    for (auto& [name, pieces] : packs) {
-        if (!target_.file_system().status(target_.pack_path(name))) {
-            forget(pieces);  // somebody has removed it
         }
     }
     return one_history;

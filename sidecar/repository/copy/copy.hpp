@@ -12,6 +12,7 @@
 #pragma once
 
 #include "sidecar/repository/format/needed_extents.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <functional>
@@ -30,7 +31,8 @@ struct CopyCallbacks {
 };
 
 // One backup cannot be copied, for a reason of its own; others can. Code damaged: it is not what
-// was written; not_found: it was deleted meanwhile; failed: another one with its ID is there.
+// was written; not_found: it was deleted meanwhile; failed: another backup there has its ID, or
+// that of a pack which it needs.
 class NotCopied : public Error {
 public:
     using Error::Error;
@@ -44,11 +46,19 @@ bool has_copy(const Repository& source, const Repository& target, const std::str
 // retention has deleted there does not come back.
 void keep_newer(const Repository& source, const Repository& target, std::vector<std::string>& ids);
 
+class PackEditor;
+
 class BackupCopy {
 public:
     // All outlive it. The lock is that of the target.
     BackupCopy(const Repository& source, const Repository& target, const Lock& lock,
                CopyCallbacks callbacks = {});
+
+    // Repairs the packs of the target that have a damage record, as far as the source has their
+    // bytes.
+    void repair();
+    // By pack: what this object has repaired, or found and could not.
+    const std::map<std::string, RepairResult>& repairs() const noexcept { return repairs_; }
 
     // Copies a backup of a node or of a cluster, with what protects it and its log. Returns the
     // bytes that the target lacked. It is published there when this returns, and nothing of it
@@ -65,6 +75,11 @@ private:
     std::uint64_t copy_packs(const std::string& manifest_id, ManifestReader& manifest);
     bool mark_what_is_there(const std::string& manifest_id, const std::string& node,
                             PiecesByPack& packs) const;
+    void repair_from_source(const std::string& pack);
+    // Takes `done` from pieces that the target names, but does not have intact.
+    void distrust_damaged(PiecesByPack& packs);
+    void copy_pack(PackEditor& editor, const std::string& pack, std::vector<Piece> pieces,
+                   const std::function<void(std::uint64_t)>& advance);
     void require_room(std::uint64_t bytes) const;
     void give_up() const noexcept;
     std::unique_ptr<NewFile> stage(const ManifestReader& manifest) const;
@@ -80,6 +95,7 @@ private:
     const Repository& target_;
     const Lock& lock_;
     CopyCallbacks callbacks_;
+    std::map<std::string, RepairResult> repairs_;
     std::map<std::string, std::set<std::string>> known_;  // manifests in the target, by node
 };
 

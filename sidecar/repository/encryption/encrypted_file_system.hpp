@@ -36,6 +36,7 @@ public:
     void inherit_owner(const Path& path) override { below_.inherit_owner(path); }
     void sync_directory(const Path& directory) override { below_.sync_directory(directory); }
     void sync_parent(const Path& path) override { below_.sync_parent(path); }
+    bool probe(const Path& path) override { return below_.probe(path); }
     bool is_called(const Path& path, OpenFile& file) override {
         return is_encrypted(path) ? FileSystem::is_called(path, file)
                                   : below_.is_called(path, file);

@@ -45,8 +45,8 @@ std::string next_backup_id(Timestamp start, std::string_view last) {
             ErrorCode::failed,
             "the repository has files of backup " + highest + ", and no ID follows that one",
             "Move the files whose names begin with " + highest +
-                " out of the repository's manifests and packs: the clock was wrong when "
-                "they were made.");
+                " out of the repository's manifests and packs, and its file highest-id: the clock "
+                "was wrong when they were made.");
     }
     throw Error(ErrorCode::failed, "the clock says " + to_text(start) + ", which no ID can name",
                 "Set the clock of this host, then try again.");

@@ -293,6 +293,22 @@ ManifestReader::ManifestReader(FileSystem& file_system, ChecksummedTextReader te
     }
 }
 
+std::vector<PackUse> read_uses(FileSystem& file_system, const Path& path,
+                               const std::string& backup_id) {
+    ChecksummedTextReader text(file_system, path);
+    try {
+        const Fields head = parse_object(read_format_line(text, format, version_with_lists));
+        if (head.number("version") == version_with_lists && head.text("backup") == backup_id) {
+            text.next_line();  // the summary
+            text.next_line();  // the lists
+            return parse_uses(parse_object(text.next_line().value_or("")));
+        }
+    } catch (const BadField& bad) {
+        throw text.damaged(bad.what());
+    }
+    return ManifestReader(file_system, path, backup_id).uses();
+}
+
 std::string ManifestReader::next_line(const char* what) {
     const auto line = text_.next_line();
     if (!line) {

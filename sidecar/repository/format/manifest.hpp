@@ -154,6 +154,10 @@ std::vector<PackUse> uses_of(const std::map<std::string, std::uint64_t>& bytes);
 Digest write_manifest(OpenFile& file, std::string_view backup_id, const Summary& summary,
                       const std::vector<FileList>& lists, const std::vector<PackUse>& uses);
 
+// As ManifestReader::uses(), without parsing the rest: for who asks thousands of manifests.
+std::vector<PackUse> read_uses(FileSystem& file_system, const Path& path,
+                               const std::string& backup_id);
+
 class ManifestReader {
 public:
     // Checks the seal and reads the summary. Error not_found: no such manifest; damaged: it is not

@@ -13,6 +13,7 @@ namespace hot_backup {
 inline constexpr std::string_view manifest_suffix = ".manifest";
 inline constexpr std::string_view cluster_suffix = ".cluster";
 inline constexpr std::string_view pack_suffix = ".pack";
+inline constexpr std::string_view highest_id_file = "highest-id";
 
 // What is in these says something of backups: in an encrypted repository it is encrypted.
 inline constexpr std::array<std::string_view, 4> backup_directories{"manifests", "clusters",

@@ -24,6 +24,10 @@ struct Piece {
     bool operator==(const Piece&) const = default;
 };
 
+Piece piece_of(const Extent& extent);
+// Whether `pieces`, in order of their offsets, has one of the same place and digest.
+bool contains(const std::vector<Piece>& pieces, const Piece& piece);
+
 // In order of their offsets, each once.
 using PiecesByPack = std::map<std::string, std::vector<Piece>>;
 

@@ -1,6 +1,7 @@
 #include "sidecar/repository/format/pack.hpp"
 
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/repository/format/byte_ranges.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 
@@ -161,6 +162,10 @@ void PackReader::read_table(std::uint32_t ranges) {
     size_ = table_->original_size();
 }
 
+bool PackReader::is_complete() const {
+    return !table_ || file_->status().size >= content_begin_ + total_size(table_->ranges());
+}
+
 std::string_view PackReader::read(const Extent& extent) {
     try {
         return read_checked(extent);
@@ -173,8 +178,7 @@ std::string_view PackReader::read(const Extent& extent) {
 }
 
 bool PackReader::open_again_if_replaced() {
-    if (file_system_->has_holes() || file_system_->is_called(path_, *file_) ||
-        !file_system_->status(path_)) {
+    if (file_system_->is_called(path_, *file_) || !file_system_->status(path_)) {
         return false;
     }
     *this = PackReader(*file_system_, path_, std::string(name_));
@@ -197,6 +201,14 @@ std::string_view PackReader::read_content(const Extent& extent) {
         throw damaged_at(extent.offset, "the extent does not decompress to its content");
     }
     return content_;
+}
+
+void PackReader::check(const Extent& extent) {
+    if (extent.encoding && extent.encoding->codec == zstd_codec) {
+        read_content(extent);
+    } else {
+        read(extent);
+    }
 }
 
 std::optional<std::uint64_t> PackReader::place_of(std::uint64_t offset, std::uint64_t size) const {

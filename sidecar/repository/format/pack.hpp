@@ -64,6 +64,8 @@ public:
     // As it was written, also where a part of it was left out since.
     std::uint64_t size() const noexcept { return size_; }
     bool is_cut_down() const noexcept { return table_.has_value(); }
+    // Of one that was cut down: whether the file has all that its table promises.
+    bool is_complete() const;
     // What is left of one that was cut down.
     const std::optional<PackTable>& table() const noexcept { return table_; }
     // What is wrong with the header; empty when nothing is. The extents can be read all the same:
@@ -78,6 +80,9 @@ public:
     std::string_view read(const Extent& extent);
     // Its content, likewise. It is stored as it is, or with a codec that this program knows.
     std::string_view read_content(const Extent& extent);
+    // Reads it as thoroughly as this program can: what faulty memory compressed has the right
+    // digest, and no content. Errors as of read().
+    void check(const Extent& extent);
     // Bytes that no extent may cover, 1 or more of them; valid until the next call. Error damaged
     // when the pack ends before they do.
     std::string_view read_unchecked(std::uint64_t offset, std::uint64_t size);
@@ -85,7 +90,7 @@ public:
 private:
     std::string_view read_checked(const Extent& extent);
     // Whether it was written anew since it was opened, with other places for what it has; then it
-    // is opened again. Only where files are not kept for those who read them: in a store.
+    // is opened again. Object storage does not keep the old one for its readers.
     bool open_again_if_replaced();
     void check_header();
     void read_table(std::uint32_t ranges);

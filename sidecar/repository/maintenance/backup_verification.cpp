@@ -2,8 +2,11 @@
 
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
+
+#include <algorithm>
 
 namespace hot_backup {
 namespace {
@@ -54,6 +57,7 @@ public:
             add(&home_, {}, verify_backup(home_, id_, callbacks_of({}), trusted_));
         }
         verdict_.check = finished_check(begin, verdict_.findings.size(), bytes_);
+        verdict_.check.partial = partial_;
         if (verdict_.conclusive) {
             record();
         }
@@ -70,12 +74,41 @@ private:
         if (report.whole()) {
             read_contents_through(*repository, report);
         }
+        update_damage_records(repository, report);
+        partial_ = partial_ || report.partial;
         verdict_.files += report.files;
         bytes_ += report.bytes;
         for (const Finding& finding : report.findings) {
             verdict_.findings.emplace_back(finding).node = node;
         }
         return report.whole();
+    }
+
+    void update_damage_records(const Repository* repository, const VerifyReport& report) {
+        const auto interrupt = callbacks_of({}).interrupt;
+        for (const std::string& pack : report.disputed_packs) {
+            try {
+                check_pack(
+                    *repository, pack, interrupt ? interrupt : [] {});
+            } catch (const Error& error) {
+                if (error.code() == ErrorCode::interrupted) {
+                    throw;
+                }
+                verdict_.not_recorded = error;
+            }
+        }
+    }
+
+    // Whether the last verification found damage in a part that this one has not checked.
+    bool leaves_findings_open() const {
+        const auto is_unchecked = [&](const Json& finding) {
+            return std::ranges::any_of(*verdict_.parts, [&](const PartVerdict& one) {
+                return one.state == PartVerdict::State::not_checked &&
+                       finding.value("node", "") == one.part.node;
+            });
+        };
+        return verdict_.findings.empty() &&
+               std::ranges::any_of(read_findings(home_, id_, CheckKind::verified), is_unchecked);
     }
 
     void check_cluster() {
@@ -96,7 +129,7 @@ private:
             parts.push_back({placed.part, check_part(placed)});
             any_checked = any_checked || parts.back().state != PartVerdict::State::not_checked;
         }
-        verdict_.conclusive = verdict_.conclusive && any_checked;
+        verdict_.conclusive = verdict_.conclusive && any_checked && !leaves_findings_open();
     }
 
     PartVerdict::State check_part(const PlacedPart& placed) {
@@ -119,8 +152,9 @@ private:
         for (const Finding& finding : verdict_.findings) {
             findings.push_back(to_json(id_, finding));
         }
-        verdict_.not_recorded =
-            try_to_record(home_, id_, CheckKind::verified, verdict_.check, findings);
+        if (auto error = try_to_record(home_, id_, CheckKind::verified, verdict_.check, findings)) {
+            verdict_.not_recorded = std::move(error);
+        }
     }
 
     const std::vector<Repository>& repositories_;
@@ -130,6 +164,7 @@ private:
     const CallbacksOfNode& callbacks_;
     BackupVerdict verdict_;
     std::uint64_t bytes_ = 0;
+    bool partial_ = false;
 };
 
 }  // namespace

@@ -3,9 +3,12 @@
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/live_packs.hpp"
+#include "sidecar/repository/maintenance/highest_id.hpp"
+#include "sidecar/repository/maintenance/pack_editor.hpp"
+#include "sidecar/repository/pack_damage.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace hot_backup {
 namespace {
@@ -37,9 +40,28 @@ std::vector<std::string> tidy(FileSystem& file_system, const Path& directory,
     return stems;
 }
 
+// A listing that omits a manifest makes all that it names look unused. So before anything is freed
+// the manifests are listed again, and those of the packs that would go are asked for by name.
+void confirm_listing(const Repository& repository, const std::vector<std::string>& ids,
+                     const std::vector<std::string>& unused, std::string_view spared) {
+    for (const std::string& id : repository.list_manifests()) {
+        if (!is_spared(id, spared) && !std::ranges::binary_search(ids, id)) {
+            throw omitted_from_listing(repository.manifest_path(id));
+        }
+    }
+    std::set<std::string_view> owners;
+    std::ranges::transform(unused, std::inserter(owners, owners.end()), backup_of_pack);
+    for (const std::string_view owner : owners) {
+        if (repository.file_system().probe(repository.manifest_path(owner))) {
+            throw omitted_from_listing(repository.manifest_path(owner));
+        }
+    }
+}
+
 }  // namespace
 
-GcResult collect_garbage(const Repository& repository, const Lock& lock) {
+GcResult collect_garbage(const Repository& repository, const Lock& lock,
+                         const std::map<std::string, std::uint64_t>& released) {
     lock.throw_unless_held();
     FileSystem& file_system = repository.file_system();
     const std::string spared = lock.begin_of_others();
@@ -48,41 +70,45 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock) {
         file_system.status(repository.cluster_manifests())
             ? tidy(file_system, repository.cluster_manifests(), cluster_suffix, spared)
             : std::vector<std::string>();
-    const auto names = tidy(file_system, repository.packs(), pack_suffix, spared);
+    const auto stored = tidy(file_system, repository.packs(), pack_suffix, spared);
     if (spared.empty()) {
         file_system.forget_unfinished(repository.directory());
     }
     std::vector<std::string_view> all;
     std::ranges::merge(ids, of_clusters, std::back_inserter(all));
     const AnnotationIndex annotations(repository);
+    adopt_old_findings(repository, annotations.once_damaged());
     annotations.collect_garbage(all);
 
-    GcResult collected{.last_id = std::string(all.empty() ? "" : all.back()),
-                       .once_damaged = annotations.once_damaged()};
-    LivePacks needed(repository, ids);
-    auto next_id = ids.begin();  // both are in order
-    for (const std::string& name : names) {
-        const auto owner = backup_of_pack(name);
-        next_id = std::find_if(next_id, ids.end(), [&](const auto& id) { return id >= owner; });
-        const auto answer = is_spared(name, spared) || (next_id != ids.end() && *next_id == owner)
-                                ? LivePacks::Answer::yes
-                                : needed.ask(name);
-        if (answer != LivePacks::Answer::no) {
-            collected.kept += answer == LivePacks::Answer::unknown ? 1U : 0U;
-            if (owner > collected.last_id) {
-                collected.last_id = owner;
-            }
-            continue;
+    GcResult result{.last_id = std::max(std::string(all.empty() ? "" : all.back()),
+                                        read_highest_id(repository))};
+    PackEditor editor(repository, lock, ids);
+    // A pack that is missing may have a damage record.
+    std::vector<std::string> packs;
+    std::ranges::set_union(stored, annotations.damaged_packs(), std::back_inserter(packs));
+    std::vector<std::string> unused;
+    for (const std::string& pack : packs) {
+        const auto answer =
+            is_spared(pack, spared) ? LivePacks::Answer::yes : editor.live().ask(pack);
+        result.kept += answer == LivePacks::Answer::unknown ? 1U : 0U;
+        if (answer == LivePacks::Answer::no) {
+            unused.push_back(pack);
+        } else if (backup_of_pack(pack) > result.last_id) {
+            result.last_id = backup_of_pack(pack);
         }
-        const auto status = file_system.status(repository.pack_path(name));
-        // A pack may be that of a new holder's unfinished backup.
-        lock.throw_unless_held();
-        file_system.remove(repository.pack_path(name));
-        collected.packs += 1;
-        collected.bytes += status ? status->taken() : 0;
     }
-    collected.manifests = std::move(ids);
-    return collected;
+    if (!unused.empty() || !released.empty()) {
+        confirm_listing(repository, ids, unused, spared);
+    }
+    for (const std::string& pack : unused) {
+        if (const auto bytes = editor.remove_if_unused(pack)) {
+            result.packs += 1;
+            result.bytes += *bytes;
+        }
+    }
+    result.bytes += released.empty() ? 0 : editor.free_unused(released);
+    result.manifests = std::move(ids);
+    return result;
 }
 
 }  // namespace hot_backup

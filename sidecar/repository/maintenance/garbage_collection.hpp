@@ -4,6 +4,7 @@
 #include "sidecar/repository/repository.hpp"
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -13,15 +14,15 @@ struct GcResult {
     std::uint64_t packs = 0;   // removed
     std::uint64_t bytes = 0;   // the space that they took
     std::uint64_t kept = 0;    // only because a manifest that cannot be read may name them
-    std::string last_id = {};  // the highest of a backup, a part or a pack that is left
+    std::string last_id = {};  // the highest of a backup, a part, a live pack, or a deleted backup
     // What it saw, oldest first: a backup need not list ten thousand names again.
     std::vector<std::string> manifests = {};
-    std::vector<std::string> once_damaged = {};  // as AnnotationIndex has them
 };
 
-// Removes what unfinished backups left: temporary files, and packs and marks of no backup.
-// Parts in doubt stay, and what others of the lock's group write. Error locked:
-// the lock was lost, and what is left stays.
-GcResult collect_garbage(const Repository& repository, const Lock& lock);
+// Removes temporary files, and packs and annotations of no backup. Parts in doubt stay, and what
+// others of the lock's group write. `released`: as for PackEditor::free_unused(). Error locked: the
+// lock was lost; failed: the storage contradicts its own listing. What is left stays then.
+GcResult collect_garbage(const Repository& repository, const Lock& lock,
+                         const std::map<std::string, std::uint64_t>& released = {});
 
 }  // namespace hot_backup

@@ -2,121 +2,124 @@
 
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/format/needed_extents.hpp"
+#include "sidecar/repository/maintenance/extent_collector.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace hot_backup {
 
 LivePacks::LivePacks(const Repository& repository, std::vector<std::string> manifests)
     : repository_(repository),
       manifests_(std::move(manifests)),
-      one_history_(repository.version() <= usual_repository_version) {}
+      is_read_(manifests_.size()),
+      all_read_from_(manifests_.size()) {}
 
-LivePacks::Ids::const_iterator LivePacks::first_after(const std::string& pack) const {
-    return std::upper_bound(manifests_.begin(), manifests_.end(), backup_of_pack(pack));
+std::size_t LivePacks::first_user(const std::string& pack) const {
+    return static_cast<std::size_t>(
+        std::lower_bound(manifests_.begin(), manifests_.end(), backup_of_pack(pack)) -
+        manifests_.begin());
 }
 
-const LivePacks::Ids& LivePacks::next_of_each(const std::string& pack) {
-    const auto first = first_after(pack);
-    const auto [known, is_new] = next_.try_emplace(first);
-    if (!is_new || first == manifests_.end()) {
-        return known->second;
-    }
-    if (nodes_.empty()) {
-        nodes_.resize(manifests_.size());
-        for_each_index(
-            nodes_.size(), repository_.file_system().reads_at_once(),
-            [&](std::size_t index) { nodes_[index] = repository_.node_of(manifests_[index]); });
-        all_nodes_.insert(nodes_.begin(), nodes_.end());
-    }
-    std::set<std::string_view> seen;
-    for (auto id = first; id != manifests_.end() && seen.size() < all_nodes_.size(); ++id) {
-        const std::string& node = nodes_[static_cast<std::size_t>(id - manifests_.begin())];
-        if (node.empty() || !one_history_ || seen.insert(node).second) {
-            known->second.push_back(*id);
+bool LivePacks::has_owner(const std::string& pack) const {
+    return std::binary_search(manifests_.begin(), manifests_.end(), backup_of_pack(pack));
+}
+
+bool LivePacks::has_unreadable_user(const std::string& pack) const {
+    return last_unreadable_ && *last_unreadable_ >= first_user(pack);
+}
+
+void LivePacks::read(std::size_t begin, std::size_t end) {
+    std::vector<std::size_t> unread;
+    for (std::size_t index = begin; index < std::min(end, all_read_from_); ++index) {
+        if (!is_read_[index]) {
+            is_read_[index] = true;
+            unread.push_back(index);
         }
     }
-    return known->second;
+    FileSystem& file_system = repository_.file_system();
+    std::mutex mutex;
+    for_each_index(unread.size(), file_system.reads_at_once(), [&](std::size_t number) {
+        const std::size_t index = unread[number];
+        const std::string& id = manifests_[index];
+        try {
+            const auto uses = read_uses(file_system, repository_.manifest_path(id), id);
+            const std::lock_guard lock(mutex);
+            for (const PackUse& one : uses) {
+                Use& use = uses_[one.pack];
+                use.most_bytes = std::max(use.most_bytes, one.bytes);
+                use.users.push_back(index);
+            }
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
+            }
+            const std::lock_guard lock(mutex);
+            last_unreadable_ = std::max(last_unreadable_.value_or(index), index);
+        }
+    });
+    if (end >= all_read_from_) {
+        all_read_from_ = std::min(all_read_from_, begin);
+    }
+}
+
+std::uint64_t LivePacks::bytes_of(const std::string& pack, std::uint64_t enough) {
+    // Usually one of the next few manifests settles it.
+    constexpr std::size_t nodes_of_a_cluster = 7;
+    const std::size_t first = first_user(pack);
+    const Use& use = uses_[pack];
+    for (std::size_t next = first; next < first + nodes_of_a_cluster && use.most_bytes < enough;
+         ++next) {
+        read(next, next + 1);
+    }
+    if (use.most_bytes < enough) {
+        read(first, manifests_.size());
+    }
+    return use.most_bytes;
 }
 
 LivePacks::Answer LivePacks::ask(const std::string& pack) {
-    // Each backup asks, and mostly one of the next few manifests says yes. That spares it a look
-    // at all the others.
-    constexpr std::ptrdiff_t nodes_of_a_cluster = 7;
-    const auto first = first_after(pack);
-    for (auto id = first; id != manifests_.end() && id - first < nodes_of_a_cluster; ++id) {
-        if (const Uses* uses = uses_of(*id); uses != nullptr && uses->contains(pack)) {
-            return Answer::yes;
-        }
+    if (has_owner(pack) || bytes_of(pack, 1) > 0) {
+        return Answer::yes;
     }
-    Answer answer = Answer::no;
-    for (const std::string& id : next_of_each(pack)) {
-        const Uses* uses = uses_of(id);
-        if (uses == nullptr) {
-            answer = Answer::unknown;
-        } else if (uses->contains(pack)) {
-            return Answer::yes;
-        }
-    }
-    return answer;
+    return has_unreadable_user(pack) ? Answer::unknown : Answer::no;
 }
 
-std::uint64_t LivePacks::bytes_of(const std::string& pack) {
-    std::uint64_t bytes = 0;
-    for (const std::string& id : next_of_each(pack)) {
-        if (const Uses* uses = uses_of(id); uses != nullptr && uses->contains(pack)) {
-            bytes = std::max(bytes, uses->at(pack));
-        }
+std::vector<std::string> LivePacks::users_of(const std::string& pack) {
+    read(first_user(pack), manifests_.size());
+    std::vector<std::string> users;
+    for (const std::size_t index : uses_[pack].users) {
+        users.push_back(manifests_[index]);
     }
-    return bytes;
+    std::ranges::sort(users);
+    return users;
 }
 
-RangesByPack LivePacks::ranges_of(const std::vector<std::string>& packs) {
-    RangesByPack ranges;
-    std::map<std::string, std::vector<std::string>> packs_by_user;
+std::map<std::string, NamedExtents> LivePacks::extents_of(const std::vector<std::string>& packs) {
+    std::set<std::size_t> users;
     for (const std::string& pack : packs) {
-        ranges.try_emplace(pack);
-        for (const std::string& id : next_of_each(pack)) {
-            if (const Uses* uses = uses_of(id); uses == nullptr || uses->contains(pack)) {
-                packs_by_user[id].push_back(pack);
-            }
-        }
+        read(first_user(pack), manifests_.size());
+        users.insert(uses_[pack].users.begin(), uses_[pack].users.end());
     }
-    for (const auto& [id, used] : packs_by_user) {
+    ExtentCollector collector(repository_, packs);
+    std::set<std::size_t> unreadable;
+    for (const std::size_t index : users) {
         try {
-            auto manifest = repository_.read_manifest(id);
-            read_extents(manifest, [&](const Extent& extent) {
-                if (const auto pack = ranges.find(extent.pack.text()); pack != ranges.end()) {
-                    pack->second.push_back({extent.offset, extent.stored_size()});
-                }
-            });
-        } catch (const Error&) {
-            for (const std::string& pack : used) {
-                ranges.erase(pack);  // it may need any part of them
+            collector.add(manifests_[index]);
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
             }
-        }
-        for (auto& [pack, needed] : ranges) {
-            needed = joined(std::move(needed));
+            unreadable.insert(index);
         }
     }
-    return ranges;
-}
-
-const LivePacks::Uses* LivePacks::uses_of(const std::string& id) {
-    const auto [known, is_new] = uses_.try_emplace(id);
-    if (is_new) {
-        try {
-            Uses packs;
-            for (PackUse& use : repository_.read_manifest(id).uses()) {
-                packs.emplace(std::move(use.pack), use.bytes);
-            }
-            known->second = std::move(packs);
-        } catch (const Error&) {
-            // `verify` says what is wrong with it.
-        }
+    std::map<std::string, NamedExtents> named;
+    for (const std::string& pack : packs) {
+        const bool all_read = std::ranges::none_of(
+            uses_[pack].users, [&](std::size_t index) { return unreadable.contains(index); });
+        named[pack] = {collector.take(pack), all_read && !has_unreadable_user(pack)};
     }
-    return known->second ? &*known->second : nullptr;
+    return named;
 }
 
 }  // namespace hot_backup

@@ -1,52 +1,58 @@
-// Which packs the backups that are left need, of those whose own backup is gone.
+// Live packs: which packs, and which extents in them, the manifests of a repository name.
 //
-// A backup takes extents only from the newest one of its node that was there when it began. So
-// those that need a pack of a backup that is gone are a run of the node's backups, from the next
-// one on: that one is asked, and no other. Where a node has more than one history, all are.
+// A shortcut may answer "needed", never "free". Before a pack counts as unused, every manifest that
+// can name it is asked: all from the pack's own ID on. Nothing is assumed about which backup was
+// built on which, because a mirror or a copy can mix histories.
 #pragma once
 
-#include "sidecar/repository/format/byte_ranges.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
 namespace hot_backup {
 
+struct NamedExtents {
+    std::vector<Extent> extents;  // by offset, each once
+    bool complete = true;         // false: a backup that cannot be read may name more
+};
+
 class LivePacks {
 public:
     enum class Answer { no, yes, unknown };  // unknown: a manifest that cannot be read may need it
 
-    // `manifests`: all that there are, the oldest first.
+    // `manifests`: all that there are, the oldest first. They are read when they are first needed.
     LivePacks(const Repository& repository, std::vector<std::string> manifests);
 
+    const std::vector<std::string>& manifests() const noexcept { return manifests_; }
+    // Whether the backup that made the pack exists.
+    bool has_owner(const std::string& pack) const;
     Answer ask(const std::string& pack);
-    // No less than this is needed of it; with one history exactly this.
-    std::uint64_t bytes_of(const std::string& pack);
-    // What is needed of these packs, joined(). Without those of which nobody can tell.
-    RangesByPack ranges_of(const std::vector<std::string>& packs);
+    // The most that one backup needs of the pack. It stops asking at `enough`.
+    std::uint64_t bytes_of(const std::string& pack, std::uint64_t enough = UINT64_MAX);
+    // The manifests that name extents of the pack, the oldest first.
+    std::vector<std::string> users_of(const std::string& pack);
+    // Reads the file lists of all their users.
+    std::map<std::string, NamedExtents> extents_of(const std::vector<std::string>& packs);
 
 private:
-    using Ids = std::vector<std::string>;
-    using Uses = std::map<std::string, std::uint64_t>;
+    struct Use {
+        std::uint64_t most_bytes = 0;
+        std::vector<std::size_t> users;  // indexes of manifests_, in no order
+    };
 
-    Ids::const_iterator first_after(const std::string& pack) const;
-    // The first manifest after the pack's own of each node, and all that cannot be read; of
-    // several histories all after it.
-    const Ids& next_of_each(const std::string& pack);
-    // Null: it cannot be read.
-    const Uses* uses_of(const std::string& id);
+    std::size_t first_user(const std::string& pack) const;
+    // Those of [begin, end) that were not read before.
+    void read(std::size_t begin, std::size_t end);
+    bool has_unreadable_user(const std::string& pack) const;
 
     const Repository& repository_;
-    const Ids manifests_;
-    const bool one_history_;
-    // The rest is read when it is first needed.
-    std::vector<std::string> nodes_;  // of each manifest; empty where it cannot be read
-    std::set<std::string> all_nodes_;
-    std::map<Ids::const_iterator, Ids> next_;
-    std::map<std::string, std::optional<Uses>> uses_;
+    const std::vector<std::string> manifests_;
+    std::vector<bool> is_read_;
+    std::size_t all_read_from_;
+    std::optional<std::size_t> last_unreadable_;
+    std::map<std::string, Use> uses_;
 };
 
 }  // namespace hot_backup

@@ -2,27 +2,14 @@
 
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/highest_id.hpp"
 #include "sidecar/repository/maintenance/live_packs.hpp"
-#include "sidecar/repository/maintenance/repack.hpp"
+#include "sidecar/repository/object_lock.hpp"
 
 #include <algorithm>
 
 namespace hot_backup {
 namespace {
-
-// Of a pack whose extents are at their offsets: not of one that was cut down, or may have been.
-std::optional<std::uint64_t> whole_pack_size(const Repository& repository,
-                                             const std::string& name) {
-    try {
-        const PackReader pack = repository.open_pack(name);
-        if (!pack.is_cut_down() && pack.header_problem().empty()) {
-            return pack.size();
-        }
-    } catch (const Error&) {
-        // `verify` says what is wrong with it.
-    }
-    return std::nullopt;
-}
 
 void note_uses(const Repository& repository, const std::string& manifest_id,
                std::map<std::string, std::uint64_t>& most) {
@@ -39,6 +26,10 @@ void note_uses(const Repository& repository, const std::string& manifest_id,
     }
 }
 
+std::string last_of(const std::vector<std::string>& ids) {
+    return ids.empty() ? "" : ids.back();
+}
+
 }  // namespace
 
 Removal::Removal(const Repository& repository, const Lock& lock)
@@ -47,7 +38,7 @@ Removal::Removal(const Repository& repository, const Lock& lock)
 std::vector<std::string> Removal::manifests_of(const std::string& backup_id) {
     if (repository_.has_manifest(backup_id)) {
         if (const auto whole = repository_.cluster_of(backup_id);
-            whole && repository_.has_cluster(*whole)) {
+            whole && repository_.file_system().probe(repository_.cluster_path(*whole))) {
             throw Error(
                 ErrorCode::failed,
                 backup_id + " is a part of cluster backup " + *whole + ", and goes only with it",
@@ -69,6 +60,8 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
                                                    const std::function<void()>& before_each) {
     // In a store the lock of the marks costs more than a deletion; but others wait for it.
     constexpr std::size_t under_one_lock = 20;
+    const auto newest =
+        std::max(last_of(repository_.list_manifests()), last_of(repository_.clusters()));
     std::vector<std::string> deleted;
     for (auto next = backup_ids.begin(); next != backup_ids.end();) {
         std::vector<std::pair<std::string, std::vector<std::string>>> batch;
@@ -81,7 +74,10 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
         const AnnotationsLock annotations_lock(repository_);
         for (const auto& [id, manifests] : batch) {
             before_each();
-            if (!is_protected(repository_, id)) {
+            if (!reason_to_keep(repository_, id)) {
+                if (id == newest || last_of(manifests) == newest) {
+                    remember_id(repository_, lock_, highest_deleted_ = newest);
+                }
                 remove_manifests(id, manifests);
                 deleted.push_back(id);
             }
@@ -94,7 +90,8 @@ void Removal::remove_manifests(const std::string& backup_id,
                                const std::vector<std::string>& manifests) {
     auto& file_system = repository_.file_system();
     lock_.throw_unless_held();
-    if (repository_.has_cluster(backup_id)) {
+    if (manifests != std::vector{backup_id} &&
+        file_system.probe(repository_.cluster_path(backup_id))) {
         // First, and for good: what is left without its parts must not look like a backup.
         file_system.remove(repository_.cluster_path(backup_id));
         file_system.sync_directory(repository_.cluster_manifests());
@@ -104,56 +101,37 @@ void Removal::remove_manifests(const std::string& backup_id,
     }
 }
 
-std::optional<std::uint64_t> Removal::free_unused_ranges(
-    const std::vector<std::string>& manifests) const {
-    auto& file_system = repository_.file_system();
-    LivePacks needed(repository_, manifests);
-    // With several histories, as many bytes may be other ones.
-    const bool one_history = repository_.version() <= usual_repository_version;
-    std::vector<std::string> packs;
-    for (const auto& [pack, used] : used_) {
-        if (!repository_.has_manifest(backup_of_pack(pack)) &&
-            file_system.status(repository_.pack_path(pack)) &&
-            (!one_history || needed.bytes_of(pack) < used)) {
-            packs.push_back(pack);
-        }
-    }
-    std::uint64_t bytes = 0;
-    for (const auto& [pack, ranges] : needed.ranges_of(packs)) {
-        const auto size = whole_pack_size(repository_, pack);
-        if (!size) {
-            continue;
-        }
-        lock_.throw_unless_held();
-        if (!file_system.punch_holes(repository_.pack_path(pack),
-                                     gaps_between(ranges, pack_header_size, *size))) {
-            return std::nullopt;
-        }
-        bytes += used_.at(pack) - std::min(used_.at(pack), total_size(ranges));
-    }
-    return bytes;
+GcResult Removal::finish() {
+    auto collected = collect_garbage(repository_, lock_, used_);
+    remember_id(repository_, lock_, highest_deleted_);
+    return collected;
 }
 
-GcResult Removal::finish() {
-    auto collected = collect_garbage(repository_, lock_);
-    const auto punched = repository_.file_system().has_holes()
-                             ? free_unused_ranges(collected.manifests)
-                             : std::nullopt;
-    collected.bytes += punched ? *punched : repack(repository_, lock_);
-    return collected;
+std::optional<Error> reason_to_keep(const Repository& repository, std::string_view backup_id) {
+    if (is_protected(repository, backup_id)) {
+        return protected_error(repository, backup_id);
+    }
+    if (const auto until = locked_until(repository, backup_id)) {
+        return Error(
+            ErrorCode::kept,
+            "backup " + std::string(backup_id) + " is under object lock until " + to_text(*until),
+            "Nobody can lift that. Delete it afterwards, or leave it to `prune`.");
+    }
+    return std::nullopt;
 }
 
 GcResult delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id) {
     Removal removal(repository, lock);
     if (removal.delete_manifests({std::string(backup_id)}).empty()) {
-        throw protected_error(repository, backup_id);
+        throw reason_to_keep(repository, backup_id)
+            .value_or(protected_error(repository, backup_id));
     }
     return removal.finish();
 }
 
 GcResult discard_doubtful(const Repository& repository, const Lock& lock,
                           std::string_view cluster_id) {
-    if (repository.has_cluster(cluster_id)) {
+    if (repository.file_system().probe(repository.cluster_path(cluster_id))) {
         throw Error(ErrorCode::failed,
                     "cluster backup " + std::string(cluster_id) +
                         " is not discarded: its manifest is in repository " +
@@ -179,10 +157,10 @@ std::uint64_t bytes_freed_without(const Repository& repository,
     }
     auto left = repository.list_manifests();
     std::erase_if(left, [&](const std::string& id) { return manifests.contains(id); });
-    LivePacks needed(repository, left);
+    LivePacks needed(repository, std::move(left));
     std::uint64_t bytes = 0;
     for (const auto& [pack, most] : used) {
-        if (std::binary_search(left.begin(), left.end(), backup_of_pack(pack))) {
+        if (needed.has_owner(pack)) {
             continue;
         }
         const auto answer = needed.ask(pack);
@@ -192,7 +170,7 @@ std::uint64_t bytes_freed_without(const Repository& repository,
                          .value_or(FileStatus())
                          .taken();
         } else if (answer == LivePacks::Answer::yes) {
-            bytes += most - std::min(most, needed.bytes_of(pack));
+            bytes += most - std::min(most, needed.bytes_of(pack, most));
         }
     }
     return bytes;

@@ -1,11 +1,11 @@
-// Deletes backups, and gives back what nobody needs any more, also inside of packs that stay.
+// Removal: deletes backups, and frees what no other backup needs, also inside packs that stay.
 //
 //     Removal removal(repository, lock);
-//     gone = removal.delete_manifests(ids);
-//     swept = removal.finish();
+//     deleted = removal.delete_manifests(ids);
+//     collected = removal.finish();
 //
-// A deletion that is cut off may leave such bytes where they are. They go with the next bytes of
-// their pack.
+// An interrupted deletion may leave such bytes in a pack. A later deletion that concerns the pack
+// frees them.
 #pragma once
 
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
@@ -24,10 +24,10 @@ public:
     // Both outlive it.
     Removal(const Repository& repository, const Lock& lock);
 
-    // Takes the manifests of backups away, readable or not: they are no backups any more. Of a
-    // cluster backup also the manifests of its parts here, in doubt or not. Returns their IDs; one
-    // that is protected stays. Error not_found: there is no such backup; failed: it is a part of a
-    // cluster backup that is there. `before_each` may throw to end it.
+    // Deletes the manifests of backups, readable or not; of a cluster backup also those of its
+    // parts here, in doubt or not. Returns their IDs: a backup that is protected or under object
+    // lock stays. Error not_found: there is no such backup; failed: it is a part of a cluster
+    // backup that exists. `before_each` may throw to end it.
     std::vector<std::string> delete_manifests(
         const std::vector<std::string>& backup_ids,
         const std::function<void()>& before_each = [] {});
@@ -37,18 +37,18 @@ public:
 private:
     std::vector<std::string> manifests_of(const std::string& backup_id);
     void remove_manifests(const std::string& backup_id, const std::vector<std::string>& manifests);
-    // Nothing: the file system refuses holes.
-    std::optional<std::uint64_t> free_unused_ranges(
-        const std::vector<std::string>& manifests) const;
 
     const Repository& repository_;
     const Lock& lock_;
     std::optional<PartsByCluster> parts_;
+    std::string highest_deleted_;  // if no backup with a higher ID is left
     // Of each pack, the most that a deleted backup needed.
     std::map<std::string, std::uint64_t> used_;
 };
 
-// Deletes one backup, by a Removal. Error kept: it is protected.
+// Why a backup may not be deleted, as an Error kept: it is protected, or under object lock.
+std::optional<Error> reason_to_keep(const Repository& repository, std::string_view backup_id);
+// Deletes one backup, by a Removal. Throws reason_to_keep().
 GcResult delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id);
 // Removes the parts in doubt of a cluster backup that is known to have failed. Error failed: its
 // manifest is here, so it has not.

@@ -2,18 +2,76 @@
 
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/codec.hpp"
-#include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/repaired_pack.hpp"
+#include "sidecar/repository/maintenance/pack_editor.hpp"
+#include "sidecar/repository/pack_damage.hpp"
 
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <ranges>
-#include <set>
 #include <vector>
 
 namespace hot_backup {
 namespace {
+
+struct PackCondition {
+    std::vector<Extent> corrupt;
+    bool exists = false;
+    bool well_formed = false;  // its header and its length are right
+    std::uint64_t length = 0;  // as it was written, or as far as it is needed
+};
+
+bool is_readable(PackReader& pack, const Extent& extent) {
+    try {
+        pack.check(extent);
+        return true;
+    } catch (const Error& error) {
+        if (!is_damage(error)) {
+            throw;
+        }
+        return false;
+    }
+}
+
+PackCondition examine_pack(const Repository& repository, const std::string& pack,
+                           const NamedExtents& named, const Poll& poll) {
+    const auto status = confirmed_status(repository, pack);
+    std::optional<PackReader> reader;
+    if (status && !status->archived) {
+        reader.emplace(repository.open_pack(pack, PackReader::From::disk));
+    }
+    const bool has_header = reader && reader->header_problem().empty();
+    PackCondition condition{
+        {}, status.has_value(), false, has_header ? reader->size() : pack_header_size};
+    for (const Extent& extent : named.extents) {
+        poll();
+        condition.length = std::max(condition.length, extent.offset + extent.stored_size());
+        if (!reader || !is_readable(*reader, extent)) {
+            condition.corrupt.push_back(extent);
+        }
+    }
+    condition.length = original_length(repository, pack).value_or(condition.length);
+    condition.well_formed =
+        has_header && reader->size() == condition.length && reader->is_complete();
+    return condition;
+}
+
+void record_condition(const Repository& repository, const std::string& pack,
+                      const NamedExtents& named, const PackCondition& condition) {
+    if (!condition.corrupt.empty() || (condition.exists && !condition.well_formed)) {
+        std::vector<Piece> corrupt;
+        std::ranges::transform(condition.corrupt, std::back_inserter(corrupt), piece_of);
+        write_damage_record(repository, pack, corrupt);
+    } else if (named.complete) {
+        remove_damage_record(repository, pack);
+    }
+}
+
+bool is_archived(const Repository& repository, const std::string& pack) {
+    return repository.file_system()
+        .status(repository.pack_path(pack))
+        .value_or(FileStatus())
+        .archived;
+}
 
 using Files = std::map<std::string, std::vector<Extent>>;
 
@@ -29,18 +87,6 @@ Files read_files(const Repository& repository, const std::string& id,
     return files;
 }
 
-std::set<std::string> damaged_paths(const Repository& repository, const std::string& damaged,
-                                    const std::string& checked) {
-    const auto node = repository.node_of(damaged);
-    std::set<std::string> paths;
-    for (const Json& finding : read_findings(repository, checked, CheckKind::verified)) {
-        if (finding.value("what", "") == "file" && finding.value("node", node) == node) {
-            paths.insert(finding.value("name", ""));
-        }
-    }
-    return paths;
-}
-
 // Nothing when the bytes are not what was written.
 std::optional<std::string> read_content(const Repository& repository, const Extent& extent) {
     try {
@@ -53,6 +99,16 @@ std::optional<std::string> read_content(const Repository& repository, const Exte
     }
 }
 
+// What was stored for the extent, if this is its content.
+std::optional<std::string> stored_form(const Extent& extent, const std::string& content) {
+    if (checksum(content) != extent.digest) {
+        return std::nullopt;
+    }
+    const std::string_view stored = extent.encoding ? compress(content) : content;
+    return checksum(stored) == extent.stored_digest() ? std::optional<std::string>(stored)
+                                                      : std::nullopt;
+}
+
 // A damaged extent, and where in which file its content belongs.
 struct DamagedExtent {
     Extent extent;
@@ -62,160 +118,167 @@ struct DamagedExtent {
 
 // The bytes that were stored for it, if the file still has its content. A file that grew from
 // backup to backup has other extents than one that was read at once.
-std::optional<std::string> right_bytes(const Repository& repository,
-                                       const DamagedExtent& damaged_extent, const Files& good) {
-    const auto file = good.find(damaged_extent.path);
+std::optional<std::string> right_bytes(const Repository& repository, const DamagedExtent& damaged,
+                                       const Files& good) {
+    const auto file = good.find(damaged.path);
     if (file == good.end()) {
         return std::nullopt;
     }
     std::string content;
     std::uint64_t begin = 0;
     for (const Extent& extent : file->second) {
-        const auto next = damaged_extent.position + content.size();
-        if (content.size() < damaged_extent.extent.size && next < begin + extent.size) {
+        const auto next = damaged.position + content.size();
+        if (content.size() < damaged.extent.size && next < begin + extent.size) {
             const auto bytes = read_content(repository, extent);
             if (!bytes) {
                 return std::nullopt;
             }
-            content.append(*bytes, next - begin, damaged_extent.extent.size - content.size());
+            content.append(*bytes, next - begin, damaged.extent.size - content.size());
         }
         begin += extent.size;
     }
-    if (checksum(content) != damaged_extent.extent.digest) {
-        return std::nullopt;
-    }
-    const std::string_view stored = damaged_extent.extent.encoding ? compress(content) : content;
-    return checksum(stored) == damaged_extent.extent.stored_digest()
-               ? std::optional<std::string>(stored)
-               : std::nullopt;
+    return stored_form(damaged.extent, content);
 }
 
-// Without its header, only its length tells that a pack was never cut down.
-bool has_first_length(const Repository& repository, const PackReader& pack) {
-    const auto owner = backup_of_pack(pack.name());
-    if (!repository.has_manifest(owner)) {
-        return false;
-    }
-    const auto made = repository.read_manifest(owner).summary().packs;
-    return std::ranges::find(made, PackSize{pack.name(), pack.size()}) != made.end();
-}
-
-// Returns how many of the wounds, which are by offset, were healed.
-std::uint64_t repair_pack(const Repository& repository, const Lock& lock, const std::string& name,
-                          const std::map<std::uint64_t, DamagedExtent>& damaged_extents,
-                          const Files& good, const std::function<void()>& poll) {
-    if (!repository.file_system().status(repository.pack_path(name))) {
-        return 0;
-    }
-    const PackReader pack = repository.open_pack(name);
-    std::optional<RepairedPack> repaired_pack;
-    const auto write = [&](std::uint64_t place, std::string_view bytes) {
-        if (!repaired_pack) {
-            lock.throw_unless_held();
-            repaired_pack.emplace(repository, name, poll);
-        }
-        repaired_pack->write(place, bytes);
-    };
-    if (!pack.header_problem().empty()) {
-        if (!has_first_length(repository, pack)) {
-            return 0;
-        }
-        write(0, pack_header(name));
-    }
-    std::uint64_t repaired_extents = 0;
-    for (const auto& [offset, damaged_extent] : damaged_extents) {
-        poll();
-        const auto place = pack.place_of(offset, damaged_extent.extent.stored_size());
-        if (const auto bytes =
-                place ? right_bytes(repository, damaged_extent, good) : std::nullopt) {
-            write(*place, *bytes);
-            ++repaired_extents;
-        }
-    }
-    if (repaired_pack) {
-        lock.throw_unless_held();
-        repaired_pack->finish();
-    }
-    return repaired_extents;
-}
-
-bool was_found_damaged(const Repository& repository, const std::string& backup) {
-    const auto verified = read_annotations(repository, backup).verified;
-    return verified && verified->findings > 0;
-}
-
-// The ID of the node's own manifest in a backup; empty when it has none here.
-std::string manifest_of_node(const Repository& repository, const std::string& backup,
-                             std::string_view node) {
-    if (!repository.has_cluster(backup)) {
-        return repository.node_of(backup) == node ? backup : "";
-    }
-    try {
-        for (const ClusterPart& part : repository.read_cluster(backup).parts) {
-            if (part.node == node && repository.has_part(part)) {
-                return part.backup;
+// Each file list is stored twice. Returns the other extent of each pair, by the offset of the one
+// in the pack.
+std::map<std::uint64_t, Extent> twins_in(const std::string& pack,
+                                         const std::vector<FileList>& lists) {
+    std::map<std::uint64_t, Extent> twins;
+    for (const FileList& list : lists) {
+        for (std::size_t n = 0; n < std::min(list.extents.size(), list.copy.size()); ++n) {
+            if (list.extents[n].pack == pack) {
+                twins.emplace(list.extents[n].offset, list.copy[n]);
+            } else if (list.copy[n].pack == pack) {
+                twins.emplace(list.copy[n].offset, list.extents[n]);
             }
         }
-    } catch (const Error&) {
-        // Then that is the damage, and no other backup shares it.
     }
-    return {};
-}
-
-bool may_share(const Repository& repository, const std::string& newer, const std::string& older) {
-    try {
-        const auto uses = repository.read_manifest(newer).uses();
-        return !uses.empty() && backup_of_pack(uses.front().pack) <= older;
-    } catch (const Error&) {
-        return true;
-    }
+    return twins;
 }
 
 }  // namespace
 
-std::optional<DamagedBackup> find_damaged(const Repository& repository,
-                                          const std::vector<std::string>& once_damaged,
-                                          const std::string& newest, std::string_view node) {
-    // Earlier programs left no mark for `once_damaged`.
-    for (const auto& checked : {newest, repository.cluster_of(newest).value_or(newest)}) {
-        if (was_found_damaged(repository, checked)) {
-            return DamagedBackup{newest, checked};
-        }
+void check_pack(const Repository& repository, const std::string& pack, const Poll& poll) {
+    if (!is_archived(repository, pack)) {
+        const auto named =
+            LivePacks(repository, repository.list_manifests()).extents_of({pack}).at(pack);
+        record_condition(repository, pack, named, examine_pack(repository, pack, named, poll));
     }
-    for (const std::string& checked : std::views::reverse(once_damaged)) {
-        const auto own = manifest_of_node(repository, checked, node);
-        if (!own.empty() && was_found_damaged(repository, checked)) {
-            return may_share(repository, newest, own) ? std::optional(DamagedBackup{own, checked})
-                                                      : std::nullopt;
-        }
-    }
-    return std::nullopt;
 }
 
-RepairResult repair(const Repository& repository, const Lock& lock, const DamagedBackup& damaged,
-                    const std::string& fresh, const std::function<void()>& poll) {
-    const auto paths = damaged_paths(repository, damaged.backup, damaged.checked);
-    std::map<std::string, std::map<std::uint64_t, DamagedExtent>>
-        damaged_extents;  // by pack and offset
-    for (const auto& [path, extents] : read_files(repository, damaged.backup, paths)) {
+std::set<std::string> backups_with_recorded_damage(const Repository& repository) {
+    PiecesByPack corrupt;
+    for (const std::string& pack : AnnotationIndex(repository).damaged_packs()) {
+        corrupt[pack] = read_damage_record(repository, pack).value_or(std::vector<Piece>());
+    }
+    std::erase_if(corrupt, [](const auto& pack) { return pack.second.empty(); });
+    std::set<std::string> users;
+    if (!corrupt.empty()) {
+        LivePacks live(repository, repository.list_manifests());
+        for (const auto& pack : corrupt) {
+            std::ranges::copy(live.users_of(pack.first), std::inserter(users, users.end()));
+        }
+    }
+    std::set<std::string> damaged;
+    for (const std::string& id : users) {
+        bool is_hit = false;
+        try {
+            auto manifest = repository.read_manifest(id);
+            read_extents(manifest, [&](const Extent& extent) {
+                const auto pack = corrupt.find(extent.pack.text());
+                is_hit =
+                    is_hit || (pack != corrupt.end() && contains(pack->second, piece_of(extent)));
+            });
+        } catch (const Error& error) {
+            if (!is_damage(error) && error.code() != ErrorCode::not_found) {
+                throw;
+            }
+            is_hit = true;
+        }
+        if (is_hit) {
+            damaged.insert(repository.cluster_of(id).value_or(id));
+        }
+    }
+    return damaged;
+}
+
+RepairResult repair_pack(const Repository& repository, const Lock& lock, const std::string& pack,
+                         const ExtentSupply& supply, const Poll& poll) {
+    PackEditor editor(repository, lock);
+    const auto named = editor.live().extents_of({pack}).at(pack);
+    const auto before = examine_pack(repository, pack, named, poll);
+    if (!is_archived(repository, pack)) {
+        // First: a repair that is interrupted must not hide the damage.
+        record_condition(repository, pack, named, before);
+    }
+    std::vector<Piece> pieces;
+    std::map<std::uint64_t, const Extent*> extents;
+    for (const Extent& extent : before.corrupt) {
+        poll();
+        // Extents overlap only where an older version has mixed two packs: neither wins.
+        const auto overlaps_it = [&](const Extent& other) {
+            return other.offset < extent.offset + extent.stored_size() &&
+                   extent.offset < other.offset + other.stored_size();
+        };
+        if (supply(extent) && std::ranges::count_if(named.extents, overlaps_it) == 1) {
+            pieces.push_back(piece_of(extent));
+            extents[extent.offset] = &extent;
+        }
+    }
+    if (pieces.empty() && (before.well_formed || !before.corrupt.empty() || !before.exists)) {
+        return {0, before.corrupt.size()};
+    }
+    std::string bytes;
+    const auto read = [&](std::span<const Piece> batch) {
+        bytes.clear();
+        for (const Piece& piece : batch) {
+            const auto supplied = supply(*extents.at(piece.offset));
+            if (!supplied) {
+                throw Error(ErrorCode::failed,
+                            "the bytes for the repair of pack " + pack + " can no longer be read",
+                            "Try again.");
+            }
+            bytes += *supplied;
+        }
+        return std::string_view(bytes);
+    };
+    editor.fill(pack, before.length, pieces, {read, [&](std::uint64_t) { poll(); }});
+    repository.file_system().sync_directory(repository.packs());
+    const auto after = examine_pack(repository, pack, named, poll);
+    record_condition(repository, pack, named, after);
+    return {before.corrupt.size() - std::min(before.corrupt.size(), after.corrupt.size()),
+            after.corrupt.size()};
+}
+
+ExtentSupply supply_from_backup(const Repository& repository, const std::string& pack,
+                                const std::string& parent, const std::string& fresh) {
+    auto manifest = repository.read_manifest(parent);
+    auto twins = twins_in(pack, manifest.lists());
+    std::map<std::uint64_t, DamagedExtent> places;
+    std::set<std::string> paths;
+    while (const auto file = manifest.next_file()) {
         std::uint64_t position = 0;
-        for (const Extent& extent : extents) {
-            poll();
-            if (!read_content(repository, extent)) {
-                damaged_extents[extent.pack].emplace(extent.offset,
-                                                     DamagedExtent{extent, path, position});
+        for (const Extent& extent : file->extents) {
+            if (extent.pack == pack) {
+                places.emplace(extent.offset, DamagedExtent{extent, file->path, position});
+                paths.insert(file->path);
             }
             position += extent.size;
         }
     }
-    const auto good = read_files(repository, fresh, paths);
-    RepairResult repaired;
-    for (const auto& [pack, of_pack] : damaged_extents) {
-        const auto repaired_extents = repair_pack(repository, lock, pack, of_pack, good, poll);
-        repaired.repaired_extents += repaired_extents;
-        repaired.left += of_pack.size() - repaired_extents;
-    }
-    return repaired;
+    return [&repository, lists = std::move(twins), files = std::move(places),
+            good = read_files(repository, fresh, paths)](
+               const Extent& extent) -> std::optional<std::string> {
+        if (const auto twin = lists.find(extent.offset); twin != lists.end()) {
+            const auto content = read_content(repository, twin->second);
+            return content ? stored_form(extent, *content) : std::nullopt;
+        }
+        const auto place = files.find(extent.offset);
+        return place != files.end() && place->second.extent == extent
+                   ? right_bytes(repository, place->second, good)
+                   : std::nullopt;
+    };
 }
 
 }  // namespace hot_backup

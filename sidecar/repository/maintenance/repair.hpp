@@ -1,37 +1,42 @@
-// Puts the right bytes back where a verification found damage.
-//
-// A backup that was found damaged is not built upon: the next one reads the whole node again. What
-// the node still has as it was, is then in the repository twice, once well. The damaged place gets
-// these bytes, and with it all backups that share it.
+// Repair: finds out which extents of a pack are corrupt, keeps its damage record true, and writes
+// the right bytes back where another place still has them.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 
 namespace hot_backup {
 
-struct DamagedBackup {
-    std::string backup;   // of a node, or its part
-    std::string checked;  // which has the findings: of a part the whole
-};
+using Poll = std::function<void()>;  // is called all the while; what it throws ends the work
 
-// The last backup of the node that was found damaged, if its newest one may share bytes with that.
-std::optional<DamagedBackup> find_damaged(const Repository& repository,
-                                          const std::vector<std::string>& once_damaged,
-                                          const std::string& newest, std::string_view node);
+// Reads every extent that a manifest names in the pack, then writes or removes its damage record.
+// Needs no lock.
+void check_pack(const Repository& repository, const std::string& pack, const Poll& poll);
+
+// The backups, of nodes and of clusters, that need an extent that is recorded as corrupt, whatever
+// their last verification said.
+std::set<std::string> backups_with_recorded_damage(const Repository& repository);
 
 struct RepairResult {
-    std::uint64_t repaired_extents = 0;  // extents
-    std::uint64_t left = 0;              // that no good bytes were found for
+    std::uint64_t repaired = 0;  // extents
+    std::uint64_t left = 0;      // for which no right bytes were found
 };
 
-// Goes through the files that the last verification named, and takes from `fresh`, a later backup
-// of the same node that shares nothing with the damaged one. `poll` is called all the while.
-// Throws Error when the repository cannot be written to; packs that were healed until then are.
-RepairResult repair(const Repository& repository, const Lock& lock, const DamagedBackup& damaged,
-                    const std::string& fresh, const std::function<void()>& poll);
+// The stored bytes of an extent, checked against its digest; nothing where they cannot be had.
+using ExtentSupply = std::function<std::optional<std::string>(const Extent&)>;
+
+// As check_pack(), and repairs what `supply` has. A pack that is missing is created again; one in
+// cold storage is replaced if all of it is supplied. Errors as of PackEditor::fill().
+RepairResult repair_pack(const Repository& repository, const Lock& lock, const std::string& pack,
+                         const ExtentSupply& supply, const Poll& poll);
+
+// Supplies the extents that `parent` has in `pack` from the files of `fresh`, a later backup of the
+// same node that does not use the pack. The repository outlives the result.
+ExtentSupply supply_from_backup(const Repository& repository, const std::string& pack,
+                                const std::string& parent, const std::string& fresh);
 
 }  // namespace hot_backup

@@ -73,6 +73,10 @@ private:
         ++report_.files;
         std::string block;
         bool ended = false;
+        if (size == 0 && has_end(name)) {
+            report_.findings.push_back({name, "it is empty"});
+            return;
+        }
         for (std::uint64_t offset = 0; offset < size; offset += block.size()) {
             if (callbacks_.interrupt) {
                 callbacks_.interrupt();
@@ -80,7 +84,9 @@ private:
             block.resize(std::min<std::uint64_t>(block_size, size - offset));
             block.resize(file->read_at(offset, block));
             const auto head = read_block_head(block);
-            if (block.empty() || (!head && !is_hole(block)) || ended) {
+            // Only packs have holes, and never where their header is.
+            const bool hole = !head && offset > 0 && name.starts_with("packs/") && is_hole(block);
+            if (block.empty() || (!head && !hole) || ended) {
                 report_.findings.push_back({name, "its bytes from " + std::to_string(offset) +
                                                       " on are not what was "
                                                       "written"});
@@ -88,6 +94,7 @@ private:
             }
             ended = head && head->last;
             report_.bytes += block.size();
+            report_.hole_bytes += hole ? block.size() : 0;
             done_ += block.size();
             if (callbacks_.progress) {
                 callbacks_.progress(done_, total_);

@@ -18,6 +18,8 @@ struct StoredReport {
     };
     std::uint64_t files = 0;
     std::uint64_t bytes = 0;
+    // Of these, blocks of zeros. Without a key, freed space cannot be told from lost data.
+    std::uint64_t hole_bytes = 0;
     std::vector<Finding> findings;
 };
 

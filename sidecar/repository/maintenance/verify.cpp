@@ -1,8 +1,8 @@
 #include "sidecar/repository/maintenance/verify.hpp"
 
 #include "sidecar/repository/annotations.hpp"
-#include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/pack_damage.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -17,7 +17,8 @@ namespace {
 // that this one has of its packs and earlier ones (docs/format.md, invariant 4).
 std::string intact_before(const Repository& repository, const std::string& backup_id,
                           Timestamp since) {
-    if (repository.version() > usual_repository_version) {
+    if (repository.version() > usual_repository_version ||
+        was_found_damaged(repository, repository.cluster_of(backup_id).value_or(backup_id))) {
         return {};
     }
     const auto node = repository.node_of(backup_id);
@@ -52,11 +53,14 @@ public:
         : repository_(repository),
           callbacks_(callbacks),
           trusted_(std::move(trusted)),
-          just_read_(just_read) {
+          just_read_(just_read),
+          usable_(repository) {
         report_.backup_id = backup_id;
     }
 
     VerifyReport run() {
+        std::vector<FileList> lists;
+        bool lists_intact = false;
         try {
             ManifestReader manifest = repository_.read_manifest(report_.backup_id);
             total_ = manifest.summary().stored_bytes;
@@ -66,11 +70,14 @@ public:
                 std::ranges::sort(whole_before_, {}, &Digest::bytes);
             }
             check_made_packs(manifest.summary().packs);
-            check_copies(manifest.lists());
+            lists = manifest.lists();
+            check_copies(lists);
             while (const auto entry = manifest.next_file()) {
                 check_file(*entry);
             }
-            if (const auto damage = manifest.damaged_list(); !damage.empty()) {
+            const auto damage = manifest.damaged_list();
+            lists_intact = damage.empty();
+            if (!lists_intact) {
                 add_manifest("a list of its files is damaged, and was read from its copy: " +
                              damage);
             }
@@ -80,6 +87,7 @@ public:
             }
             add_manifest(error.what());
         }
+        compare_with_records(lists, lists_intact);
         if (!report_.whole()) {
             refuse_if_deleted();
         }
@@ -100,6 +108,39 @@ private:
 
     void add_pack(const std::string& name, const std::string& reason) {
         add({Finding::What::pack, "packs/" + name + ".pack", {}, 0, 0, reason});
+        malformed_.insert(name);
+    }
+
+    const std::optional<std::vector<Piece>>& record_of(const std::string& pack) {
+        const auto known = records_.find(pack);
+        return known != records_.end() ? known->second
+                                       : records_[pack] = read_damage_record(repository_, pack);
+    }
+
+    bool is_recorded(const Extent& extent) {
+        const auto& record = record_of(extent.pack);
+        return record && contains(*record, piece_of(extent));
+    }
+
+    // What check_extent() has not compared: the file lists, and the packs as a whole.
+    void compare_with_records(const std::vector<FileList>& lists, bool lists_intact) {
+        std::set<std::string> packs;
+        bool recorded = false;
+        for (const FileList& list : lists) {
+            for (const Extent& extent : list.extents) {
+                packs.insert(extent.pack);
+                recorded = recorded || is_recorded(extent);
+            }
+        }
+        if (recorded == lists_intact) {
+            report_.disputed_packs.merge(packs);
+        }
+        for (const std::string& pack : checked_) {
+            const auto& record = record_of(pack);
+            if (malformed_.contains(pack) ? !record : record && record->empty()) {
+                report_.disputed_packs.insert(pack);
+            }
+        }
     }
 
     // Opens the pack, unless it is open, and checks its header the first time. Null when it cannot
@@ -155,7 +196,8 @@ private:
             if (callbacks_.interrupt) {
                 callbacks_.interrupt();
             }
-            if (is_trusted(extent.pack)) {
+            if (is_trusted(extent)) {
+                report_.partial = true;
                 done_ += extent.stored_size();
                 continue;
             }
@@ -177,17 +219,9 @@ private:
         }
     }
 
-    // A pack that is gone is noticed all the same.
-    bool is_trusted(const std::string& pack) {
-        if (backup_of_pack(pack) > trusted_) {
-            return false;
-        }
-        const auto [known, is_new] = is_there_.try_emplace(pack);
-        if (is_new) {
-            known->second =
-                repository_.file_system().status(repository_.pack_path(pack)).has_value();
-        }
-        return known->second;
+    bool is_trusted(const Extent& extent) {
+        return backup_of_pack(extent.pack.text()) <= trusted_ &&
+               usable_.is_usable(extent.pack, extent.offset + extent.stored_size());
     }
 
     std::string check_once(const Extent& extent) {
@@ -208,17 +242,20 @@ private:
 
     // What is wrong with it; empty when nothing is.
     std::string check_extent(const Extent& extent) {
+        std::string problem = read_extent(extent);
+        if (problem.empty() == is_recorded(extent)) {
+            report_.disputed_packs.insert(extent.pack);
+        }
+        return problem;
+    }
+
+    std::string read_extent(const Extent& extent) {
         PackReader* pack = open_pack(extent.pack);
         if (pack == nullptr) {
             return broken_[extent.pack];
         }
         try {
-            // What was compressed by faulty memory has the right digest, and no content.
-            if (extent.encoding && extent.encoding->codec == zstd_codec) {
-                pack->read_content(extent);
-            } else {
-                pack->read(extent);
-            }
+            pack->check(extent);
             return {};
         } catch (const Error& error) {
             if (!is_damage(error)) {
@@ -238,9 +275,11 @@ private:
     const VerifyCallbacks& callbacks_;
     const std::string trusted_;  // packs up to this ID are not read
     WholeExtents* just_read_;
+    UsablePacks usable_;
+    std::map<std::string, std::optional<std::vector<Piece>>> records_;
+    std::set<std::string> malformed_;  // packs with a finding of their own
     std::vector<Digest> whole_before_;
     std::vector<Digest>* whole_now_ = nullptr;
-    std::map<std::string, bool> is_there_;
     VerifyReport report_;
     std::uint64_t done_ = 0;
     std::uint64_t total_ = 0;

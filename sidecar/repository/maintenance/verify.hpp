@@ -5,6 +5,7 @@
 #include "sidecar/repository/repository.hpp"
 
 #include <functional>
+#include <set>
 
 namespace hot_backup {
 
@@ -26,6 +27,10 @@ struct VerifyReport {
     std::uint64_t files = 0;  // read, damaged ones included
     std::uint64_t bytes = 0;  // stored bytes read and compared
     std::vector<Finding> findings;
+    bool partial = false;  // extents were trusted, and not read
+    // Packs whose damage record, or its absence, disagrees with what was read: check_pack() settles
+    // it.
+    std::set<std::string> disputed_packs;
 
     bool whole() const noexcept { return findings.empty(); }
 };
@@ -42,7 +47,8 @@ using WholeExtents = std::map<std::string, std::vector<Digest>>;
 
 // What is not read again.
 struct TrustedExtents {
-    // What the node's backup before shares, if a verification found it intact since then.
+    // What the node's backup before shares, if a verification found it intact since then. Never a
+    // pack with a damage record, and nothing of a backup that was found damaged.
     std::optional<Timestamp> since = {};
     // For several backups in a row: what they share is read once, and counted for each.
     WholeExtents* just_read = nullptr;

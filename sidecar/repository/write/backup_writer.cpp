@@ -5,6 +5,7 @@
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/repository/pack_damage.hpp"
 
 #include <algorithm>
 
@@ -265,7 +266,7 @@ Summary BackupWriter::publish(Summary summary, Timestamp finished,
     lock_.throw_unless_held();
     write_lists(after_sync);
     packs_.finish(after_sync);
-    give_back_unnamed(after_sync);
+    punch_unnamed(after_sync);
     summary.finished = finished;
     fill_in(summary);
     publish_manifest(summary, after_sync);
@@ -350,7 +351,7 @@ void BackupWriter::for_each_extent(const std::function<void(const Extent&)>& tak
 }
 
 // What a later pass has copied again, or the node has deleted meanwhile.
-void BackupWriter::give_back_unnamed(const std::function<void()>& after_each) const {
+void BackupWriter::punch_unnamed(const std::function<void()>& after_each) const {
     constexpr std::uint64_t disk_block = 4096;
     RangesByPack named;
     for_each_extent([&](const Extent& extent) {
@@ -392,8 +393,17 @@ std::vector<PackUse> BackupWriter::uses() const {
 
 void BackupWriter::publish_manifest(const Summary& summary,
                                     const std::function<void()>& after_sync) {
+    const auto used = uses();
+    for (const PackUse& use : used) {
+        if (backup_of_pack(use.pack) != id_ && has_damage_record(repository_, use.pack)) {
+            throw Error(ErrorCode::failed,
+                        "backup " + id_ + " is not published: it needs pack " + use.pack +
+                            ", which has been found damaged",
+                        "Make the backup again: it will not use that pack.");
+        }
+    }
     const auto file = file_system_.new_file(repository_.manifest_path(id_));
-    const Digest digest = write_manifest(file->content(), id_, summary, lists_, uses());
+    const Digest digest = write_manifest(file->content(), id_, summary, lists_, used);
     published_ = {digest, file->content().status().size};
     file->commit([&] {
         after_sync();

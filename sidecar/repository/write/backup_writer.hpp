@@ -139,7 +139,7 @@ private:
     void fill_in(Summary& summary) const;
     void write_lists(const std::function<void()>& after_sync);
     void for_each_extent(const std::function<void(const Extent&)>& take) const;
-    void give_back_unnamed(const std::function<void()>& after_each) const;
+    void punch_unnamed(const std::function<void()>& after_each) const;
     std::vector<PackUse> uses() const;
     void publish_manifest(const Summary& summary, const std::function<void()>& after_sync);
     // Only a manifest that this program can read is published.

@@ -1,6 +1,9 @@
 #include "sidecar/repository/write/parent_files.hpp"
 
+#include "sidecar/repository/pack_damage.hpp"
+
 #include <algorithm>
+#include <unordered_map>
 
 namespace hot_backup {
 
@@ -36,6 +39,39 @@ void ParentFiles::leave(const std::function<bool(const FileEntry&, const Extent&
             }
         }
     }
+}
+
+std::set<std::string> ParentFiles::leave_unusable(const Repository& repository) {
+    std::unordered_map<std::string, std::uint64_t> ends;
+    const auto note = [&](const Extent& extent) {
+        auto& end = ends[extent.pack.text()];
+        end = std::max(end, extent.offset + extent.stored_size());
+    };
+    for (const FileList& list : lists_) {
+        std::ranges::for_each(list.extents, note);
+        std::ranges::for_each(list.copy, note);
+    }
+    const auto packs_of_lists = ends;
+    for (const ListedFile& file : listed_) {
+        std::ranges::for_each(file.entry.extents, note);
+    }
+    UsablePacks usable(repository);
+    std::set<std::string> unusable;
+    for (const auto& [pack, end] : ends) {
+        if (!usable.is_usable(pack, end)) {
+            unusable.insert(pack);
+            if (packs_of_lists.contains(pack)) {
+                lists_.clear();
+            }
+        }
+    }
+    if (!unusable.empty()) {
+        leave([&](const FileEntry&, const Extent& extent) {
+            return unusable.contains(extent.pack.text());
+        });
+    }
+    std::erase_if(unusable, [&](const std::string& pack) { return usable.is_archived(pack); });
+    return unusable;
 }
 
 const FileEntry* ParentFiles::find(std::string_view path) const {

@@ -1,15 +1,14 @@
-// Parent files: the files of an earlier backup of the same node, which a new one need not store
-// again.
+// Parent files: the files of the node's previous backup, which a new one need not store again.
 //
-// A backup reuses extents only from its parent: the newest backup of its node in the repository
-// when it begins. So the users of an extent are consecutive backups of that node, and the next
-// backup shows which extents a deletion frees.
+// A backup takes extents only from the newest backup of its node that is in the repository when it
+// begins. Older versions rely on that when they free space.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +29,11 @@ public:
     // Extents that are not to be used any more get the digest of nothing, Digest{}, which no
     // content has. To be called before the backup is shared.
     void leave(const std::function<bool(const FileEntry&, const Extent&)>& is_left);
+
+    // Leaves the extents in packs that are missing, short, damaged or in cold storage; and all
+    // lists, if one of them is in such a pack. Returns those packs, without the ones in cold
+    // storage.
+    std::set<std::string> leave_unusable(const Repository& repository);
 
     const std::string& id() const noexcept { return id_; }
     // Null when it does not have the file. Safe in any thread.

@@ -118,7 +118,11 @@ std::unique_ptr<NewFile> ObjectFileSystem::new_file(const Path& path, Writers /*
 
 std::unique_ptr<OpenFile> ObjectFileSystem::open(const Path& path) {
     const auto key = key_of(path);
-    const auto found = ask_store(path, "open", [&] { return index_.find(key); });
+    const auto found = ask_store(path, "open", [&] {
+        // A file that is opened is expected to exist: a listing does not prove that it is missing.
+        const auto listed = index_.find(key);
+        return listed ? listed : store_->find(key);
+    });
     if (!found) {
         throw SystemError(ENOENT, "open", path);
     }
@@ -196,6 +200,10 @@ void ObjectFileSystem::remove(const Path& path) {
     const auto key = key_of(path);
     ask_store(path, "remove", [&] { store_->remove({key}); });
     index_.note_removed(key);
+}
+
+bool ObjectFileSystem::probe(const Path& path) {
+    return ask_store(path, "examine", [&] { return store_->find(key_of(path)); }).has_value();
 }
 
 bool ObjectFileSystem::is_called(const Path& path, OpenFile& file) {

@@ -36,6 +36,7 @@ public:
     void inherit_owner(const Path&) override {}
     void sync_directory(const Path&) override {}
     void sync_parent(const Path&) override {}
+    bool probe(const Path& path) override;
     bool is_called(const Path& path, OpenFile& file) override;
     std::chrono::nanoseconds names_changed(const Path& directory) override;
     bool has_holes() const noexcept override { return false; }

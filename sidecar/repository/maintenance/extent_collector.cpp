@@ -1,0 +1,108 @@
+#include "sidecar/repository/maintenance/extent_collector.hpp"
+
+#include "sidecar/base/json_fields.hpp"
+#include "sidecar/repository/format/needed_extents.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+void remove_duplicates(std::vector<Extent>& extents) {
+    const auto key = [](const Extent& extent) {
+        return std::tuple(extent.offset, extent.stored_size(), extent.stored_digest().bytes);
+    };
+    std::ranges::sort(extents, {}, key);
+    extents.erase(std::ranges::unique(extents, {}, key).begin(), extents.end());
+}
+
+}  // namespace
+
+ExtentCollector::ExtentCollector(const Repository& repository,
+                                 const std::vector<std::string>& packs)
+    : repository_(repository) {
+    for (const std::string& pack : packs) {
+        packs_.try_emplace(pack);
+    }
+}
+
+void ExtentCollector::collect(const Extent& extent) {
+    const auto pack = packs_.find(extent.pack.text());
+    if (pack == packs_.end()) {
+        return;
+    }
+    auto& [extents, distinct] = pack->second;
+    extents.push_back(extent);
+    if (extents.size() > 2 * distinct + 1000) {
+        remove_duplicates(extents);
+        distinct = extents.size();
+    }
+}
+
+ExtentCollector::ParsedList ExtentCollector::parse(const FileList& list, bool is_first,
+                                                   const std::string& manifest_id) const {
+    ParsedList parsed{list, {}, {}};
+    try {
+        FileListsReader files(
+            [this](const std::string& name) { return repository_.open_pack(name); }, {list},
+            manifest_id);
+        while (auto file = files.next()) {
+            const Digest path = checksum(file->entry.path);
+            if (!is_first) {
+                parsed.paths.push_back(path);
+            }
+            auto& extents = file->entry.extents;
+            std::erase_if(extents, [&](const Extent& extent) {
+                return !packs_.contains(extent.pack.text());
+            });
+            if (!extents.empty()) {
+                parsed.pending.push_back({path, std::move(extents)});
+            }
+        }
+    } catch (const BadField& bad) {
+        throw Error(ErrorCode::damaged,
+                    "a file list of backup " + manifest_id + " is damaged: " + bad.what());
+    }
+    std::ranges::sort(parsed.paths, {}, &Digest::bytes);
+    return parsed;
+}
+
+void ExtentCollector::add(const std::string& manifest_id) {
+    const auto collect_one = [this](const Extent& extent) { collect(extent); };
+    auto manifest = repository_.read_manifest(manifest_id);
+    const auto& lists = manifest.lists();
+    if (lists.empty()) {
+        read_extents(manifest, collect_one);
+        return;
+    }
+    auto& parsed = lists_[manifest.summary().node];
+    parsed.erase(std::ranges::mismatch(parsed, lists, {}, &ParsedList::list).in1, parsed.end());
+    for (auto list = lists.begin() + std::ssize(parsed); list != lists.end(); ++list) {
+        std::ranges::for_each(list->extents, collect_one);
+        std::ranges::for_each(list->copy, collect_one);
+    }
+    while (parsed.size() < lists.size()) {
+        parsed.push_back(parse(lists[parsed.size()], parsed.empty(), manifest_id));
+    }
+    for (auto list = parsed.begin(); list != parsed.end(); ++list) {
+        std::erase_if(list->pending, [&](const File& file) {
+            const bool superseded =
+                std::any_of(list + 1, parsed.end(), [&](const ParsedList& later) {
+                    return std::ranges::binary_search(later.paths, file.path.bytes, {},
+                                                      &Digest::bytes);
+                });
+            if (!superseded) {
+                std::ranges::for_each(file.extents, collect_one);
+            }
+            return !superseded;
+        });
+    }
+}
+
+std::vector<Extent> ExtentCollector::take(const std::string& pack) {
+    auto extents = std::move(packs_.at(pack).extents);
+    remove_duplicates(extents);
+    return extents;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,263 @@
+#include "sidecar/repository/maintenance/pack_editor.hpp"
+
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/pack_rewrite.hpp"
+#include "sidecar/repository/pack_damage.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// Adjacent pieces are read and written together, up to this size.
+constexpr std::uint64_t longest_batch = std::uint64_t{1} << 20;
+
+std::vector<Piece> pieces_of(const NamedExtents& named) {
+    std::vector<Piece> pieces;
+    std::ranges::transform(named.extents, std::back_inserter(pieces), piece_of);
+    return pieces;
+}
+
+// Whether the pack takes more than 1.3 times what it would if it were cut down.
+bool is_worth_repacking(const FileStatus& status, std::uint64_t needed, std::size_t ranges) {
+    return needed > 0 &&
+           status.taken() > (pack_header_size + PackTable::text_size(ranges) + needed) * 13 / 10;
+}
+
+bool overlaps(const std::vector<ByteRange>& ranges, const Piece& piece) {
+    const auto range = std::ranges::partition_point(
+        ranges, [&](const ByteRange& one) { return one.offset + one.size <= piece.offset; });
+    return range != ranges.end() && range->offset < piece.end();
+}
+
+bool is_blank(PackReader& pack, const Piece& piece) {
+    return read_if_stored(pack, piece).value_or("").find_first_not_of('\0') ==
+           std::string_view::npos;
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> original_length(const Repository& repository,
+                                             const std::string& pack) {
+    const auto owner = backup_of_pack(pack);
+    try {
+        if (repository.has_manifest(owner)) {
+            const auto made = repository.read_manifest(owner).summary().packs;
+            if (const auto found = std::ranges::find(made, pack, &PackSize::name);
+                found != made.end()) {
+                return found->bytes;
+            }
+        }
+    } catch (const Error& error) {
+        if (!is_damage(error)) {
+            throw;
+        }
+    }
+    return std::nullopt;
+}
+
+std::optional<FileStatus> confirmed_status(const Repository& repository, const std::string& pack) {
+    const Path path = repository.pack_path(pack);
+    const auto status = repository.file_system().status(path);
+    if (!status && repository.file_system().probe(path)) {
+        throw omitted_from_listing(path);
+    }
+    return status;
+}
+
+Error omitted_from_listing(const Path& path) {
+    return {ErrorCode::failed,
+            "the storage omitted " + path.string() + " from a listing, although it exists",
+            "Nothing was freed or replaced. Check the storage, then try again."};
+}
+
+LivePacks& PackEditor::live() {
+    if (!live_) {
+        live_.emplace(repository_, repository_.list_manifests());
+    }
+    return *live_;
+}
+
+bool PackEditor::can_change_in_place(const FileStatus& status) const {
+    return repository_.file_system().has_holes() && status.links <= 1;
+}
+
+std::optional<std::uint64_t> PackEditor::remove_if_unused(const std::string& pack) {
+    if (live().ask(pack) != LivePacks::Answer::no) {
+        return std::nullopt;
+    }
+    FileSystem& file_system = repository_.file_system();
+    const auto status = file_system.status(repository_.pack_path(pack));
+    // Without the lock, it may be the pack of a new holder's unfinished backup.
+    lock_.throw_unless_held();
+    file_system.remove(repository_.pack_path(pack));
+    remove_damage_record(repository_, pack);
+    return status ? std::optional(status->taken()) : std::nullopt;
+}
+
+std::uint64_t PackEditor::free_unused(const std::map<std::string, std::uint64_t>& released) {
+    // With several histories, as many bytes may be other ones.
+    const bool one_history = repository_.version() <= usual_repository_version;
+    std::vector<std::string> packs;
+    for (const auto& [pack, used] : released) {
+        const auto status = live().has_owner(pack)
+                                ? std::nullopt
+                                : repository_.file_system().status(repository_.pack_path(pack));
+        if (status && !status->archived &&
+            (can_change_in_place(*status)
+                 ? !one_history || live().bytes_of(pack, used) < used
+                 : is_worth_repacking(*status, live().bytes_of(pack, status->size * 10 / 13), 1))) {
+            packs.push_back(pack);
+        }
+    }
+    std::uint64_t bytes = 0;
+    for (const auto& [pack, named] : live().extents_of(packs)) {
+        try {
+            bytes += named.complete ? shrink(pack, named, released.at(pack)) : 0;
+        } catch (const Error& error) {
+            // It stays as it is. `verify` reports damage, and a later deletion may have room.
+            const auto* of_system = dynamic_cast<const SystemError*>(&error);
+            if (!is_damage(error) && (of_system == nullptr || !of_system->no_space())) {
+                throw;
+            }
+        }
+    }
+    return bytes;
+}
+
+std::uint64_t PackEditor::shrink(const std::string& pack, const NamedExtents& named,
+                                 std::uint64_t released) {
+    FileSystem& file_system = repository_.file_system();
+    const Path path = repository_.pack_path(pack);
+    PackReader old = repository_.open_pack(pack);
+    const auto before = file_system.status(path);
+    if (!before || !old.header_problem().empty()) {
+        return 0;  // it may have been cut down, so nobody knows where its bytes are
+    }
+    const auto kept = pieces_of(named);
+    const auto ranges = ranges_of(kept);
+    if (can_change_in_place(*before) && !old.is_cut_down()) {
+        lock_.throw_unless_held();
+        if (file_system.punch_holes(path, gaps_between(ranges, pack_header_size, old.size()))) {
+            return released - std::min(released, total_size(ranges));
+        }
+    }
+    if (!is_worth_repacking(*before, total_size(ranges), ranges.size())) {
+        return 0;
+    }
+    rewrite_pack(repository_, lock_,
+                 {.name = pack, .length = old.size(), .compact = true, .old = &old, .kept = kept});
+    return before->taken() -
+           std::min(before->taken(), file_system.status(path).value_or(*before).taken());
+}
+
+void PackEditor::refuse_conflicts(const std::string& pack, std::uint64_t length,
+                                  const std::vector<Piece>& pieces, const NamedExtents& named,
+                                  PackReader* old) const {
+    const std::string path = repository_.pack_path(pack).string();
+    const auto kept = pieces_of(named);
+    const auto taken = ranges_of(kept);
+    const auto conflict = [&] {
+        return PackConflict(
+            ErrorCode::failed,
+            path + " belongs to another backup with the ID " + std::string(backup_of_pack(pack)),
+            "Copy each repository to a directory of its own.");
+    };
+    if (original_length(repository_, pack).value_or(length) != length ||
+        (!kept.empty() && kept.back().end() > length)) {
+        throw conflict();
+    }
+    for (const Piece& piece : pieces) {
+        if (contains(kept, piece)) {
+            continue;
+        }
+        if (overlaps(taken, piece)) {
+            throw conflict();
+        }
+        if (!named.complete && old != nullptr && !is_blank(*old, piece)) {
+            throw PackConflict(ErrorCode::failed,
+                               path + " holds other bytes at offset " +
+                                   std::to_string(piece.offset) +
+                                   ", which a backup that cannot be read may need",
+                               "Run `verify --all` in that repository, and delete the backup whose "
+                               "manifest is damaged.");
+        }
+    }
+}
+
+void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector<Piece> pieces,
+                      const PieceSource& source) {
+    const auto status = confirmed_status(repository_, pack).value_or(FileStatus());
+    std::optional<PackReader> old;
+    NamedExtents named;
+    if (status.size > 0) {
+        named = std::move(live().extents_of({pack}).at(pack));
+        if (!status.archived) {
+            old.emplace(repository_.open_pack(pack));
+        }
+        std::erase_if(pieces, [&](const Piece& piece) {
+            const bool is_there = old && read_if_intact(*old, piece);
+            source.advance(is_there ? piece.size : 0);
+            return is_there;
+        });
+        refuse_conflicts(pack, length, pieces, named, old ? &*old : nullptr);
+    }
+    lock_.throw_unless_held();
+    const bool has_header = old && old->header_problem().empty();
+    // Without its header, only the length tells that a pack was never cut down.
+    const bool layout_known = !old || has_header || status.size == length;
+    if (can_change_in_place(status) && layout_known &&
+        (!old || (!old->is_cut_down() && old->size() <= length))) {
+        write_in_place(pack, length, has_header, pieces, source);
+        return;
+    }
+    if (pieces.empty() && has_header && old->size() == length && old->is_complete()) {
+        return;
+    }
+    auto kept = pieces_of(named);
+    std::erase_if(kept, [&](const Piece& piece) { return contains(pieces, piece); });
+    if (status.archived && (!kept.empty() || !named.complete)) {
+        throw PackConflict(
+            ErrorCode::failed,
+            repository_.pack_path(pack).string() + " is in cold storage, and other backups need it",
+            "Move the object back to a storage class that can be read, and remove the lifecycle "
+            "rule that archived it.");
+    }
+    auto lost = layout_known ? read_damage_record(repository_, pack) : std::nullopt;
+    rewrite_pack(repository_, lock_,
+                 {.name = pack,
+                  .length = length,
+                  .compact = !repository_.file_system().has_holes(),
+                  .old = old ? &*old : nullptr,
+                  .kept = std::move(kept),
+                  .lost = std::move(lost).value_or(std::vector<Piece>()),
+                  .keep_unnamed = !named.complete,
+                  .added = std::move(pieces),
+                  .source = &source});
+}
+
+void PackEditor::write_in_place(const std::string& pack, std::uint64_t length, bool has_header,
+                                const std::vector<Piece>& pieces, const PieceSource& source) const {
+    FileSystem& file_system = repository_.file_system();
+    const auto file = file_system.open_or_create(repository_.pack_path(pack));
+    file_system.inherit_owner(repository_.pack_path(pack));
+    SparseWriter writer(*file);
+    if (!has_header) {
+        writer.write(0, pack_header(pack));
+    }
+    for (auto piece = pieces.begin(); piece != pieces.end();) {
+        auto end = piece + 1;
+        while (end != pieces.end() && end->offset == (end - 1)->end() &&
+               end->end() - piece->offset <= longest_batch) {
+            ++end;
+        }
+        const auto bytes = source.read({piece, end});
+        writer.write(piece->offset, bytes);
+        source.advance(bytes.size());
+        piece = end;
+    }
+    writer.extend_to(length);
+    file->sync();
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,83 @@
+// Pack editor: the only code that changes or removes a published pack. It holds two rules:
+//
+//  - Nothing overwrites bytes that a manifest names, except with the bytes that it names.
+//  - Nothing is freed before all manifests were asked.
+//
+// A pack is changed in place only on a disk, and only if it has no other hard link. Otherwise a new
+// file replaces it atomically.
+#pragma once
+
+#include "sidecar/repository/format/needed_extents.hpp"
+#include "sidecar/repository/maintenance/live_packs.hpp"
+
+#include <functional>
+#include <span>
+
+namespace hot_backup {
+
+// The pack cannot be written without the loss of bytes that a backup may need: it belongs to
+// another backup with the same ID, or is in cold storage.
+class PackConflict : public Error {
+public:
+    using Error::Error;
+};
+
+struct PieceSource {
+    // The bytes of adjacent pieces, checked against their digests; valid until the next call.
+    std::function<std::string_view(std::span<const Piece>)> read;
+    // Is told the size of the pieces that are done, or 0; what it throws ends the work.
+    std::function<void(std::uint64_t bytes)> advance;
+};
+
+// The length that the manifest of the pack's own backup states, if that can be read.
+std::optional<std::uint64_t> original_length(const Repository& repository, const std::string& pack);
+
+// Nothing only if the storage confirms that the pack is missing; otherwise it throws the next.
+std::optional<FileStatus> confirmed_status(const Repository& repository, const std::string& pack);
+Error omitted_from_listing(const Path& path);
+
+class PackEditor {
+public:
+    // Both outlive it. No manifest is published or deleted while it is in use. Without `manifests`,
+    // it lists them when it needs them.
+    PackEditor(const Repository& repository, const Lock& lock)
+        : repository_(repository), lock_(lock) {}
+    PackEditor(const Repository& repository, const Lock& lock, std::vector<std::string> manifests)
+        : repository_(repository),
+          lock_(lock),
+          live_(std::in_place, repository, std::move(manifests)) {}
+
+    LivePacks& live();
+
+    // Removes the pack and its damage record if no manifest can name it. Returns the space that it
+    // took; nothing when it is kept or was not there.
+    std::optional<std::uint64_t> remove_if_unused(const std::string& pack);
+
+    // Frees what no manifest names in packs whose own backup is deleted: by punching holes, or by
+    // repacking where that saves enough. `released`: the most that a deleted backup needed of each
+    // pack. Returns the bytes freed.
+    std::uint64_t free_unused(const std::map<std::string, std::uint64_t>& released);
+
+    // Makes the pack, `length` bytes long, hold these pieces, which are in order. Those that it has
+    // are not written again, and all else that manifests name is kept. The content is durable when
+    // this returns, the name of a new pack when packs() is synced. PackConflict: nothing was
+    // written. Error damaged: the pack is unchanged, because it has damage that is not recorded.
+    void fill(const std::string& pack, std::uint64_t length, std::vector<Piece> pieces,
+              const PieceSource& source);
+
+private:
+    bool can_change_in_place(const FileStatus& status) const;
+    std::uint64_t shrink(const std::string& pack, const NamedExtents& named,
+                         std::uint64_t released);
+    void refuse_conflicts(const std::string& pack, std::uint64_t length,
+                          const std::vector<Piece>& pieces, const NamedExtents& named,
+                          PackReader* old) const;
+    void write_in_place(const std::string& pack, std::uint64_t length, bool has_header,
+                        const std::vector<Piece>& pieces, const PieceSource& source) const;
+
+    const Repository& repository_;
+    const Lock& lock_;
+    std::optional<LivePacks> live_;
+};
+
+}  // namespace hot_backup

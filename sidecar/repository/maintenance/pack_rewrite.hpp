@@ -1,0 +1,45 @@
+// Pack rewrite: how PackEditor replaces a pack by a new file. Nothing else uses it.
+#pragma once
+
+#include "sidecar/repository/format/byte_ranges.hpp"
+#include "sidecar/repository/maintenance/pack_editor.hpp"
+
+namespace hot_backup {
+
+struct PackRewrite {
+    std::string name;
+    std::uint64_t length = 0;  // as the pack was first written
+    bool compact = false;      // cut down, with a table; otherwise sparse
+    PackReader* old = nullptr;
+    std::vector<Piece> kept = {};  // carried over from `old`, each checked against its digest
+    std::vector<Piece> lost = {};  // of these, known to be corrupt: carried over as they are
+    bool keep_unnamed = false;     // so is all else that `old` holds
+    std::vector<Piece> added = {};
+    const PieceSource* source = nullptr;  // of `added`
+};
+
+// Error damaged: a piece to keep is corrupt and not among `lost`. The pack is unchanged then: one
+// wrong read must not become permanent.
+void rewrite_pack(const Repository& repository, const Lock& lock, const PackRewrite& rewrite);
+
+// joined().
+std::vector<ByteRange> ranges_of(const std::vector<Piece>& pieces);
+// The bytes at the piece's place, unchecked; nothing where the pack has none. Valid until the next
+// read.
+std::optional<std::string_view> read_if_stored(PackReader& pack, const Piece& piece);
+// The same, if they match the digest.
+std::optional<std::string_view> read_if_intact(PackReader& pack, const Piece& piece);
+
+// Writes at offsets, and keeps the amount of dirty pages small.
+class SparseWriter {
+public:
+    explicit SparseWriter(OpenFile& file) : file_(file) {}
+    void write(std::uint64_t offset, std::string_view bytes);
+    void extend_to(std::uint64_t length);
+
+private:
+    OpenFile& file_;
+    std::uint64_t gathered_ = 0;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,300 @@
+// Situations in which our own commands could destroy a backup or spread damage.
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/backup_verification.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
+#include "sidecar/repository/pack_damage.hpp"
+#include "tests/repository/sample.hpp"
+#include "tests/safety/site.hpp"
+#include "tests/safety/source_node.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace rules_cases {
+
+using namespace hot_backup;
+using namespace safety_test;
+using repository_test::error_of;
+using repository_test::sample_bytes;
+using repository_test::sample_time;
+using Ids = std::vector<std::string>;
+
+// A node with three large files, its repository and a second one, on each kind of storage in turn.
+struct Scene {
+    Scene()
+        : Scene(GENERATE(Storage::disk, Storage::disk_without_holes, Storage::object_storage)) {}
+    explicit Scene(Storage kind) : storage(kind), encrypted(GENERATE(false, true)) {
+        UNSCOPED_INFO("storage " << static_cast<int>(storage) << ", encrypted " << encrypted);
+        for (const unsigned number : {1U, 2U, 3U}) {
+            node.files["data/" + std::to_string(number)] = sample_bytes(160'000, number);
+        }
+    }
+
+    std::string back_up(bool full = false) {
+        const auto id = node.back_up(home.open(), time += std::chrono::minutes(1), full);
+        contents[id] = node.files;
+        return id;
+    }
+    Ids copy(const Ids& ids) { return copy_backups(home.open(), second.open(), ids); }
+    bool restores(Site& site, const std::string& id) {
+        return safety_test::restores(site.open(), id, contents.at(id));
+    }
+    static std::string pack_of(const std::string& id) { return "packs/" + id + ".0001.pack"; }
+    // Within data/2.
+    static void corrupt(Site& site, const std::string& id) { site.flip_bit(pack_of(id), 250'000); }
+    static bool verifies(Site& site, const std::string& id, TrustedExtents trusted = {}) {
+        const auto verdict = verify_and_record({site.open()}, id, trusted);
+        REQUIRE_FALSE(verdict.not_recorded);
+        return verdict.findings.empty();
+    }
+
+    const Storage storage;
+    const bool encrypted;
+    Site home{storage, encrypted};
+    Site second{storage, encrypted};
+    SourceNode node{"rabbit@a"};
+    Timestamp time = sample_time();
+    std::map<std::string, Files> contents;
+};
+
+TEST_CASE("copy does not write into the pack of another backup with the same ID") {
+    Scene scene;
+    const auto own = scene.back_up();
+    REQUIRE(scene.copy({own}).empty());
+
+    Site elsewhere(scene.storage, scene.encrypted);
+    SourceNode other("rabbit@b");
+    other.files["data/1"] = sample_bytes(GENERATE(100'000U, 700'000U), 9);
+    REQUIRE(other.back_up(elsewhere.open(), scene.time) == own);
+    const auto next = other.back_up(elsewhere.open(), scene.time + std::chrono::minutes(1));
+    CHECK(copy_backups(elsewhere.open(), scene.second.open(), {own, next}) == Ids{own, next});
+    CHECK(scene.second.open().list() == Ids{own});
+    CHECK(Scene::verifies(scene.second, own));
+}
+
+TEST_CASE("the ID of a deleted backup is not given again") {
+    Scene scene;
+    const auto ahead = scene.node.back_up(scene.home.open(), scene.time + std::chrono::days(1));
+    const auto deleted = scene.back_up();
+    delete_one(scene.home.open(), deleted);
+    const auto next = scene.back_up();
+    CHECK(next > deleted);
+    delete_one(scene.home.open(), next);
+    delete_one(scene.home.open(), ahead);
+    CHECK(scene.back_up() > next);
+}
+
+TEST_CASE("a deletion in a mirror keeps what a backup of another history needs") {
+    Scene scene;
+    const auto first = scene.back_up();
+    const Files all = scene.node.files;
+    // Incremental, the two backups after the first need equally many bytes of its pack.
+    scene.node.files.erase("data/1");
+    const auto middle = scene.back_up(GENERATE(true, false));
+    scene.second.add_files_of(scene.home);
+    delete_one(scene.home.open(), middle);
+    scene.node.files = all;
+    scene.node.files.erase("data/3");
+    const auto last = scene.back_up();
+    scene.second.add_files_of(scene.home);
+
+    delete_one(scene.second.open(), first);
+    CHECK(scene.restores(scene.second, middle));
+    CHECK(scene.restores(scene.second, last));
+}
+
+TEST_CASE("a snapshot of hard links is not changed") {
+    const harness::TempDir place;
+    const auto repository = Repository::open_or_create(posix_file_system(), place / "r");
+    SourceNode node("rabbit@a");
+    node.files["data/stays"] = sample_bytes(100'000, 1);
+    node.files["data/goes"] = sample_bytes(500'000, 2);
+    const Files all = node.files;
+    const auto first = node.back_up(repository, sample_time());
+    node.files.erase("data/goes");
+    const auto second = node.back_up(repository, sample_time());
+    using std::filesystem::copy_options;
+    std::filesystem::copy(place / "r", place / "snapshot",
+                          copy_options::recursive | copy_options::create_hard_links);
+
+    delete_one(repository, first);
+    CHECK(restores(Repository::open(posix_file_system(), place / "snapshot"), first, all));
+    CHECK(restores(repository, second, node.files));
+    CHECK(std::filesystem::file_size(repository.pack_path(first + ".0001")) < 110'000);
+}
+
+TEST_CASE("a listing that omits manifests frees nothing") {
+    Scene scene(Storage::object_storage);
+    const auto first = scene.back_up();
+    const auto second = scene.back_up();
+    const auto before = scene.home.names();
+    int lies = GENERATE(1, 1000);
+    scene.home.store()->falsify = [&](const std::string& prefix, ObjectStore::Listing& listing) {
+        if (prefix == "manifests/" && lies-- > 0) {
+            listing.objects.clear();
+        }
+    };
+    CHECK_THAT(error_of([&] { scene.back_up(); }).what(), Catch::Contains("from a listing"));
+    scene.home.store()->falsify = {};
+    CHECK(scene.home.names() == before);
+    CHECK(scene.restores(scene.home, second));
+}
+
+TEST_CASE("damage is remembered when the backup in which it was found is deleted") {
+    Scene scene;
+    const auto first = scene.back_up();
+    const auto second = scene.back_up();
+    Scene::corrupt(scene.home, first);
+    REQUIRE_FALSE(Scene::verifies(scene.home, second));
+    CHECK(backups_with_recorded_damage(scene.home.open()) == std::set{first, second});
+    delete_one(scene.home.open(), second);
+
+    CHECK(scene.restores(scene.home, scene.back_up()));
+    // The node still had the bytes.
+    CHECK(scene.restores(scene.home, first));
+    CHECK_FALSE(has_damage_record(scene.home.open(), first + ".0001"));
+}
+
+TEST_CASE("a damage record names only the backups that need the extent, and goes with its pack") {
+    Scene scene;
+    const auto first = scene.back_up();
+    scene.node.files.erase("data/2");
+    const auto second = scene.back_up();
+    scene.home.flip_bit(Scene::pack_of(first), 230'000);
+    REQUIRE_FALSE(Scene::verifies(scene.home, first));
+    CHECK(Scene::verifies(scene.home, second));
+    CHECK(backups_with_recorded_damage(scene.home.open()) == std::set{first});
+
+    const auto third = scene.back_up();
+    for (const PackUse& use : scene.home.open().read_manifest(third).uses()) {
+        CHECK(use.pack != first + ".0001");
+    }
+    CHECK(has_damage_record(scene.home.open(), first + ".0001"));
+    delete_one(scene.home.open(), first);
+    delete_one(scene.home.open(), second);
+    CHECK_FALSE(has_damage_record(scene.home.open(), first + ".0001"));
+}
+
+TEST_CASE("a pack that is put back loses its damage record at the next verification") {
+    Scene scene;
+    const auto id = scene.back_up();
+    const auto bytes = scene.home.read(Scene::pack_of(id));
+    scene.home.remove(Scene::pack_of(id));
+    REQUIRE_FALSE(Scene::verifies(scene.home, id));
+    CHECK(has_damage_record(scene.home.open(), id + ".0001"));
+    scene.home.write(Scene::pack_of(id), bytes);
+    CHECK(Scene::verifies(scene.home, id));
+    CHECK_FALSE(has_damage_record(scene.home.open(), id + ".0001"));
+}
+
+TEST_CASE("a partial verification hides no damage that is known") {
+    Scene scene;
+    const auto first = scene.back_up();
+    const auto second = scene.back_up();
+    const auto third = scene.back_up();
+    const TrustedExtents only_new{.since = now() - std::chrono::hours(1)};
+    REQUIRE(Scene::verifies(scene.home, first));
+    REQUIRE(Scene::verifies(scene.home, second, only_new));
+    CHECK(read_annotations(scene.home.open(), second).verified->partial);
+    Scene::corrupt(scene.home, first);
+    REQUIRE_FALSE(Scene::verifies(scene.home, GENERATE(true, false) ? first : third));
+    CHECK_FALSE(Scene::verifies(scene.home, third, only_new));
+}
+
+TEST_CASE("a backup is not published on a pack that was found damaged while it was made") {
+    Scene scene;
+    const auto first = scene.back_up();
+    const auto& repository = scene.home.open();
+    const Lock lock(repository.file_system(), repository.directory(), "create");
+    BackupWriter writer(repository, lock, scene.time);
+    writer.add_entry(repository.find_file(first, "data/2"));
+    write_damage_record(repository, first + ".0001", {});
+    CHECK_THAT(error_of([&] { writer.publish(repository_test::sample_summary()); }).what(),
+               Catch::Contains("found damaged"));
+    CHECK(repository.list() == Ids{first});
+}
+
+TEST_CASE("damage that an older version recorded for a backup is not built on") {
+    Scene scene;
+    const auto first = scene.back_up();
+    scene.back_up();
+    Scene::corrupt(scene.home, first);
+    const auto& repository = scene.home.open();
+    record_check(repository, first, CheckKind::verified, {now(), 1, 1, 1, "0.1.0", ""});
+    write_annotation(repository, AnnotationsLock(repository), first, damaged_annotation,
+                     {OrderedJson{{"when", to_text(now())}}});
+    CHECK(scene.restores(scene.home, scene.back_up()));
+}
+
+TEST_CASE("neither create nor copy builds on a pack that is missing or short") {
+    Scene scene;
+    const auto first = scene.back_up();
+    REQUIRE(scene.copy({first}).empty());
+    const bool in_copies = GENERATE(false, true);
+    Site& site = in_copies ? scene.second : scene.home;
+    const auto pack = "packs/" + first + GENERATE(".0001.pack", ".0002.pack");
+    if (GENERATE(true, false)) {
+        site.remove(pack);
+    } else {
+        const auto bytes = site.read(pack);
+        site.write(pack, bytes.substr(0, bytes.size() / 2));
+    }
+    const auto next = scene.back_up();
+    CHECK(scene.copy({next}).empty());
+    CHECK(Scene::verifies(site, next));
+    CHECK(Scene::verifies(site, first));
+}
+
+TEST_CASE("neither create nor copy builds on a pack in cold storage") {
+    Scene scene(Storage::object_storage);
+    const auto first = scene.back_up();
+    // A day later the list of files is in another pack.
+    scene.time += std::chrono::days(1);
+    const auto middle = scene.back_up();
+    REQUIRE(scene.copy({first, middle}).empty());
+    const auto archive = [&](Site& site) {
+        site.store()->objects.at(Scene::pack_of(first)).archived = true;
+    };
+
+    archive(scene.second);
+    const auto next = scene.back_up();
+    // Nobody can read what the first backup needs of it, so it is not replaced.
+    CHECK(scene.copy({next}) == Ids{next});
+    delete_one(scene.second.open(), first);
+    CHECK(scene.copy({next}).empty());
+    CHECK(scene.restores(scene.second, middle));
+    CHECK(scene.restores(scene.second, next));
+
+    archive(scene.home);
+    CHECK(scene.restores(scene.home, scene.back_up()));
+}
+
+TEST_CASE("copy repairs its target from the source") {
+    Scene scene;
+    const auto first = scene.back_up();
+    REQUIRE(scene.copy({first}).empty());
+    if (GENERATE(true, false)) {
+        Scene::corrupt(scene.second, first);
+    } else {
+        scene.second.flip_bit("manifests/" + first + ".manifest", 300);
+    }
+    REQUIRE_FALSE(Scene::verifies(scene.second, first));
+    const auto next = scene.back_up();
+    CHECK(scene.copy(GENERATE(true, false) ? Ids{first} : Ids{first, next}).empty());
+    for (const auto& id : scene.second.open().list()) {
+        CHECK(Scene::verifies(scene.second, id));
+    }
+}
+
+TEST_CASE("copy publishes nothing on damage that the source cannot repair either") {
+    Scene scene;
+    const auto first = scene.back_up();
+    const auto next = scene.back_up();
+    REQUIRE(scene.copy({first}).empty());
+    Scene::corrupt(scene.home, first);
+    Scene::corrupt(scene.second, first);
+    REQUIRE_FALSE(Scene::verifies(scene.second, first));
+    CHECK(scene.copy({next}) == Ids{next});
+    CHECK(scene.second.open().list() == Ids{first});
+}
+
+}  // namespace rules_cases

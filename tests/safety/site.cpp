@@ -1,0 +1,107 @@
+#include "tests/safety/site.hpp"
+
+#include "sidecar/storage/object/object_file_system.hpp"
+#include "tests/repository/faulty_file_system.hpp"
+
+#include <cerrno>
+
+namespace safety_test {
+
+using namespace hot_backup;
+
+Site::Site(Storage storage, bool encrypted)
+    : root_(storage == Storage::object_storage ? "s3://bucket/r" : "/r") {
+    if (encrypted) {
+        // The same for all sites: a mirror gets the key ring of its source.
+        static const Secret secret = Secret::random();
+        make_key_file(keys_.key_file = key_directory_ / "key", secret);
+    }
+    if (storage == Storage::object_storage) {
+        store_ = std::make_shared<storage_test::Contents>();
+        ObjectFileSystem objects(std::make_unique<storage_test::MemoryStore>(store_), root_);
+        Repository::open_or_create(objects, root_, {}, keys_);
+        return;
+    }
+    if (storage == Storage::disk_without_holes) {
+        disk_.refuse_holes();
+    }
+    Repository::open_or_create(disk_, root_, {}, keys_);
+}
+
+const Repository& Site::open(unsigned dies_at) {
+    repository_.reset();
+    if (store_) {
+        const auto fault = dies_at == 0 ? storage_test::MemoryStore::Before()
+                                        : storage_test::die_at(dies_at, std::make_shared<bool>());
+        process_ = std::make_unique<ObjectFileSystem>(
+            std::make_unique<storage_test::MemoryStore>(store_, fault, 1 << 20), root_);
+    } else {
+        process_ = std::make_unique<repository_test::FaultyFileSystem>(
+            disk_, repository_test::Fault{.at = dies_at, .error = EIO, .lasting = true});
+    }
+    return repository_.emplace(Repository::open(*process_, root_, keys_));
+}
+
+void Site::recover(std::mt19937& random) {
+    repository_.reset();
+    process_.reset();
+    if (store_) {
+        store_->pass(std::chrono::minutes(11));
+    } else {
+        disk_.cut_power(random);
+    }
+}
+
+std::vector<std::string> Site::names() {
+    std::vector<std::string> names;
+    if (store_) {
+        names = store_->keys();
+        std::erase_if(names, [](const std::string& key) { return key.ends_with('/'); });
+        return names;
+    }
+    for (const Path& path : disk_.files()) {
+        names.push_back(path.lexically_relative(root_));
+    }
+    return names;
+}
+
+std::string Site::read(const std::string& name) {
+    return store_ ? store_->objects.at(name).bytes : disk_.content(root_ / name);
+}
+
+void Site::write(const std::string& name, std::string bytes) {
+    if (store_) {
+        store_->put(name, std::move(bytes));
+        return;
+    }
+    disk_.make_directory((root_ / name).parent_path());
+    disk_.sync_directory(root_);
+    disk_.put(root_ / name, std::move(bytes));
+}
+
+void Site::remove(const std::string& name) {
+    if (store_) {
+        store_->objects.erase(name);
+        return;
+    }
+    disk_.remove(root_ / name);
+    disk_.sync_directory((root_ / name).parent_path());
+}
+
+void Site::flip_bit(const std::string& name, std::size_t offset) {
+    std::string bytes = read(name);
+    bytes.at(offset) ^= 1;
+    write(name, std::move(bytes));
+}
+
+void Site::add_files_of(Site& source) {
+    const auto own = names();
+    for (const std::string& name : source.names()) {
+        if (!name.starts_with("lock") &&
+            (name.starts_with("keys/") || std::ranges::count(own, name) == 0)) {
+            write(name, source.read(name));
+        }
+    }
+}
+
+}  // namespace safety_test

@@ -1,0 +1,50 @@
+// Site: one repository in memory, on any kind of storage, with access to its raw files for faults.
+#pragma once
+
+#include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/repository.hpp"
+#include "tests/harness/temp_dir.hpp"
+#include "tests/repository/memory_file_system.hpp"
+#include "tests/storage/memory_store.hpp"
+
+#include <random>
+
+namespace safety_test {
+
+using hot_backup::Repository;
+
+enum class Storage { disk, disk_without_holes, object_storage };
+
+class Site {
+public:
+    Site(Storage storage, bool encrypted);
+
+    // As a new process would, without caches; the result of the call before becomes invalid. With
+    // `dies_at`, that call to the storage and all later ones fail.
+    const Repository& open(unsigned dies_at = 0);
+    // What follows a death: the power is cut, or the locks in the store expire.
+    void recover(std::mt19937& random);
+    const hot_backup::KeySource& keys() const noexcept { return keys_; }
+    // Null on a disk.
+    storage_test::Contents* store() const noexcept { return store_.get(); }
+
+    // Raw files, by their names within the repository, such as "packs/ID.0001.pack".
+    std::vector<std::string> names();
+    std::string read(const std::string& name);
+    void write(const std::string& name, std::string bytes);
+    void remove(const std::string& name);
+    void flip_bit(const std::string& name, std::size_t offset);
+    // As `rsync --ignore-existing`, but for the keys: no file is replaced or deleted.
+    void add_files_of(Site& source);
+
+private:
+    harness::TempDir key_directory_;
+    hot_backup::KeySource keys_;
+    const hot_backup::Path root_;
+    repository_test::MemoryFileSystem disk_;
+    std::shared_ptr<storage_test::Contents> store_;
+    std::unique_ptr<hot_backup::FileSystem> process_;
+    std::optional<Repository> repository_;
+};
+
+}  // namespace safety_test
