@@ -1,6 +1,7 @@
 // Situations in which our own commands could destroy a backup or spread damage.
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
+#include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 #include "tests/repository/sample.hpp"
@@ -172,6 +173,22 @@ TEST_CASE("a damage record names only the backups that need the extent, and goes
     delete_one(scene.home.open(), first);
     delete_one(scene.home.open(), second);
     CHECK_FALSE(has_damage_record(scene.home.open(), first + ".0001"));
+}
+
+TEST_CASE("a backup that shares recorded damage displaces no intact one") {
+    Scene scene;
+    const auto good = scene.back_up();
+    const auto first = scene.back_up(true);
+    const auto second = scene.back_up();
+    REQUIRE(Scene::verifies(scene.home, second));
+    Scene::corrupt(scene.home, first);
+    REQUIRE_FALSE(Scene::verifies(scene.home, first));
+    {
+        const auto& repository = scene.home.open();
+        prune(repository, Lock(repository.file_system(), repository.directory(), "prune"),
+              plan_prune(repository, {.rules = {.last = 1}}));
+    }
+    CHECK(scene.restores(scene.home, good));
 }
 
 TEST_CASE("a pack that is put back loses its damage record at the next verification") {

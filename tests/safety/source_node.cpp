@@ -46,6 +46,8 @@ std::string SourceNode::back_up(const Repository& repository, Timestamp time, bo
     }
     Summary summary = repository_test::sample_summary();
     summary.node = name;
+    summary.identity.id = identity;
+    summary.counts.queues = files.size() - 1;
     summary.instant = time;
     writer.publish(summary, time);
     for (const std::string& pack : parent.damaged_packs()) {

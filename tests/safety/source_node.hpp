@@ -20,6 +20,7 @@ struct SourceNode {
         const std::function<void(const std::string&)>& on_id = [](const std::string&) {}) const;
 
     std::string name;
+    std::string identity = "identity";
     Files files;
     std::uint64_t pack_size = 1 << 20;
 };

@@ -6,6 +6,7 @@
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/object_lock.hpp"
 
 #include <algorithm>
@@ -104,6 +105,7 @@ private:
 
     void read_backups() {
         const auto ids = repository_.list();
+        const auto damaged = backups_with_recorded_damage(repository_);
         PrunePlan candidates(ids.size());
         std::vector<BackupOrigin> origins(ids.size());
         in_parallel(ids.size(), [&](std::size_t index) {
@@ -122,7 +124,9 @@ private:
             }
             const auto annotations = read_annotations(repository_, ids[index]);
             candidate.backup.is_protected = annotations.protection.has_value();
-            if (annotations.verified) {
+            if (damaged.contains(ids[index])) {
+                candidate.backup.intact = false;
+            } else if (annotations.verified) {
                 candidate.backup.intact = annotations.verified->findings == 0;
             }
         });
