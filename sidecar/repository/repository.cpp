@@ -39,8 +39,8 @@ Place examine(FileSystem& file_system, const Path& directory) {
         if (name == "manifests" || name == "clusters" || name == "packs" || name == "marks" ||
             name == "writers") {
             has_backups = has_backups || !file_system.list(directory / name).empty();
-        } else if (name != "lock" && name != "keys" && name != "repository.json.tmp" &&
-                   name != "lost+found") {
+        } else if (name != "lock" && name != "keys" && name != highest_id_file &&
+                   name != "repository.json.tmp" && name != "lost+found") {
             return Place::foreign;
         }
     }
@@ -96,6 +96,10 @@ void write_description(FileSystem& file_system, const Path& directory,
 // Makes what is in a repository; repository.json last. With a key it is encrypted.
 void furnish(FileSystem& file_system, const Path& directory, const RepositoryBirth& birth,
              const std::optional<OpeningKey>& key) {
+    // A new key ring would make all that is there unreadable: a listing is no proof of "empty".
+    if (file_system.probe(description_path(directory))) {
+        throw omitted_from_listing(description_path(directory));
+    }
     const auto make = [&](const char* name) {
         file_system.make_directory(directory / name);
         file_system.inherit_owner(directory / name);

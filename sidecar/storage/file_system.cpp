@@ -136,6 +136,12 @@ SystemError::SystemError(int number, std::string_view action, const Path& path)
             hint_for(number, path)),
       number_(number) {}
 
+Error omitted_from_listing(const Path& path) {
+    return {ErrorCode::failed,
+            "the storage omitted " + path.string() + " from a listing, although it exists",
+            "Nothing was freed or replaced. Check the storage, then try again."};
+}
+
 bool is_damage(const Error& error) {
     const auto* system = dynamic_cast<const SystemError*>(&error);
     return error.code() == ErrorCode::damaged || (system != nullptr && system->number() == EIO);

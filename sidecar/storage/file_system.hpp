@@ -237,6 +237,9 @@ private:
     int number_;
 };
 
+// The Error for a file that probe() finds, but status() or list() did not.
+Error omitted_from_listing(const Path& path);
+
 // Whether what was written cannot be read any more, as opposed to a reason why nobody can tell.
 bool is_damage(const Error& error);
 

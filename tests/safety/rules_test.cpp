@@ -4,6 +4,7 @@
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/pack_damage.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/safety/site.hpp"
 #include "tests/safety/source_node.hpp"
@@ -138,6 +139,26 @@ TEST_CASE("a listing that omits manifests frees nothing") {
     scene.home.store()->falsify = {};
     CHECK(scene.home.names() == before);
     CHECK(scene.restores(scene.home, second));
+}
+
+TEST_CASE("a listing that omits everything does not make the repository look new") {
+    Scene scene(Storage::object_storage);
+    const auto id = scene.back_up();
+    const auto& repository = scene.home.open();
+    scene.home.store()->falsify = [](const std::string& prefix, ObjectStore::Listing& listing) {
+        if (prefix.empty()) {
+            listing = {};
+        }
+    };
+    ObjectFileSystem objects(std::make_unique<storage_test::MemoryStore>(scene.home.store()),
+                             repository.directory());
+    CHECK_THAT(error_of([&] {
+                   Repository::open_or_create(objects, repository.directory(), {},
+                                              scene.home.keys());
+               }).what(),
+               Catch::Contains("from a listing"));
+    scene.home.store()->falsify = {};
+    CHECK(scene.restores(scene.home, id));
 }
 
 TEST_CASE("damage is remembered when the backup in which it was found is deleted") {

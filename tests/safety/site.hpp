@@ -26,7 +26,7 @@ public:
     void recover(std::mt19937& random);
     const hot_backup::KeySource& keys() const noexcept { return keys_; }
     // Null on a disk.
-    storage_test::Contents* store() const noexcept { return store_.get(); }
+    const std::shared_ptr<storage_test::Contents>& store() const noexcept { return store_; }
 
     // Raw files, by their names within the repository, such as "packs/ID.0001.pack".
     std::vector<std::string> names();

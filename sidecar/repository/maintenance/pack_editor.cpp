@@ -65,12 +65,6 @@ std::optional<FileStatus> confirmed_status(const Repository& repository, const s
     return status;
 }
 
-Error omitted_from_listing(const Path& path) {
-    return {ErrorCode::failed,
-            "the storage omitted " + path.string() + " from a listing, although it exists",
-            "Nothing was freed or replaced. Check the storage, then try again."};
-}
-
 LivePacks& PackEditor::live() {
     if (!live_) {
         live_.emplace(repository_, repository_.list_manifests());

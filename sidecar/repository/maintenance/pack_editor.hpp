@@ -32,9 +32,9 @@ struct PieceSource {
 // The length that the manifest of the pack's own backup states, if that can be read.
 std::optional<std::uint64_t> original_length(const Repository& repository, const std::string& pack);
 
-// Nothing only if the storage confirms that the pack is missing; otherwise it throws the next.
+// Nothing only if the storage confirms that the pack is missing; otherwise it throws
+// omitted_from_listing().
 std::optional<FileStatus> confirmed_status(const Repository& repository, const std::string& pack);
-Error omitted_from_listing(const Path& path);
 
 class PackEditor {
 public:
