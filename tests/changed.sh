@@ -38,7 +38,7 @@ tests_of() {
         sidecar/storage/*) echo repository 'storage[.]objects' 'restore[.]restore' ;;
         sidecar/rabbitmq/*) echo rabbitmq 'restore[.]restore' ;;
         sidecar/definitions/*) echo definitions 'cli[.]show' ;;
-        sidecar/repository/*) echo repository 'storage[.]objects' backup cli ;;
+        sidecar/repository/*) echo repository 'storage[.]objects' safety backup cli ;;
         sidecar/capture/* | sidecar/backup/image.* | sidecar/backup/part.*) echo capture backup exactness ;;
         sidecar/broker/* | sidecar/backup/*) echo backup 'integration[.](backup|consistency)' ;;
         sidecar/restore/*) echo restore ;;

@@ -3,3 +3,8 @@ add_hot_backup_test(safety.rules
     LABEL unit
     SOURCES rules_test.cpp site.cpp source_node.cpp
     LIBRARIES hot_backup_backup storage_test_support snapshot_builder)
+# With HOT_BACKUP_SOAK=1 it plays a hundred times the seeds.
+add_hot_backup_test(safety.model
+    LABEL unit
+    TIMEOUT 7200
+    SOURCES model_test.cpp)
