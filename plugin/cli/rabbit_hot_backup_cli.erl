@@ -160,8 +160,8 @@ setting_output({setting, #{name := Name, value := Value, next_runs := Runs} = Se
         true -> {ok, json(Setting)};
         false ->
             NextRun = [[", next at ", Next] || [Next | _] <- [Runs]],
-            Period = [[" (", Words, ")"] || #{period := Words} <- [Setting]],
-            {ok, text("~ts is ~ts~ts on this node~ts", [Name, value_text(Value), Period, NextRun])}
+            Period = [[": ", Words] || #{period := Words} <- [Setting]],
+            {ok, text("~ts is ~ts on this node~ts", [Name, value_text(Value), Period ++ NextRun])}
     end;
 setting_output(Other, Options) ->
     'Elixir.RabbitMQ.CLI.DefaultOutput':output(Other, Options).

@@ -136,4 +136,20 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     CHECK(backups(conducts.repository()).back()["kind"] == "full");
 }
 
+TEST_CASE("a member that lacks space applies its retention, although the backup fails") {
+    const Cluster cluster(2);
+    const Broker& conducts = cluster.at(0);
+    const Broker& follows = cluster.at(1);
+    REQUIRE(run_now(conducts) == "done");
+    REQUIRE(run_now(conducts) == "done");
+    wait_for("the verification of the member's part", 60s, [&] {
+        return backups(follows.repository()).back().value("verified", nlohmann::json()).is_object();
+    });
+    const auto newest = ids(follows).back();
+    set(follows, "min_free_space", "1 bsl 60");
+    set(follows, "retention", "[{keep_last,1}]");
+    CHECK(run_now(conducts) == "failed");
+    CHECK(ids(follows) == std::vector{newest});
+}
+
 }  // namespace cluster_cases

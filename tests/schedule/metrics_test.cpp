@@ -134,6 +134,17 @@ TEST_CASE("metrics tell of backups, good ones and failed ones") {
         CHECK_FALSE(broker.eval("rabbit_hot_backup_health:last_verified(3600).").is_atom("ok"));
     }
 
+    SECTION("a change of identity, until it is acknowledged") {
+        wait_until_finished(broker, start_backup(broker, broker.repository()));
+        broker.eval(
+            "application:set_env(rabbitmq_hot_backup, data_identity, "
+            "(rabbit_hot_backup_identity:current())#{id := <<\"successor\">>}).");
+        wait_until_finished(broker, start_backup(broker, broker.repository()));
+        monitored.expect("identity_changed", "", 1);
+        broker.eval("ok = rabbit_hot_backup_identity_change:acknowledge(#{user => <<\"u\">>}).");
+        monitored.expect("identity_changed", "", 0);
+    }
+
     SECTION("a backup that fails, and one that runs") {
         broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"/proc/none\").");
         wait_until_finished(broker, start_backup(broker, "/proc/none"));

@@ -24,6 +24,22 @@ after(async () => {
     await broker?.stop();
 });
 
+test('a change of identity is shown until it is acknowledged', async () => {
+    const [{backup, identity}] = await broker.backups();
+    const become = id => broker.eval(
+        'application:set_env(rabbitmq_hot_backup, data_identity, ' +
+        `(rabbit_hot_backup_identity:current())#{id := <<"${id}">>}).`);
+    await become('successor');
+    await admin.openList();
+    const change = admin.page.locator('[data-identity-change]');
+    await change.waitFor();
+    assert.ok((await change.innerText()).includes(backup));
+
+    await admin.button('acknowledge_identity').click();
+    await change.waitFor({state: 'detached'});
+    await become(identity);
+});
+
 test('damage is told with what is damaged', async () => {
     const [{backup}] = await broker.backups();
     const packs = fs.readdirSync(broker.settings.REPOSITORY, {recursive: true})

@@ -1,7 +1,7 @@
 %% Whether there is as much free space as a scheduled backup is to leave.
 -module(rabbit_hot_backup_space).
 
--export([check/0, check_again/0]).
+-export([check/0]).
 
 -spec check() -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% Where it is not known, the backup looks for itself whether it has space.
@@ -16,12 +16,6 @@ check() ->
         unknown ->
             ok
     end.
-
--spec check_again() -> ok | {error, rabbit_hot_backup_protocol:error()}.
-%% After a deletion: what the catalogue remembers of the space is out of date.
-check_again() ->
-    ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
-    check().
 
 -spec too_little(non_neg_integer(), non_neg_integer()) -> rabbit_hot_backup_protocol:error().
 too_little(Free, Needed) ->

@@ -11,17 +11,18 @@
 
 -export([start_link/1]).
 
+%% For the node that makes the backup of a cluster.
+-export([make_room/0]).
+
 -export_type([order/0, outcome/0]).
 
 -type order() :: backup
                | due
                | {part, Backup :: binary(), Coordinator :: node()}
-               | make_room
                | drill
                | {missed, fun((Newest :: rabbit_hot_backup_cron:seconds()) -> boolean())}.
 %% `due`: a backup, unless another node makes it. `part`: another node made the backup, and this one
-%% verifies and prunes its part. `make_room`: that part failed for lack of space.
-%% `missed`: as `due`, if a backup was missed since the newest one.
+%% verifies and prunes its part. `missed`: as `due`, if a backup was missed since the newest one.
 
 -type outcome() :: done | failed | nothing.
 %% The exit reason is `{shutdown, Outcome}`.
@@ -78,9 +79,6 @@ run({part, Backup, Coordinator}, Schedule) ->
         false -> outcome([report(steps([fun verify/1, fun copy/1, fun prune/1],
                                   #{schedule => Schedule, backup => Backup}))])
     end;
-run(make_room, _) ->
-    _ = make_room(),
-    nothing;
 run(drill, _) ->
     case rabbit_hot_backup_election:drill() of
         ours ->
@@ -253,8 +251,8 @@ hook_text(When, Path, Result, Milliseconds) ->
 back_up_making_room(Run) ->
     case back_up_if(rabbit_hot_backup_space:check(), Run) of
         {failed, _, Error, _} = Failed ->
-            case rabbit_hot_backup_disk_full:is_cause_of(Error) andalso make_room() of
-                true -> back_up_if(rabbit_hot_backup_space:check_again(), Run);
+            case rabbit_hot_backup_disk_full:is_cause_of(Error) andalso make_room_on_all() of
+                true -> back_up_if(rabbit_hot_backup_space:check(), Run);
                 false -> Failed
             end;
         Done ->
@@ -264,6 +262,15 @@ back_up_making_room(Run) ->
 -spec back_up_if(Space :: ok | {error, rabbit_hot_backup_protocol:error()}, run()) -> result().
 back_up_if(ok, Run) -> back_up(Run);
 back_up_if({error, Error}, Run) -> {failed, space, Error, Run}.
+
+-spec make_room_on_all() -> HasRemoved :: boolean().
+%% Each node that takes part may be the one that lacks space. One after the other, because they may
+%% share a repository.
+make_room_on_all() ->
+    Others = [Node || rabbit_hot_backup_settings:schedule_scope() =:= cluster,
+                      Node <- rabbit_hot_backup_compat:running(), Node =/= node()],
+    lists:member(true, [make_room() | [rpc:call(Node, ?MODULE, make_room, [], ?CHECK_PATIENCE)
+                                       || Node <- Others]]).
 
 -spec make_room() -> HasRemoved :: boolean().
 %% Applies the retention as it is configured, which always keeps the newest intact backup.
@@ -277,11 +284,12 @@ make_room() ->
                  none -> prune(#{}, 0)
              end,
     _ = report(Result),
+    %% What the catalogue remembers of the free space is out of date.
+    ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
     case Result of
         {ok, #{removed := Removed}} when Removed > 0 ->
             rabbit_hot_backup_compat:log(
-              warning, "the repository is short of space: the retention has removed ~b backups "
-              "before the next one is made", [Removed]),
+              warning, "a backup lacks space, so the retention came first: it has removed ~b backups", [Removed]),
             true;
         _ ->
             false

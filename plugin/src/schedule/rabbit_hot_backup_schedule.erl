@@ -39,7 +39,7 @@
                 last = #{} :: #{run() => map()},
                 booted = false :: boolean(),
                 %% The newest that nothing has been done for yet; none or one.
-                parts = [] :: [rabbit_hot_backup_run:order()],
+                parts = [] :: [{Backup :: binary(), Coordinator :: node()}],
                 %% Backups that are to be verified; the oldest first.
                 unverified = [] :: [{binary(), rabbit_hot_backup_jobs:actor()}]}).
 
@@ -260,24 +260,19 @@ now_s() ->
 %% ------------------------------------------------------------------
 %% Backups that were not made by this node's schedule
 
--spec to_follow(rabbit_hot_backup_jobs:job()) -> [rabbit_hot_backup_run:order()].
-%% What is left to do after this job made a part for another node's schedule, or failed to; none or
-%% one.
+-spec to_follow(rabbit_hot_backup_jobs:job()) -> [{Backup :: binary(), Coordinator :: node()}].
+%% The backup that this job made a part of for another node's schedule; none or one.
 to_follow(#{kind := backup, state := done, backup := Backup, actor := Actor,
             part := #{coordinator := Coordinator}}) when Coordinator =/= node() ->
-    [{part, Backup, Coordinator} || Actor =:= rabbit_hot_backup_jobs:scheduler()];
-to_follow(#{kind := backup, state := failed, error := Error, actor := Actor,
-            part := #{coordinator := Coordinator}}) when Coordinator =/= node() ->
-    [make_room || Actor =:= rabbit_hot_backup_jobs:scheduler(),
-                  rabbit_hot_backup_disk_full:is_cause_of(Error)];
+    [{Backup, Coordinator} || Actor =:= rabbit_hot_backup_jobs:scheduler()];
 to_follow(_) ->
     [].
 
 -spec follow(#state{}) -> #state{}.
 %% One after the other.
-follow(#state{parts = [Order | Others], runs = Runs} = State)
+follow(#state{parts = [{Backup, Coordinator} | Others], runs = Runs} = State)
   when not is_map_key(part, Runs) ->
-    start(part, Order, State#state{parts = Others});
+    start(part, {part, Backup, Coordinator}, State#state{parts = Others});
 follow(State) ->
     State.
 
