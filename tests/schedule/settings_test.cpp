@@ -18,12 +18,11 @@ std::string setting(const Broker& broker, const std::string& call) {
 
 // What a broker says that does not boot.
 std::string refusal(const std::string& configuration) {
-    BrokerOptions options;
-    options.configuration = configuration;
+    Broker broker({.configuration = configuration, .await = false});
     try {
-        const Broker broker(std::move(options));
-    } catch (const hot_backup::Error& error) {
-        return error.what();
+        broker.await();
+    } catch (const hot_backup::Error&) {
+        return broker.log();
     }
     return "it boots";
 }
