@@ -63,10 +63,13 @@ public:
     void step() {
         move_clock();
         const std::vector<std::pair<unsigned, void (Model::*)()>> actions{
-            {9, &Model::create},      {2, &Model::create_twins},   {5, &Model::copy},
-            {2, &Model::remove},      {3, &Model::prune_one},      {4, &Model::verify},
-            {2, &Model::mirror},      {1, &Model::fork_in_mirror}, {3, &Model::damage},
-            {1, &Model::protect_one}, {1, &Model::rotate_keys},    {1, &Model::lose_volume}};
+            {9, &Model::create},      {2, &Model::create_twins},
+            {5, &Model::copy},        {2, &Model::remove},
+            {3, &Model::prune_one},   {4, &Model::verify},
+            {2, &Model::mirror},      {1, &Model::fork_in_mirror},
+            {3, &Model::damage},      {2, &Model::damage_what_is_shared},
+            {1, &Model::protect_one}, {1, &Model::rotate_keys},
+            {1, &Model::lose_volume}};
         std::vector<unsigned> weights;
         std::ranges::transform(actions, std::back_inserter(weights),
                                [](const auto& action) { return action.first; });
@@ -95,6 +98,10 @@ private:
                    ? ""
                    : std::next(place.backups.begin(), static_cast<long>(pick(place.backups.size())))
                          ->first;
+    }
+
+    static std::string newest(const Place& place) {
+        return place.backups.empty() ? "" : place.backups.rbegin()->first;
     }
 
     void move_clock() {
@@ -252,13 +259,19 @@ private:
     void copy() {
         Place& source = one_in(3) ? other_ : one_in(6) ? mirror_ : home_;
         Ids ids;
-        std::map<std::string, Expected> coming;
-        for (const auto& [id, expected] : source.backups) {
+        for (const auto& backup : source.backups) {
             if (one_in(2)) {
-                ids.push_back(id);
-                coming[id] = expected;
-                note(copies_, "copy " + id + " from " + source.name);
+                ids.push_back(backup.first);
             }
+        }
+        copy_from(source, ids);
+    }
+
+    void copy_from(Place& source, const Ids& ids) {
+        std::map<std::string, Expected> coming;
+        for (const std::string& id : ids) {
+            coming[id] = source.backups.at(id);
+            note(copies_, "copy " + id + " from " + source.name);
         }
         Ids refused;
         const bool undisturbed = run(copies_, [&](const Repository& target) {
@@ -284,8 +297,11 @@ private:
 
     void remove() {
         Place& place = any_place();
-        if (const auto id = any_backup(place);
-            !id.empty() && !is_protected(place.site.open(), id)) {
+        remove_from(place, any_backup(place));
+    }
+
+    void remove_from(Place& place, const std::string& id) {
+        if (place.backups.contains(id) && !is_protected(place.site.open(), id)) {
             note(place, "delete " + id);
             run(place, [&](const Repository& repository) { delete_one(repository, id); });
             check(place, {id});
@@ -353,9 +369,13 @@ private:
 
     void verify() {
         Place& place = any_place();
-        const bool all = one_in(2);
-        const bool only_new = !all && one_in(2);
-        const auto one = any_backup(place);
+        verify_in(place, one_in(2) ? "" : any_backup(place), one_in(2));
+    }
+
+    // `one` empty: all.
+    void verify_in(Place& place, const std::string& one, bool new_bytes) {
+        const bool all = one.empty();
+        const bool only_new = !all && new_bytes;
         note(place, all ? "verify --all" : "verify " + one + (only_new ? " --new" : ""));
         for (const auto& [id, expected] : place.backups) {
             if (!all && id != one) {
@@ -400,20 +420,17 @@ private:
     void fork_in_mirror() {
         SourceNode& node = nodes_[0];
         back_up(home_, node, false);
+        const auto base = newest(home_);
         const auto before = node.files;
         change(node);
         back_up(home_, node, one_in(2));
         mirror();
-        if (const auto last = home_.backups.empty() ? "" : home_.backups.rbegin()->first;
-            !last.empty() && !is_protected(home_.site.open(), last)) {
-            note(home_, "delete " + last);
-            delete_one(home_.site.open(), last);
-            check(home_, {last});
-        }
+        remove_from(home_, newest(home_));
         node.files = before;
         change(node);
         back_up(home_, node, false);
         mirror();
+        remove_from(mirror_, base);
     }
 
     void damage() {
@@ -424,10 +441,43 @@ private:
             return !name.ends_with(of_manifest ? ".manifest" : ".pack") ||
                    place.site.read(name).empty();
         });
-        if (names.empty()) {
+        if (!names.empty()) {
+            damage_file(place, names[pick(names.size())]);
+        }
+    }
+
+    // A pack that the next backup would share is damaged, and work goes on.
+    void damage_what_is_shared() {
+        SourceNode& node = nodes_[pick(2)];
+        Place& place = one_in(2) ? home_ : copies_;
+        const auto extend = [&] {
+            node.files["data/grows"] += bytes(200);
+            back_up(home_, node, false);
+            if (&place == &copies_ && !home_.backups.empty()) {
+                copy_from(home_, {newest(home_)});
+            }
+        };
+        verify_in(place, "", false);
+        extend();
+        extend();
+        const auto id = newest(place);
+        if (id.empty() || place.backups.at(id).hit) {
             return;
         }
-        const auto name = names[pick(names.size())];
+        const auto uses = place.site.open().read_manifest(id).uses();
+        const auto name =
+            "packs/" + uses.at(pick(std::min<std::size_t>(uses.size(), 2))).pack + ".pack";
+        if (std::ranges::count(place.site.names(), name) > 0 && !place.site.read(name).empty()) {
+            damage_file(place, name);
+        }
+        if (!place.damage_is_known()) {
+            verify_in(place, id, false);
+            one_in(2) ? remove_from(place, id) : verify_in(place, id, true);
+        }
+        extend();
+    }
+
+    void damage_file(Place& place, const std::string& name) {
         const auto content = place.site.read(name);
         const auto how = pick(4);
         note(place, (how == 0 ? "lose " : how == 1 ? "truncate " : "flip a bit of ") + name);
@@ -438,7 +488,7 @@ private:
         } else {
             place.site.flip_bit(name, pick(content.size()));
         }
-        if (how == 0 && of_manifest) {
+        if (how == 0 && name.ends_with(".manifest")) {
             const std::string id = Path(name).stem();
             place.backups.erase(id);
             place.given_ids.erase(id);
@@ -519,7 +569,7 @@ TEST_CASE("no sequence of commands and faults destroys a backup or publishes one
         const bool encrypted = seed / 3 % 2 == 1;
         CAPTURE(seed, seed % 3, encrypted);
         Model model(seed, storage, encrypted, coverage);
-        for (int step = 0; step < 60; ++step) {
+        for (int step = 0; step < 50; ++step) {
             try {
                 model.step();
             } catch (const Error& error) {
