@@ -77,7 +77,6 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
     std::vector<std::string_view> all;
     std::ranges::merge(ids, of_clusters, std::back_inserter(all));
     const AnnotationIndex annotations(repository);
-    adopt_old_findings(repository, annotations.once_damaged());
     annotations.collect_garbage(all);
 
     GcResult result{.last_id = std::max(std::string(all.empty() ? "" : all.back()),
@@ -107,6 +106,8 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
         }
     }
     result.bytes += released.empty() ? 0 : editor.free_unused(released);
+    // Last, because it writes: the disk may have been full until now.
+    adopt_old_findings(repository, annotations.once_damaged());
     result.manifests = std::move(ids);
     return result;
 }
