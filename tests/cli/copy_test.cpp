@@ -97,6 +97,8 @@ TEST_CASE("a damaged backup is named and not copied, and the others are") {
     CHECK(result.line("summary")["copied"] == nlohmann::json{second});
     CHECK(list(files / "t") == std::vector<std::string>{second});
     CHECK_FALSE(fs::exists(files / "t" / "packs" / (first + ".0001.pack")));
+    // No later backup builds on it.
+    CHECK(fs::exists(files / "r" / "marks" / (first + ".0001.corrupt")));
 }
 
 TEST_CASE("copy says what is wrong with its target") {

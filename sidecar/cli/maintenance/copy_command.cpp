@@ -1,4 +1,5 @@
 #include "sidecar/repository/copy/copy.hpp"
+#include "sidecar/repository/maintenance/backup_verification.hpp"
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
@@ -86,6 +87,7 @@ struct Outcome {
     std::vector<std::string> copied;
     std::vector<std::string> not_copied;
     std::optional<Error> first_error;
+    std::string last_damaged;
     std::size_t there = 0;
     std::uint64_t bytes = 0;
     RepairResult repairs;
@@ -99,6 +101,9 @@ void report_not_copied(const std::string& id, const NotCopied& error, Outcome& o
                     {"damaged", error.code() == ErrorCode::damaged},
                     {"reason", error.what()}});
     outcome.not_copied.push_back(id);
+    if (error.code() == ErrorCode::damaged) {
+        outcome.last_damaged = id;
+    }
     if (!outcome.first_error || error.code() == ErrorCode::damaged) {
         outcome.first_error = outcome.first_error.value_or(error);
     }
@@ -182,6 +187,9 @@ ExitCode copy_command(const Arguments& arguments, Output& output) {
                     {"bytes", outcome.bytes},
                     {"repaired_extents", outcome.repairs.repaired},
                     {"corrupt_extents", outcome.repairs.left}});
+    if (!outcome.last_damaged.empty()) {
+        locate_damage({source}, outcome.last_damaged);
+    }
     throw_if_incomplete(outcome, target);
     return exit_done;
 }

@@ -4,6 +4,7 @@
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
+#include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/sandbox/restore_drill.hpp"
 
 namespace hot_backup {
@@ -172,6 +173,7 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
         if (error.code() == ErrorCode::damaged) {
             findings.push_back({{"message_type", "error"}, {"message", error.what()}});
             record(1, 0);
+            locate_damage(repositories, id);
         }
         throw;
     }

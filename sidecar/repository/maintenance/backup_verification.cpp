@@ -1,5 +1,6 @@
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
@@ -172,6 +173,21 @@ private:
 BackupVerdict verify_and_record(const std::vector<Repository>& repositories, const std::string& id,
                                 TrustedExtents trusted, const CallbacksOfNode& callbacks) {
     return BackupVerification(repositories, id, trusted, callbacks).run();
+}
+
+void locate_damage(const std::vector<Repository>& repositories, const std::string& id) {
+    try {
+        if (!was_found_damaged(repositories.front(), id)) {
+            verify_and_record(repositories, id, {}, [](const std::string&) {
+                return VerifyCallbacks{{}, throw_if_interrupted};
+            });
+        }
+    } catch (const Error& error) {
+        // The caller reports the corruption that it has met.
+        if (error.code() == ErrorCode::interrupted) {
+            throw;
+        }
+    }
 }
 
 const char* name_of(Finding::What what) {

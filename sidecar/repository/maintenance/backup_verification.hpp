@@ -32,6 +32,10 @@ using CallbacksOfNode = std::function<VerifyCallbacks(const std::string& node)>;
 BackupVerdict verify_and_record(const std::vector<Repository>& repositories, const std::string& id,
                                 TrustedExtents trusted = {}, const CallbacksOfNode& callbacks = {});
 
+// For a command that has met corruption in passing: verifies the backup unless it is known to be
+// damaged, so that no later one builds on it. Throws only when it is interrupted.
+void locate_damage(const std::vector<Repository>& repositories, const std::string& id);
+
 // "manifest", "pack" or "file".
 const char* name_of(Finding::What what);
 // As `--json` prints it and the annotation stores it.
