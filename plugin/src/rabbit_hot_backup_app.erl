@@ -52,8 +52,8 @@ prep_stop(State) ->
 
 -spec stop(term()) -> ok.
 stop(_State) ->
-    ok = rabbit_hot_backup_identity:stop(),
     ok = rabbit_hot_backup_settings:keep(),
+    ok = rabbit_hot_backup_identity:stop(),
     ok = rabbit_hot_backup_prometheus:deregister(),
     ok = unload_nap(),
     rabbit_hot_backup_checkpoints:reap().

@@ -137,8 +137,8 @@ TEST_CASE("metrics tell of backups, good ones and failed ones") {
     SECTION("a change of identity, until it is acknowledged") {
         wait_until_finished(broker, start_backup(broker, broker.repository()));
         broker.eval(
-            "application:set_env(rabbitmq_hot_backup, data_identity, "
-            "(rabbit_hot_backup_identity:current())#{id := <<\"successor\">>}).");
+            "ets:insert(rabbit_hot_backup_identity, {identity, "
+            "(rabbit_hot_backup_identity:current())#{id := <<\"successor\">>}}).");
         wait_until_finished(broker, start_backup(broker, broker.repository()));
         monitored.expect("identity_changed", "", 1);
         broker.eval("ok = rabbit_hot_backup_identity_change:acknowledge(#{user => <<\"u\">>}).");

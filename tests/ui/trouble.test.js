@@ -27,8 +27,8 @@ after(async () => {
 test('a change of identity is shown until it is acknowledged', async () => {
     const [{backup, identity}] = await broker.backups();
     const become = id => broker.eval(
-        'application:set_env(rabbitmq_hot_backup, data_identity, ' +
-        `(rabbit_hot_backup_identity:current())#{id := <<"${id}">>}).`);
+        'ets:insert(rabbit_hot_backup_identity, {identity, ' +
+        `(rabbit_hot_backup_identity:current())#{id := <<"${id}">>}}).`);
     await become('successor');
     await admin.openList();
     const change = admin.page.locator('[data-identity-change]');

@@ -35,12 +35,14 @@
 -define(ANSWER, 2000).
 
 -spec start() -> ok.
-%% A VM without RabbitMQ has no identity.
+%% The table is the caller's, so it ends with the application: the node may be reset before the next
+%% start. A VM without RabbitMQ has no identity.
 start() ->
     case rabbit_hot_backup_compat:store_fingerprint() of
         none ->
-            forget();
+            ok;
         Store ->
+            ?MODULE = ets:new(?MODULE, [named_table, public]),
             Stored = read(),
             Evidence = #{store => Store, cluster_id => cluster_id(), restored_as => restored_as(),
                          is_imported => rabbit_hot_backup_compat:is_first_boot()
@@ -54,10 +56,10 @@ start() ->
     end.
 
 -spec stop() -> ok.
-%% The node may be reset before the plugin starts again.
+%% Must not call the application controller, which waits for it.
 stop() ->
     _ = update(fun observed/1),
-    forget().
+    ok.
 
 -spec refresh() -> ok.
 %% Follows an import of definitions, the migration to Khepri, and the other members.
@@ -68,7 +70,11 @@ refresh() ->
 -spec current() -> identity() | none.
 %% Other members call this.
 current() ->
-    application:get_env(rabbitmq_hot_backup, data_identity, none).
+    try
+        ets:lookup_element(?MODULE, identity, 2)
+    catch
+        error:badarg -> none
+    end.
 
 -spec id() -> id() | none.
 id() ->
@@ -170,7 +176,7 @@ store_if_changed(New, _) -> store(New).
 -spec store(identity()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% It applies until the plugin stops even if the file cannot be written.
 store(Identity) ->
-    ok = application:set_env(rabbitmq_hot_backup, data_identity, Identity),
+    true = ets:insert(?MODULE, {identity, Identity}),
     case read() =:= Identity orelse write(Identity) of
         {error, Reason} ->
             Error = rabbit_hot_backup_protocol:error(
@@ -182,10 +188,6 @@ store(Identity) ->
         _ ->
             ok
     end.
-
--spec forget() -> ok.
-forget() ->
-    application:unset_env(rabbitmq_hot_backup, data_identity).
 
 -spec read() -> identity() | none.
 read() ->
