@@ -3,6 +3,7 @@
 #include "sidecar/definitions/definitions.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 #include "tests/harness/broker.hpp"
+#include "tests/harness/import_quirks.hpp"
 #include "tests/harness/paths.hpp"
 
 #include <catch2/catch.hpp>
@@ -145,6 +146,7 @@ TEST_CASE("definitions equal the broker's export, and a fresh node takes them") 
     auto taken = json::parse(read_file(fresh.directory() / "export.json"));
     for (auto* document : {&taken, &expected}) {
         drop_what_3_8_loses(*document, true);
+        drop_undefined_queue_types(*document);
     }
     check_equal(taken, expected);
 }

@@ -1,5 +1,6 @@
 #include "tests/integration/broker_definitions.hpp"
 
+#include "tests/harness/import_quirks.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/integration/support.hpp"
@@ -75,6 +76,7 @@ void check_same_definitions(const json& ours, const json& brokers) {
 }
 
 json as_imported(json definitions) {
+    harness::drop_undefined_queue_types(definitions);
     if (is_of_3_8()) {
         for (json& vhost : definitions.at("vhosts")) {
             vhost.erase("metadata");
