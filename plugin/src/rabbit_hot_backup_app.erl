@@ -14,7 +14,6 @@ start(_Type, _Arguments) ->
     case code:ensure_modules_loaded(Modules) of
         ok ->
             ok = rabbit_hot_backup_settings:take_back(),
-            ok = rabbit_hot_backup_settings:warn(),
             ok = rabbit_hot_backup_identity:start(),
             ok = load_nap(),
             start();
@@ -26,6 +25,7 @@ start() ->
     case rabbit_hot_backup_root_sup:start_link() of
         {ok, Root} ->
             ok = rabbit_hot_backup_keeper:tried(),
+            ok = rabbit_hot_backup_settings:warn(),
             {ok, Root};
         {error, Reason} ->
             {error, Reason}

@@ -23,7 +23,8 @@ start_link() ->
 -spec init([]) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
 init([]) ->
     Flags = #{strategy => rest_for_one, intensity => 3, period => 60},
-    Children = [worker(rabbit_hot_backup_programs),
+    Children = [worker(rabbit_hot_backup_settings_guard),
+                worker(rabbit_hot_backup_programs),
                 worker(rabbit_hot_backup_jobs),
                 worker(rabbit_hot_backup_checkpoints),
                 supervisor(rabbit_hot_backup_delivery_sup, mixed),

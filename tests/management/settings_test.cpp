@@ -30,6 +30,25 @@ std::string text_of(const harness::Broker& broker, const std::string& expression
 
 void clear_all(const harness::Broker& broker) {
     broker.eval("rabbit_runtime_parameters:clear_global(hot_backup, <<\"test\">>).");
+    harness::wait_for("the settings to be cleared", 10s, [&] {
+        return text_of(broker, "map_size(rabbit_hot_backup_parameter:read()).") == "0";
+    });
+}
+
+// As RabbitMQ's HTTP API does it for this user.
+void write_keep_last(const harness::Broker& broker, const std::string& user, int count) {
+    broker.eval("rabbit_runtime_parameters:set_global(hot_backup, [{<<\"retention.keep_last\">>, " +
+                std::to_string(count) + "}], <<\"" + user + "\">>).");
+}
+
+bool keeps_last(const harness::Broker& broker, int count) {
+    return text_of(broker, "rabbit_hot_backup_settings:retention().") ==
+           "[{keep_last," + std::to_string(count) + "}]";
+}
+
+void wait_for_log(const harness::Broker& broker, const std::string& text) {
+    harness::wait_for(text, 30s,
+                      [&] { return settled_log(broker).find(text) != std::string::npos; });
 }
 
 // With the plugins of the managed broker, or without this one.
@@ -161,6 +180,68 @@ TEST_CASE("nonsense that RabbitMQ has let into the parameter is told, and not ta
     clear_all(broker);
 }
 
+TEST_CASE("only an administrator changes the global parameter, and the log names each author") {
+    auto& broker = managed_broker();
+    const auto admin = make_user(broker, "anna", {"administrator"});
+    const std::string path = "/api/global-parameters/hot_backup";
+    const auto body = [](int count) {
+        return Json{{"value", {{"retention.keep_last", count}}}}.dump();
+    };
+    CHECK(admin.request("PUT", path, body(9)).status / 100 == 2);
+    wait_for_log(broker, "user 'anna': configure settings retention.keep_last = 9");
+    CHECK(keeps_last(broker, 9));
+
+    // The name under which rabbitmqctl acts gives no rights to a user who has it.
+    for (const std::string name : {"pm", "rmq-cli"}) {
+        const auto policymaker = make_user(broker, name, {"policymaker"});
+        const auto is_reverted = [&](const std::string& change) {
+            CHECK(keeps_last(broker, 9));
+            wait_for_log(broker, "user '" + name + "': configure settings " + change + ": refused");
+            CHECK(keeps_last(broker, 9));
+            CHECK(Json::parse(admin.request("GET", path).body)["value"]["retention.keep_last"] ==
+                  9);
+        };
+        policymaker.request("PUT", path, body(1));
+        is_reverted("retention.keep_last = 1");
+        policymaker.request("DELETE", path);
+        is_reverted("retention.keep_last as configured");
+        admin.request("DELETE", "/api/users/" + name);
+    }
+    clear_all(broker);
+}
+
+TEST_CASE("a change that the plugin did not see is reported, and applied once it is confirmed") {
+    harness::Broker broker;
+    write_keep_last(broker, "rmq-cli", 9);
+    harness::wait_for("the change", 10s, [&] { return keeps_last(broker, 9); });
+    enable(broker, "");
+    write_keep_last(broker, "somebody", 1);
+    enable(broker, "rabbitmq_hot_backup");
+    CHECK(keeps_last(broker, 9));
+    wait_for_log(broker, "changed by an unknown user");
+
+    write_keep_last(broker, "rmq-cli", 1);
+    harness::wait_for("the confirmation", 10s, [&] { return keeps_last(broker, 1); });
+    CHECK(text_of(broker, "rabbit_hot_backup_settings:problems().") == "[]");
+
+    // The management plugin imports its definitions file before any plugin starts.
+    const auto file = broker.directory() / "definitions.json";
+    harness::write_file(
+        file,
+        R"({"global_parameters": [{"name": "hot_backup", "value": {"retention.keep_last": 5}}]})");
+    enable(broker, "");
+    broker.eval("application:set_env(rabbitmq_management, load_definitions, \"" + file.string() +
+                "\").");
+    write_keep_last(broker, "rmq-internal", 5);
+    enable(broker, "rabbitmq_hot_backup");
+    CHECK(keeps_last(broker, 5));
+
+    for (const char* command : {"stop_app", "reset", "start_app"}) {
+        broker.rabbitmqctl({command});
+    }
+    CHECK(text_of(broker, "rabbit_hot_backup_settings:retention().") == "[]");
+}
+
 TEST_CASE("a failure stays until somebody has seen it, also after a success") {
     auto& broker = managed_broker();
     const auto client = administrator(broker);
@@ -271,6 +352,13 @@ TEST_CASE("what is set on one node of a cluster holds on the others") {
     harness::wait_for("the end of the schedule on the first node", 20s, [&] {
         return text_of(cluster.at(0), "rabbit_hot_backup_settings:schedule(backup).") == "none";
     });
+
+    // A node learns from the others what was approved while its plugin did not run.
+    enable(cluster.at(1), "");
+    write_keep_last(cluster.at(0), "rmq-cli", 4);
+    harness::wait_for("the change", 10s, [&] { return keeps_last(cluster.at(0), 4); });
+    enable(cluster.at(1), "rabbitmq_hot_backup");
+    CHECK(keeps_last(cluster.at(1), 4));
 }
 
 }  // namespace

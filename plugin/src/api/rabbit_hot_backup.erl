@@ -286,7 +286,7 @@ messages(Backup, #{queue := Queue} = Question, Actor) ->
 %% rabbit_hot_backup_configuration:look/0 has then.
 change_settings(Changes, #{user := User} = Actor) ->
     rabbit_hot_backup_audit:record(configure, Actor,
-                                   #{settings => rabbit_hot_backup_configuration:describe(Changes)},
+                                   #{settings => rabbit_hot_backup_parameter:describe(Changes)},
                                    rabbit_hot_backup_configuration:change(Changes, User)).
 
 -spec status() -> status().

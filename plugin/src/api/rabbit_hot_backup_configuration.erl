@@ -2,7 +2,7 @@
 %% are those of the HTTP API: docs/openapi.json.
 -module(rabbit_hot_backup_configuration).
 
--export([look/0, sources/0, problems/0, check/1, change/2, describe/1]).
+-export([look/0, sources/0, problems/0, check/1, change/2]).
 
 -type json() :: #{atom() => term()}.
 
@@ -89,7 +89,7 @@ write(Changes, User) ->
         {_, [{_, Reason} | _]} ->
             {error, rabbit_hot_backup_protocol:error(usage, "~ts", [Reason])};
         {Changed, []} ->
-            case rabbit_hot_backup_parameter:write(Changed, User) of
+            case rabbit_hot_backup_settings_guard:write(Changed, User) of
                 ok -> {ok, look(Changed)};
                 error -> {error, not_written()}
             end
@@ -100,14 +100,3 @@ not_written() ->
     rabbit_hot_backup_protocol:error(
       failed, "nothing is changed: the cluster's metadata cannot be written", [],
       "See whether the majority of its nodes run, and try again.").
-
--spec describe(rabbit_hot_backup_parameter:changes()) -> binary().
-%% For the log: `max_pause = 100ms, schedule as configured`.
-describe(Changes) ->
-    Parts = [case Written of
-                 null -> [Name, " as configured"];
-                 _ when is_binary(Written) -> [Name, " = ", Written];
-                 _ -> [Name, " = ", io_lib:format("~0tp", [Written])]
-             end || {Name, Written} <- lists:sort(maps:to_list(Changes))],
-    unicode:characters_to_binary(io_lib:format("~ts", [lists:join(", ", Parts)],
-                                               [{chars_limit, 1000}])).

@@ -2,6 +2,7 @@
 %%
 %% The only other modules of the plugin that call RabbitMQ are rabbit_hot_backup_declaration
 %% (imports definitions), rabbit_hot_backup_delivery_compat (delivers messages to queues),
+%% rabbit_hot_backup_parameter_compat (finds out who wrote a parameter),
 %% rabbit_hot_backup_queue_compat (queries queue contents), rabbit_hot_backup_khepri (the newer
 %% metadata store) and rabbit_hot_backup_sandbox (boots another broker). The functions called here
 %% exist from 3.8 to 4.3 unless a comment says otherwise.

@@ -1,12 +1,14 @@
 %% Runtime parameter: the global parameter `hot_backup`, an object of settings that apply to all
 %% nodes of the cluster as soon as it is set and override each node's configuration.
 %%
-%% RabbitMQ accepts any value for it and does not notify other nodes. So it is read from a local
-%% table whenever a setting is needed, and invalid values are ignored.
+%% RabbitMQ accepts any value for it, from administrators and policymakers alike. So only the value
+%% that an administrator wrote last applies (rabbit_hot_backup_approval), and invalid entries are
+%% ignored.
 -module(rabbit_hot_backup_parameter).
 
--export([read/0, write/2]).
--export([value/2, changed/2, problems/1]).
+-export([name/0, read/0, stored/0, from_value/1, write/2, is_imported_at_boot/1]).
+-export([set_unconfirmed/1, unconfirmed/0]).
+-export([value/2, changed/2, problems/1, difference/2, describe/1]).
 
 -export_type([parameter/0, changes/0, problem/0]).
 
@@ -20,18 +22,31 @@
 
 -define(NAME, hot_backup).
 
+-spec name() -> atom().
+name() ->
+    ?NAME.
+
 -spec read() -> parameter().
+%% The value that applies.
 read() ->
-    case application:get_env(rabbitmq_hot_backup, parameter, true)
-        andalso rabbit_hot_backup_compat:global_parameter(?NAME) of
-        {ok, Object} when is_map(Object) -> Object;
-        {ok, List} -> from_list(List);
-        _ -> #{}
+    case rabbit_hot_backup_approval:current() of
+        {_, Parameter} -> Parameter;
+        none -> #{}
     end.
 
--spec from_list(term()) -> parameter().
+-spec stored() -> parameter().
+%% The value in RabbitMQ's metadata, whoever wrote it.
+stored() ->
+    case rabbit_hot_backup_compat:global_parameter(?NAME) of
+        {ok, Value} -> from_value(Value);
+        none -> #{}
+    end.
+
+-spec from_value(term()) -> parameter().
 %% RabbitMQ keeps an object as a list of its members.
-from_list(List) ->
+from_value(Object) when is_map(Object) ->
+    from_value(maps:to_list(Object));
+from_value(List) ->
     case is_list(List) andalso lists:all(fun is_member/1, List) of
         true -> maps:from_list(List);
         false -> nonsense
@@ -43,8 +58,29 @@ is_member(_) -> false.
 
 -spec write(parameter(), User :: binary()) -> ok | error.
 %% An error: the cluster's metadata cannot be written.
+write(nonsense, User) ->
+    write(#{}, User);
 write(Parameter, User) ->
     rabbit_hot_backup_compat:set_global_parameter(?NAME, maps:to_list(Parameter), User).
+
+-spec is_imported_at_boot(parameter()) -> boolean().
+%% Whether the node's own definitions file sets this value.
+is_imported_at_boot(Parameter) ->
+    lists:any(fun(Value) -> from_value(Value) =:= Parameter end,
+              rabbit_hot_backup_parameter_compat:imported_at_boot(?NAME)).
+
+-spec set_unconfirmed(parameter() | none) -> ok.
+%% A stored value whose author is unknown.
+set_unconfirmed(Parameter) ->
+    application:set_env(rabbitmq_hot_backup, unconfirmed_parameter, Parameter).
+
+-spec unconfirmed() -> [problem()].
+unconfirmed() ->
+    Stored = application:get_env(rabbitmq_hot_backup, unconfirmed_parameter, none),
+    [{null, <<"the global parameter hot_backup was changed by an unknown user, on a node where the "
+              "plugin did not run (", (describe(difference(read(), Stored)))/binary,
+              "); an administrator has to set it again">>}
+     || Stored =/= none, Stored =/= read(), Stored =:= stored()].
 
 %% ------------------------------------------------------------------
 
@@ -106,3 +142,25 @@ problems(nonsense) ->
 problems(Parameter) ->
     {_, Problems} = changed(Parameter, #{}),
     Problems.
+
+-spec difference(Old :: parameter(), New :: parameter()) -> changes().
+%% The changes that lead from one to the other.
+difference(nonsense, New) ->
+    difference(#{}, New);
+difference(Old, nonsense) ->
+    difference(Old, #{});
+difference(Old, New) ->
+    maps:from_list([{Name, null} || Name <- maps:keys(Old), not is_map_key(Name, New)]
+                   ++ [Entry || {Name, Written} = Entry <- maps:to_list(New),
+                                maps:find(Name, Old) =/= {ok, Written}]).
+
+-spec describe(changes()) -> binary().
+%% For the log: `max_pause = 100ms, schedule as configured`.
+describe(Changes) ->
+    Parts = [case Written of
+                 null -> [Name, " as configured"];
+                 _ when is_binary(Written) -> [Name, " = ", Written];
+                 _ -> [Name, " = ", io_lib:format("~0tp", [Written])]
+             end || {Name, Written} <- lists:sort(maps:to_list(Changes))],
+    unicode:characters_to_binary(io_lib:format("~ts", [lists:join(", ", Parts)],
+                                               [{chars_limit, 1000}])).

@@ -61,6 +61,7 @@ warn() ->
 %% The values that are not taken, wherever they are written.
 problems() ->
     rabbit_hot_backup_parameter:problems(rabbit_hot_backup_parameter:read())
+        ++ rabbit_hot_backup_parameter:unconfirmed()
         ++ [{Name, iolist_to_binary([Name, " in this node's configuration must be ", Must])}
             || {Name, Must} <- misconfigured()]
         ++ [Problem || Key <- [retention, copy_retention], Problem <- ambiguous_period(Key)].

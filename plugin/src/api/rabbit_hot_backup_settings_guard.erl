@@ -1,0 +1,161 @@
+%% Lets only administrators change the settings, and logs each change with its author.
+%%
+%% RabbitMQ also lets a policymaker write or delete the global parameter `hot_backup`. So the plugin
+%% never acts on the stored value, only on the approved one (rabbit_hot_backup_approval). This
+%% process sees each write on its node: it approves an administrator's for the whole cluster, and
+%% reverts anybody else's. A write that no node saw, because the plugin did not run there, is neither
+%% applied nor reverted: it is reported until an administrator writes the parameter again.
+-module(rabbit_hot_backup_settings_guard).
+
+-behaviour(gen_server).
+
+-export([start_link/0, write/2]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+
+-type parameter() :: rabbit_hot_backup_parameter:parameter().
+
+-type state() :: parameter() | none.
+%% The stored value, if it differed from the approved one at the last check.
+
+%% How often the stored value is compared with the approved one, in milliseconds.
+-define(CHECK, 5000).
+%% The acting user in RabbitMQ's event for a reverted change.
+-define(ACTOR, <<"rabbitmq_hot_backup">>).
+
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
+start_link() ->
+    case application:get_env(rabbitmq_hot_backup, parameter, true)
+        andalso rabbit_hot_backup_parameter_compat:has_events() of
+        true -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []);
+        false -> ignore
+    end.
+
+-spec write(parameter(), User :: binary()) -> ok | error.
+%% Stores and approves a value. The caller has authorized the user, and logs the change.
+write(Parameter, User) ->
+    try
+        gen_server:call(?MODULE, {write, Parameter, User}, infinity)
+    catch
+        exit:_ -> error
+    end.
+
+-spec init([]) -> {ok, state()}.
+%% Where no node has an approval yet, as after an upgrade of the plugin, the stored value is adopted.
+init([]) ->
+    process_flag(trap_exit, true),
+    ok = rabbit_hot_backup_parameter_compat:subscribe(rabbit_hot_backup_parameter:name()),
+    Stored = rabbit_hot_backup_parameter:stored(),
+    Known = rabbit_hot_backup_approval:load() ++ rabbit_hot_backup_approval:of_peers(),
+    ok = rabbit_hot_backup_approval:set(case Known of
+                                            [] -> {0, Stored};
+                                            _ -> lists:max(Known)
+                                        end),
+    case is_approved(Stored) orelse not rabbit_hot_backup_parameter:is_imported_at_boot(Stored) of
+        true -> ok;
+        false -> judge(<<"rmq-internal">>, Stored)
+    end,
+    {ok, check(Stored)}.
+
+-spec handle_call({write, parameter(), binary()}, gen_server:from(), state()) ->
+          {reply, ok | error, state()}.
+handle_call({write, Parameter, User}, _, State) ->
+    case store(Parameter, User) of
+        ok -> {reply, approve(Parameter), State};
+        error -> {reply, error, State}
+    end.
+
+-spec handle_cast({approved, rabbit_hot_backup_approval:approval()}, state()) -> {noreply, state()}.
+handle_cast({approved, Approval}, State) ->
+    ok = adopt_newest([Approval]),
+    {noreply, State}.
+
+-spec handle_info(term(), state()) -> {noreply, state()} | {stop, term(), state()}.
+handle_info({parameter_written, User, Value}, State) ->
+    ok = judge(User, rabbit_hot_backup_parameter:from_value(Value)),
+    {noreply, State};
+handle_info(check, State) ->
+    {noreply, check(State)};
+handle_info({gen_event_EXIT, _, Reason}, State) ->
+    {stop, {events_lost, Reason}, State};
+handle_info(_, State) ->
+    {noreply, State}.
+
+-spec terminate(term(), state()) -> ok.
+terminate(_, _) ->
+    rabbit_hot_backup_parameter_compat:unsubscribe().
+
+-spec judge(User :: binary(), parameter()) -> ok.
+judge(User, Written) ->
+    ok = adopt_newest(rabbit_hot_backup_approval:of_peers()),
+    case is_approved(Written) of
+        true -> ok;
+        false -> judge(User, Written, rabbit_hot_backup_parameter:read())
+    end.
+
+-spec judge(User :: binary(), Written :: parameter(), Approved :: parameter()) -> ok.
+judge(User, Written, Approved) ->
+    Result = case rabbit_hot_backup_parameter_compat:is_administrator(User) of
+                 true -> approve(Written);
+                 false -> revert(Written, Approved)
+             end,
+    Changes = rabbit_hot_backup_parameter:describe(
+                rabbit_hot_backup_parameter:difference(Approved, Written)),
+    _ = rabbit_hot_backup_audit:record(configure, #{user => User}, #{settings => Changes}, Result),
+    ok.
+
+-spec approve(parameter()) -> ok.
+approve(Parameter) ->
+    Approval = rabbit_hot_backup_approval:next(Parameter),
+    abcast = gen_server:abcast(rabbit_hot_backup_approval:peers(), ?MODULE, {approved, Approval}),
+    rabbit_hot_backup_approval:set(Approval).
+
+-spec revert(Written :: parameter(), Approved :: parameter()) ->
+          {error, rabbit_hot_backup_protocol:error()}.
+%% A later write is left to be judged by its own event.
+revert(Written, Approved) ->
+    _ = rabbit_hot_backup_parameter:stored() =:= Written andalso store(Approved, ?ACTOR),
+    {error, rabbit_hot_backup_protocol:error(
+              usage, "only an administrator may change the global parameter hot_backup, so the "
+              "change is reverted", [],
+              "An administrator whom RabbitMQ cannot look up by name, as with OAuth 2, can use "
+              "PUT /api/hot-backup/settings.")}.
+
+-spec store(parameter(), User :: binary()) -> ok | error.
+%% Discards the event of this write.
+store(Parameter, User) ->
+    Result = rabbit_hot_backup_parameter:write(Parameter, User),
+    ok = rabbit_hot_backup_parameter_compat:flush(),
+    receive
+        {parameter_written, User, _} -> Result
+    after 0 ->
+            Result
+    end.
+
+-spec check(state()) -> state().
+%% A difference is reported when it is seen twice: the first time, its event may be on the way.
+check(Before) ->
+    _ = erlang:send_after(?CHECK, self(), check),
+    ok = rabbit_hot_backup_approval:save_if_missing(),
+    Stored = rabbit_hot_backup_parameter:stored(),
+    _ = is_approved(Stored) orelse adopt_newest(rabbit_hot_backup_approval:of_peers()),
+    Differing = case is_approved(Stored) of
+                    true -> none;
+                    false -> Stored
+                end,
+    ok = rabbit_hot_backup_parameter:set_unconfirmed(case Differing of
+                                                         Before -> Differing;
+                                                         _ -> none
+                                                     end),
+    Differing.
+
+-spec adopt_newest([rabbit_hot_backup_approval:approval()]) -> ok.
+adopt_newest(Approvals) ->
+    Current = rabbit_hot_backup_approval:current(),
+    case lists:max([Current | Approvals]) of
+        Current -> ok;
+        Newer -> rabbit_hot_backup_approval:set(Newer)
+    end.
+
+-spec is_approved(parameter()) -> boolean().
+is_approved(Parameter) ->
+    rabbit_hot_backup_parameter:read() =:= Parameter.
