@@ -13,6 +13,7 @@
 #include "sidecar/definitions/stray_bindings.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
+#include "sidecar/repository/ring_rollback.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
 
 #include <chrono>
@@ -393,6 +394,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         if (log.has_waited()) {
             plan = make_plan(broker, request, job);
         }
+        throw_if_ring_is_outdated(repository);
         const SpaceGuard space(file_system, repository.directory(), plan.roots,
                                plan.node.disk_free_limit);
         BackupWriter::Options options;

@@ -17,6 +17,20 @@ std::string why_gone(FileSystem& file_system, const Path& directory, const std::
     }
 }
 
+// Whoever can write to the repository can roll back all of it, but not what the node remembers.
+void throw_unless_it_has_pinned_master(const Repository& repository, const NodeDescription& node) {
+    const auto& masters = repository.master_keys();
+    if (!node.master_id.empty() && !(masters && has_master(*masters, node.master_id))) {
+        throw Error(ErrorCode::failed,
+                    "repository " + repository.directory().string() +
+                        " lacks the master key with which " + node.identity.node +
+                        " encrypted its last backup there",
+                    "An older state was put back, so removed keys may work again. Restore the "
+                    "current keys/. If you rolled the repository back on purpose, check `key "
+                    "list`, then make one backup with --new-repository.");
+    }
+}
+
 }  // namespace
 
 Repository open_pinned_repository(FileSystem& file_system, const BackupRequest& request,
@@ -33,16 +47,22 @@ Repository open_pinned_repository(FileSystem& file_system, const BackupRequest& 
                         "--new-repository`.");
         }
     }
-    return Repository::open_or_create(file_system, request.repository);
+    auto repository = Repository::open_or_create(file_system, request.repository);
+    if (!request.new_repository) {
+        throw_unless_it_has_pinned_master(repository, node);
+    }
+    return repository;
 }
 
 void pin_repository(Broker& broker, const Repository& repository, const NodeDescription& node,
                     std::vector<std::string>& warnings) {
-    if (repository.id() == node.repository_id) {
+    const auto& masters = repository.master_keys();
+    const auto master_id = masters ? newest_master_id(*masters) : std::string();
+    if (repository.id() == node.repository_id && master_id == node.master_id) {
         return;
     }
     try {
-        broker.pin_repository(repository.directory().string(), repository.id());
+        broker.pin_repository(repository.directory().string(), repository.id(), master_id);
     } catch (const Error& error) {
         warnings.push_back(
             "the node cannot remember this repository, so it will not notice when its disk is not "

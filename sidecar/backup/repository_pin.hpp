@@ -1,4 +1,5 @@
-// Repository pin: ties a node to the repository at a path by remembering its UUID.
+// Repository pin: ties a node to the repository at a path by remembering its UUID and, if it is
+// encrypted, its newest master key.
 //
 // An unmounted disk leaves an empty directory, no directory, or stale files below the mount point.
 // A new repository there would fill the wrong disk while the operator believed the backups were
@@ -15,7 +16,8 @@
 namespace hot_backup {
 
 // Opens it, or makes one where the node does not know of any. Error not_found: the one that it
-// knows is gone, and the request does not want another one.
+// knows is gone, and the request does not want another one. Error failed: it lacks the pinned
+// master key.
 Repository open_pinned_repository(FileSystem& file_system, const BackupRequest& request,
                                   const NodeDescription& node);
 

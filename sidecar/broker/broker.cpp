@@ -271,6 +271,7 @@ NodeDescription Broker::describe(const std::string& repository) {
         fields.find("identity") ? node_identity(fields.object("identity")) : identity_;
     description.disc_node = !fields.find("disc_node") || fields.atom("disc_node") == "true";
     description.repository_id = fields.find("repository_id") ? fields.text("repository_id") : "";
+    description.master_id = fields.find("master_key") ? fields.text("master_key") : "";
     description.data_dir = fields.text("data_dir");
     description.data_dir_inode = fields.count("data_dir_inode");
     description.boot_id = fields.text("boot_id");
@@ -290,9 +291,13 @@ NodeDescription Broker::describe(const std::string& repository) {
     return description;
 }
 
-void Broker::pin_repository(const std::string& path, const std::string& id) {
-    connection_.call("remember_repository",
-                     make_map({{"path", erlang::binary(path)}, {"id", erlang::binary(id)}}), quick);
+void Broker::pin_repository(const std::string& path, const std::string& id,
+                            const std::string& master_id) {
+    auto arguments = make_map({{"path", erlang::binary(path)}, {"id", erlang::binary(id)}});
+    if (!master_id.empty()) {
+        arguments.pairs.emplace_back(erlang::atom("master_key"), erlang::binary(master_id));
+    }
+    connection_.call("remember_repository", std::move(arguments), quick);
 }
 
 Checkpoint Broker::begin_checkpoint(bool lock) {

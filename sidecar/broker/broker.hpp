@@ -58,6 +58,7 @@ struct NodeDescription {
     std::vector<PluginVersion> plugins;
     // The UUID of the repository that the node has at the path it was asked about; empty: none.
     std::string repository_id;
+    std::string master_id;  // of that repository's newest master key; empty: none is remembered
     std::string data_dir;
     std::uint64_t data_dir_inode = 0;
     std::string boot_id;                // of the kernel that the node runs on
@@ -182,7 +183,8 @@ public:
     // `repository` is an absolute path.
     NodeDescription describe(const std::string& repository);
     // From now on the node has this one at this path.
-    void pin_repository(const std::string& path, const std::string& id);
+    void pin_repository(const std::string& path, const std::string& id,
+                        const std::string& master_id);
 
     // Reads what has arrived. To be called now and then while nothing is asked of the plugin: a
     // node drops the connection of a C node that leaves its ticks unanswered for a minute.

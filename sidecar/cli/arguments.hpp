@@ -153,6 +153,7 @@ struct Arguments {
     // the node is configured, or somebody at the terminal knows the password.
     std::string key_file;
     std::string password_file;
+    bool allow_unencrypted = false;  // a key is given, and the repository may be read without it
 
     std::optional<std::string> unless;  // list: a stamp that it printed; none: in any case
     bool only_changes = false;          // list: what has changed since that stamp

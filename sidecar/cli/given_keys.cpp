@@ -67,6 +67,7 @@ std::string ask_terminal(const std::string& question) {
 KeySource key_source(const Arguments& arguments) {
     KeySource source;
     source.key_file = arguments.key_file;
+    source.allow_unencrypted = arguments.allow_unencrypted;
     if (!arguments.password_file.empty()) {
         source.password = [file = arguments.password_file] { return read_password_file(file); };
     }

@@ -31,6 +31,10 @@ CLI::App* Parser::add(const char* name, const char* description, Arguments::Comm
                      "environment's RABBITMQ_HOT_BACKUP_PASSWORD_FILE; a terminal is asked.")
         ->type_name("FILE")
         ->excludes(key_file);
+    if (command != Arguments::Command::create && command != Arguments::Command::key) {
+        subcommand->add_flag("--allow-unencrypted", arguments.allow_unencrypted,
+                             "Accept an unencrypted repository although a key is given.");
+    }
     subcommand->add_flag("--json", arguments.json,
                          "One JSON object a line: status, summary, damage, error, and so on.");
     subcommand->footer(help_footer(name));

@@ -1,6 +1,7 @@
 #include "sidecar/cli/writer_lock.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/repository/ring_rollback.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -25,14 +26,16 @@ void pause_for(std::chrono::milliseconds time) {
 std::unique_ptr<Lock> lock_for_writing(const Repository& repository, std::string_view command,
                                        std::chrono::seconds patience, Output& output) {
     bool told = false;
-    return wait_for_lock(repository.file_system(), repository.directory(), command, patience,
-                         [&](std::chrono::milliseconds pause, const Error& locked) {
-                             if (!std::exchange(told, true)) {
-                                 output.warning("waiting: " + std::string(locked.what()));
-                             }
-                             output.progress("waiting for the repository", 0, 0);
-                             pause_for(pause);
-                         });
+    auto lock = wait_for_lock(repository.file_system(), repository.directory(), command, patience,
+                              [&](std::chrono::milliseconds pause, const Error& locked) {
+                                  if (!std::exchange(told, true)) {
+                                      output.warning("waiting: " + std::string(locked.what()));
+                                  }
+                                  output.progress("waiting for the repository", 0, 0);
+                                  pause_for(pause);
+                              });
+    throw_if_ring_is_outdated(repository);
+    return lock;
 }
 
 }  // namespace hot_backup

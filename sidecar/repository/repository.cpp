@@ -64,6 +64,7 @@ struct Description {
     unsigned version = 0;
     bool encrypted = false;
     RepositoryBirth birth;
+    std::string master_id = {};  // of the last rotation
 };
 
 Description read_description(FileSystem& file_system, const Path& directory) {
@@ -77,8 +78,10 @@ Description read_description(FileSystem& file_system, const Path& directory) {
         }
         const auto version =
             fields.number(encrypted ? "contents" : "version", newest_repository_version);
-        return {
-            static_cast<unsigned>(version), encrypted, {fields.text("id"), fields.time("created")}};
+        return {static_cast<unsigned>(version),
+                encrypted,
+                {fields.text("id"), fields.time("created")},
+                fields.has("master_key") ? fields.text("master_key") : ""};
     } catch (const BadField& bad) {
         throw reader.damaged(bad.what());
     }
@@ -87,8 +90,8 @@ Description read_description(FileSystem& file_system, const Path& directory) {
 void write_description(FileSystem& file_system, const Path& directory,
                        const Description& description) {
     const auto file = file_system.new_file(description_path(directory));
-    file->append(
-        repository_description(description.birth, description.version, description.encrypted));
+    file->append(repository_description(description.birth, description.version,
+                                        description.encrypted, description.master_id));
     // repository.json says that the rest is there, so the rest must not be lost without it.
     file->commit([&] { file_system.sync_directory(directory); });
 }
@@ -136,7 +139,8 @@ void furnish_once(FileSystem& file_system, const Path& directory, const Reposito
 
 }  // namespace
 
-std::string repository_description(const RepositoryBirth& birth, unsigned version, bool encrypted) {
+std::string repository_description(const RepositoryBirth& birth, unsigned version, bool encrypted,
+                                   const std::string& master_id) {
     OrderedJson json{{"format", format},
                      {"version", encrypted ? encrypted_repository_version : version},
                      {"id", birth.id},
@@ -144,6 +148,9 @@ std::string repository_description(const RepositoryBirth& birth, unsigned versio
     if (encrypted) {
         json["encryption"] = encryption_name;
         json["contents"] = version;
+    }
+    if (!master_id.empty()) {
+        json["master_key"] = master_id;
     }
     return seal(to_line(json) + '\n');
 }
@@ -173,6 +180,9 @@ Repository Repository::open(FileSystem& file_system, const Path& directory, cons
     Repository repository(file_system, path, description.birth.id);
     if (description.encrypted) {
         repository.unlock(keys);
+    } else if (!keys.allow_unencrypted) {
+        // Whoever can write here needs no key to put a forged repository in its place.
+        repository.refuse_if_plain(keys);
     }
     return repository;
 }
@@ -186,11 +196,13 @@ void Repository::unlock(const KeySource& source) {
 
 void Repository::refuse_if_plain(const KeySource& source) const {
     if (source.is_given() && !master_keys_) {
-        throw Error(ErrorCode::failed,
-                    "repository " + directory_.string() +
-                        " is not encrypted, and this was to be written encrypted",
-                    "Choose another directory: an encrypted repository is begun there. `copy --to` "
-                    "brings the backups of this one there, too.");
+        throw Error(
+            ErrorCode::failed,
+            "repository " + directory_.string() + " is not encrypted, although a key was given",
+            "If it was encrypted, somebody has replaced it: do not restore from it. To read an "
+            "unencrypted repository on purpose, add --allow-unencrypted. Encrypted backups need "
+            "another directory: create a repository there with `key create`, and move these "
+            "backups with `copy --to`.");
     }
 }
 
@@ -229,6 +241,17 @@ void Repository::raise_version(const Lock& lock, unsigned version) const {
         description.version = version;
         write_description(*file_system_, directory_, description);
     });
+}
+
+std::string Repository::recorded_master_id() const {
+    return read_description(*file_system_, directory_).master_id;
+}
+
+void Repository::record_master_id(const Lock& lock, const std::string& id) const {
+    lock.throw_unless_held();
+    Description description = read_description(*file_system_, directory_);
+    description.master_id = id;
+    write_description(*file_system_, directory_, description);
 }
 
 Path Repository::manifest_path(std::string_view backup_id) const {

@@ -53,7 +53,7 @@ inline constexpr unsigned encrypted_repository_version = 4;
 // The content of its repository.json.
 std::string repository_description(const RepositoryBirth& birth,
                                    unsigned version = usual_repository_version,
-                                   bool encrypted = false);
+                                   bool encrypted = false, const std::string& master_id = {});
 
 // The IDs of parts, oldest first, by the ID of their cluster backup.
 using PartsByCluster = std::map<std::string, std::vector<std::string>>;
@@ -63,7 +63,7 @@ public:
     // Error not_found: nothing there, or an empty directory. Error failed: something else is there,
     // a newer version wrote it, or we may not read it. Error damaged: its repository.json is not
     // what was written. Each has its own message and hint. Where it is encrypted, errors as of
-    // open_ring(), too.
+    // open_ring(), too. Where it is not and a key is given: Error failed, unless `keys` allow that.
     static Repository open(FileSystem& file_system, const Path& directory,
                            const KeySource& keys = keys_at_hand());
     // As open(); where nothing is, or an empty directory (or what an interrupted creation left),
@@ -145,6 +145,10 @@ public:
     void raise_version(const Lock& lock, unsigned version = usual_repository_version) const;
     // As it is now.
     unsigned version() const;
+    // The master key of the last rotation (newest_master_id()), as repository.json has it now;
+    // empty if none is recorded. It is kept outside keys/, so that an older ring is noticed.
+    std::string recorded_master_id() const;
+    void record_master_id(const Lock& lock, const std::string& id) const;
 
 private:
     Repository(FileSystem& file_system, Path directory, std::string id)

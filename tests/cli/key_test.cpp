@@ -131,7 +131,7 @@ TEST_CASE("keys are added, printed, typed in again and removed, but never the la
     const std::string last = added.line("summary")["key"];
     CHECK_THAT(message(place.run({"key", "remove", last}, "second")), Contains("is the last one"));
 
-    CHECK(place.run({"key", "rotate"}, "second").line("summary")["master_key"] == 2);
+    CHECK(place.run({"key", "rotate"}, "second").line("summary")["master_key"] == 3);
     CHECK(place.run({"copy", "--to", place.files / "t"}, "second").exit_code == 0);
     CHECK(place.run({"verify", "--all"}, "second").exit_code == 0);
 }
@@ -170,6 +170,77 @@ TEST_CASE("what is encrypted becomes plain only where that was said") {
     CHECK(
         harness::run_cli({"verify", "-r", there, "--key-file", place.files / "other"}).exit_code ==
         0);
+}
+
+TEST_CASE("with a key, an unencrypted repository is read only on request") {
+    const Place place;
+    fs::remove_all(place.repository);
+    keys_at_hand() = {};
+    make_backup(place.repository);
+    for (std::vector<std::string> command : std::vector<std::vector<std::string>>{
+             {"list"},
+             {"show"},
+             {"verify"},
+             {"definitions", "--output", place.files / "definitions.json"},
+             {"archive", "--output", place.files / "it.tar"},
+             {"restore", "--target-dir", place.files / "node"},
+             {"copy", "--to", place.files / "copies"}}) {
+        CAPTURE(command);
+        CHECK_THAT(message(place.run(command)), Contains("is not encrypted"));
+        command.emplace_back("--allow-unencrypted");
+        CHECK(place.run(command).exit_code == 0);
+    }
+    CHECK_THAT(read_file(place.files / "copies" / "repository.json"), Contains("AES-256-GCM"));
+}
+
+TEST_CASE("key list checks a key that is given, and marks it") {
+    const Place place;
+    REQUIRE(place.run({"key", "add", "--new-key-file", place.files / "second"}).exit_code == 0);
+    const auto keys = place.run({"key", "list"}, "second").line("summary")["keys"];
+    CHECK(keys[0]["given"] == false);
+    CHECK(keys[1]["given"] == true);
+    make_key_file(place.files / "other", Secret::random());
+    harness::write_file(place.files / "garbage", "three\nshort\nlines\n");
+    for (const std::string file : {"other", "garbage", "missing"}) {
+        for (const std::string action : {"list", "export", "rotate"}) {
+            CAPTURE(file, action);
+            CHECK(place.run({"key", action}, file).exit_code == 1);
+        }
+    }
+}
+
+TEST_CASE("nothing is written with a key ring from before the removal of a key") {
+    const Place place;
+    const std::string leaked =
+        place.run({"key", "add", "--new-key-file", place.files / "leaked"}).line("summary")["key"];
+    const auto old = place.files / "old";
+    fs::copy(place.repository, old, fs::copy_options::recursive);
+    const auto put_back = [&](const char* name) {
+        fs::remove_all(place.repository / name);
+        fs::copy(old / name, place.repository / name, fs::copy_options::recursive);
+    };
+    CHECK(place.run({"key", "remove", leaked}).line("summary")["master_key"] == 2);
+    SECTION("before the next backup") {
+        put_back("keys");
+    }
+    SECTION("together with repository.json") {
+        make_backup(place.repository);
+        put_back("keys");
+        put_back("repository.json");
+    }
+    for (const std::vector<std::string>& command :
+         std::vector<std::vector<std::string>>{{"key", "list"},
+                                               {"key", "rotate"},
+                                               {"verify", place.backup},
+                                               {"prune", "--keep-last", "1"}}) {
+        CAPTURE(command);
+        CHECK_THAT(message(place.run(command)), Contains("is outdated"));
+    }
+    CHECK_THAT(message(harness::run_cli({"copy", "--json", "-r", old, "--to", place.repository,
+                                         "--key-file", place.files / "key"})),
+               Contains("is outdated"));
+    CHECK(place.run({"restore", place.backup, "--target-dir", place.files / "node"}).exit_code ==
+          0);
 }
 
 TEST_CASE("a repository that is there is not begun again") {

@@ -74,6 +74,25 @@ TEST_CASE("a node that is told a key makes encrypted backups, and the commands f
     run_beside(broker, {"copy", "--to", files / "copies"});
     run_beside(broker, {"delete", first});
     run_beside(broker, {"prune", "--keep-last", "1"});
+
+    // The node notices when all of the repository is rolled back, even if it is rotated again.
+    std::filesystem::copy(broker.repository(), files / "old",
+                          std::filesystem::copy_options::recursive);
+    run_beside(broker, {"key", "rotate"});
+    run_beside(broker, {"create"});
+    std::filesystem::remove_all(broker.repository());
+    std::filesystem::copy(files / "old", broker.repository(),
+                          std::filesystem::copy_options::recursive);
+    run_beside(broker, {"key", "rotate"});
+    CHECK_THAT(run_cli({"create", "--json", "--node", broker.node(), "--cookie-file",
+                        broker.cookie_file()},
+                       {.environment = broker.client_environment()}, std::chrono::minutes(2))
+                   .line("error")["message"]
+                   .get<std::string>(),
+               Catch::Contains("lacks the master key"));
+    run_beside(broker, {"create", "--new-repository"});
+    run_beside(broker, {"create"});
+
     for (const auto& place : {broker.repository(), files / "copies"}) {
         for (const auto& entry : std::filesystem::recursive_directory_iterator(place)) {
             if (entry.is_regular_file()) {

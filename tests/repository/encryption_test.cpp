@@ -108,10 +108,14 @@ TEST_CASE("what was to be encrypted is never written plain") {
     CHECK_FALSE(has(sample.disk.content("/plain/repository.json"), "encryption"));
     const Error error =
         error_of([&] { Repository::open_or_create(sample.disk, "/plain", {}, sample.key); });
-    CHECK(has(error.what(), "/plain is not encrypted, and this was to be written encrypted"));
+    CHECK(has(error.what(), "/plain is not encrypted, although a key was given"));
     CHECK(has(error.hint(), "copy --to"));
-    // Who only reads may do so with any key.
-    CHECK_NOTHROW(Repository::open(sample.disk, "/plain", sample.key));
+    // Reading has to be asked for, and that does not allow writing.
+    CHECK_THROWS_AS(Repository::open(sample.disk, "/plain", sample.key), Error);
+    auto allowing = sample.key;
+    allowing.allow_unencrypted = true;
+    CHECK_NOTHROW(Repository::open(sample.disk, "/plain", allowing));
+    CHECK_THROWS_AS(Repository::open_or_create(sample.disk, "/plain", {}, allowing), Error);
 
     CHECK_THROWS_AS(
         Repository::open_or_create(sample.disk, "/new", {}, {sample.keys.path("none"), {}, {}}),

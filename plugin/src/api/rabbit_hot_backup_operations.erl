@@ -95,9 +95,14 @@ plan(describe, Arguments, _) ->
                     {ok, maps:merge(rabbit_hot_backup_describe:describe(),
                                     known_repository(Arguments)), #{}}
             end};
-plan(remember_repository, #{path := Path, id := Id}, _) when is_binary(Path), is_binary(Id) ->
+plan(remember_repository, #{path := Path, id := Id} = Arguments, _)
+  when is_binary(Path), is_binary(Id) ->
+    MasterKey = case Arguments of
+                    #{master_key := Key} when is_binary(Key) -> Key;
+                    _ -> none
+                end,
     {later, fun() ->
-                    case rabbit_hot_backup_repositories:remember(Path, Id) of
+                    case rabbit_hot_backup_repositories:remember(Path, Id, MasterKey) of
                         ok -> {ok, #{}, #{}};
                         {error, Error} -> {error, Error}
                     end
@@ -202,9 +207,11 @@ holding({error, Error}) -> {error, Error}.
 -spec known_repository(rabbit_hot_backup_protocol:details()) ->
           rabbit_hot_backup_protocol:details().
 known_repository(#{repository := Path}) when is_binary(Path) ->
-    case rabbit_hot_backup_repositories:known(Path) of
-        {ok, Id} -> #{repository_id => Id};
-        none -> #{}
+    case {rabbit_hot_backup_repositories:known(Path),
+          rabbit_hot_backup_repositories:master_key(Path)} of
+        {{ok, Id}, none} -> #{repository_id => Id};
+        {{ok, Id}, MasterKey} -> #{repository_id => Id, master_key => MasterKey};
+        {none, _} -> #{}
     end;
 known_repository(_) ->
     #{}.

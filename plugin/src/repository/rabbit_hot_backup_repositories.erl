@@ -7,9 +7,12 @@
 %% feature flags, too.
 -module(rabbit_hot_backup_repositories).
 
--export([known/1, remember/2]).
+-export([known/1, master_key/1, remember/2, remember/3]).
 
 -type id() :: binary().
+
+-type master_key() :: binary() | none.
+%% Identifies the newest master key of an encrypted repository. Not a secret.
 
 %% Paths that were not written to for the longest time are forgotten beyond this.
 -define(KEPT, 100).
@@ -18,14 +21,29 @@
 %% The path is absolute, as the program writes it. What cannot be read is not known.
 known(Path) ->
     case lists:keyfind(Path, 1, read()) of
-        {Path, Id} -> {ok, Id};
+        {Path, Id, _} -> {ok, Id};
+        false -> none
+    end.
+
+-spec master_key(Path :: binary()) -> master_key().
+master_key(Path) ->
+    case lists:keyfind(Path, 1, read()) of
+        {Path, _, MasterKey} -> MasterKey;
         false -> none
     end.
 
 -spec remember(Path :: binary(), id()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 remember(Path, Id) ->
-    Known = [{Path, Id} | lists:keydelete(Path, 1, read())],
-    Text = [io_lib:format("~p.~n", [Entry]) || Entry <- lists:sublist(Known, ?KEPT)],
+    remember(Path, Id, none).
+
+-spec remember(Path :: binary(), id(), master_key()) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}.
+%% The master key is a term of its own, which earlier versions skip.
+remember(Path, Id, MasterKey) ->
+    Known = lists:sublist([{Path, Id, MasterKey} | lists:keydelete(Path, 1, read())], ?KEPT),
+    Terms = [{Place, Uuid} || {Place, Uuid, _} <- Known]
+        ++ [{master_key, Place, Key} || {Place, _, Key} <- Known, Key =/= none],
+    Text = [io_lib:format("~p.~n", [Term]) || Term <- Terms],
     case write(unicode:characters_to_binary(Text)) of
         ok -> ok;
         {error, Reason} ->
@@ -38,11 +56,15 @@ remember(Path, Id) ->
 file() ->
     <<(rabbit_hot_backup_compat:data_dir())/binary, "-backup_repositories">>.
 
--spec read() -> [{binary(), id()}].
+-spec read() -> [{binary(), id(), master_key()}].
 read() ->
     case file:consult(file()) of
-        {ok, Terms} -> [{Path, Id} || {Path, Id} <- Terms, is_binary(Path), is_binary(Id)];
-        {error, _} -> []
+        {ok, Terms} ->
+            Keys = [{Path, Key} || {master_key, Path, Key} <- Terms, is_binary(Key)],
+            [{Path, Id, proplists:get_value(Path, Keys, none)}
+             || {Path, Id} <- Terms, is_binary(Path), is_binary(Id)];
+        {error, _} ->
+            []
     end.
 
 -spec write(binary()) -> ok | {error, file:posix() | badarg | terminated | system_limit}.

@@ -26,6 +26,28 @@ std::string repository_for(const Arguments& arguments, const erlang::NodeOptions
                                       : chosen.path;
 }
 
+// In a cluster and over TLS the node writes the backup, with its own key. A key that was given here
+// still has to be the right one, and still means that nothing is written unencrypted.
+void check_given_key(const Arguments& arguments, const erlang::NodeOptions& node) {
+    if (arguments.key_file.empty() && arguments.password_file.empty()) {
+        return;
+    }
+    const auto configured = ask_for_repository(node);
+    if (!configured || configured->key_file.empty()) {
+        throw Error(ErrorCode::failed,
+                    "a key was given, but " + printable(arguments.node) +
+                        " writes this backup itself and has no key",
+                    "Set hot_backup.encryption.key_file on every node.");
+    }
+    try {
+        open_repository(arguments.repository_given ? arguments.repository : configured->path);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::not_found) {
+            throw;
+        }
+    }
+}
+
 }  // namespace
 
 ExitCode create_command(const Arguments& arguments, Output& output) {
@@ -36,6 +58,7 @@ ExitCode create_command(const Arguments& arguments, Output& output) {
     Broker broker(std::make_unique<erlang::NodeChannel>(node), throw_if_interrupted);
     if (broker.identity().members.size() > 1) {
         if (!arguments.cluster.this_node) {
+            check_given_key(arguments, node);
             return create_cluster_command(broker, arguments, output);
         }
     } else if (arguments.cluster.all_nodes || !arguments.cluster.allow_missing.empty()) {
@@ -43,6 +66,9 @@ ExitCode create_command(const Arguments& arguments, Output& output) {
                     "Leave out --cluster and --allow-missing.");
     }
 
+    if (node.tls) {
+        check_given_key(arguments, node);
+    }
     const auto repository = repository_for(arguments, node);
     const ProgressListener listener = [&](std::string_view phase, std::uint64_t done,
                                           std::uint64_t total) {

@@ -5,10 +5,12 @@
 #include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/repository/ring_rollback.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <exception>
 #include <map>
 
 namespace hot_backup {
@@ -61,6 +63,14 @@ struct HeldRing {
     KeyRing::Opened opened;
 
     void write() { ring.write(repository.file_system(), repository.keys()); }
+
+    // Writes the ring with a new master key, and returns its number.
+    std::uint32_t write_rotated() {
+        ring.rotate(opened.masters);
+        write();
+        repository.record_master_id(*lock, newest_master_id(opened.masters));
+        return opened.masters.rbegin()->first;
+    }
 };
 
 Error not_encrypted(const Path& directory) {
@@ -133,7 +143,7 @@ ExitCode add_key_to_ring(const Arguments& arguments, Output& output) {
     return exit_done;
 }
 
-// For this no key is needed.
+// Needs no key. One that is given is checked, after the list: the list helps to find the right one.
 ExitCode list_ring(const Arguments& arguments, Output& output) {
     const auto directory = absolute_directory(arguments.repository);
     auto& file_system = storage_of(directory);
@@ -144,12 +154,21 @@ ExitCode list_ring(const Arguments& arguments, Output& output) {
         // So it is there, and encrypted.
     }
     const KeyRing ring(file_system, directory / "keys");
+    std::string given;
+    std::exception_ptr wrong_key;
+    try {
+        given = keys_at_hand().is_given() ? open_ring(ring, directory, keys_at_hand()).name : "";
+    } catch (const Error&) {
+        wrong_key = std::current_exception();
+    }
     auto keys = OrderedJson::array();
     for (const auto& key : ring.keys()) {
-        output.line(key.name + "  " + pad(kind_of(key), 8) + "  since " + to_text(key.created));
+        output.line(key.name + "  " + pad(kind_of(key), 8) + "  since " + to_text(key.created) +
+                    (key.name == given ? "  (the given key)" : ""));
         keys.push_back({{"key", key.name},
                         {"kind", key.password ? "password" : "key_file"},
-                        {"created", to_text(key.created)}});
+                        {"created", to_text(key.created)},
+                        {"given", key.name == given}});
     }
     if (!ring.problem().empty()) {
         output.warning("only one of the two files with the keys is whole: " + ring.problem());
@@ -157,6 +176,12 @@ ExitCode list_ring(const Arguments& arguments, Output& output) {
     output.summary({{"keys", keys},
                     {"master_keys", ring.keys().front().masters.size()},
                     {"problem", ring.problem()}});
+    if (wrong_key) {
+        std::rethrow_exception(wrong_key);
+    }
+    if (!given.empty()) {
+        throw_if_ring_is_outdated(open_repository(directory));
+    }
     return exit_done;
 }
 
@@ -178,20 +203,20 @@ ExitCode remove_from_ring(const Arguments& arguments, Output& output) {
                     "Open the repository with a key that stays: so it is known to work.");
     }
     held.ring.remove(name);
-    held.write();
-    output.line("key " + name + " does not open the repository any more");
-    output.note(
-        "who had it may have kept the master key: `key rotate` makes a new one for all "
-        "that is written from then on");
-    output.summary({{"key", name}, {"keys", held.ring.keys().size()}});
+    // In the same write: a key that is put back before a separate rotation would get the new
+    // master.
+    const auto master = held.write_rotated();
+    output.line(
+        "key " + name +
+        " does not open the repository any more; new backups are encrypted with master key " +
+        std::to_string(master));
+    output.summary({{"key", name}, {"keys", held.ring.keys().size()}, {"master_key", master}});
     return exit_done;
 }
 
 ExitCode rotate_master(const Arguments& arguments, Output& output) {
     auto held = hold_ring(arguments, output);
-    held.ring.rotate(held.opened.masters);
-    held.write();
-    const auto newest = held.opened.masters.rbegin()->first;
+    const auto newest = held.write_rotated();
     output.line("master key " + std::to_string(newest) +
                 " encrypts all that is written from now on; the same keys open it");
     output.summary({{"master_key", newest}, {"keys", held.ring.keys().size()}});
@@ -206,13 +231,9 @@ ExitCode export_key(const Arguments& arguments, Output& output) {
                     "one with `key add --new-key-file FILE`.");
     }
     const auto repository = open_repository(arguments.repository);
-    if (!repository.master_keys()) {
-        throw not_encrypted(repository.directory());
-    }
     const Secret secret = read_key_file(key_file);
     const KeyRing ring(repository.file_system(), repository.keys());
-    const auto opened = ring.open(secret);
-    const auto name = opened ? opened->name : std::string();
+    const auto name = open_ring(ring, repository.directory(), {key_file, {}, {}}).name;
     const auto text = key_to_text(secret);
     output.line("# RabbitMQ Hot Backup: key " + name + " of the repository\n# " +
                 printable(repository.directory().string()) + "\n#\n" + text +

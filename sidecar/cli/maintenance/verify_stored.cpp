@@ -3,6 +3,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/maintenance/stored_check.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/repository/ring_rollback.hpp"
 
 namespace hot_backup {
 
@@ -49,6 +50,7 @@ void check_keys(const Repository& repository) {
     if (!repository.master_keys()) {
         return;
     }
+    throw_if_ring_is_outdated(repository);
     const KeyRing ring(repository.file_system(), repository.keys());
     if (!ring.problem().empty()) {
         throw Error(

@@ -37,7 +37,7 @@ std::string context_of(std::string_view head, std::uint64_t number) {
 AuthenticatedCipher cipher_for(const MasterKeys& masters, const FileKey& key) {
     const auto master = masters.find(key.master);
     if (master == masters.end()) {
-        throw Error(
+        throw UnknownMasterKey(
             ErrorCode::failed,
             "master key " + std::to_string(key.master) + " is not among those that this key opens",
             "The repository got a new master key a moment ago: try again. If that does not "

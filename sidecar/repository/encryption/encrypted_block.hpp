@@ -5,6 +5,7 @@
 // position in this file.
 #pragma once
 
+#include "sidecar/base/error.hpp"
 #include "sidecar/repository/encryption/master_keys.hpp"
 
 #include <cstdint>
@@ -29,6 +30,12 @@ struct FileKey {
     std::uint32_t master = 0;
     std::string salt;
     bool operator==(const FileKey&) const = default;
+};
+
+// A file is encrypted with a master key that the key ring does not have.
+class UnknownMasterKey : public Error {
+public:
+    using Error::Error;
 };
 
 // What a block says without a key.

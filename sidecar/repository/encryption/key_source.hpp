@@ -18,6 +18,8 @@ struct KeySource {
     std::function<std::string()> password;  // null: none
     // Asks somebody for the password of the repository at this path. Nothing: nobody knows it.
     std::function<std::optional<std::string>(const Path& repository)> ask;
+    // Whether an unencrypted repository may be read although a key is given.
+    bool allow_unencrypted = false;
 
     // Whether it was told what to encrypt with: then nothing is written that is not.
     bool is_given() const { return !key_file.empty() || password; }
