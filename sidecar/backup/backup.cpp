@@ -9,6 +9,7 @@
 #include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
+#include "sidecar/definitions/definitions.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -198,12 +199,17 @@ void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& sum
     auto snapshot = work.writer.add_file("metadata/snapshot", "metadata");
     SnapshotIndex index;
     StrayBindings strays;
-    std::function<void(const Item&)> find_strays;
-    if (stops_at_stray_bindings(summary.rabbitmq_version)) {
-        find_strays = [&](const Item& item) { strays.replay(item); };
-    }
+    SkippedRecords uninterpretable;
+    const DefinitionsHeader header{summary.rabbitmq_version};
+    const bool find_strays = stops_at_stray_bindings(summary.rabbitmq_version);
+    const auto inspect = [&](const Item& item) {
+        find_uninterpretable(item, header, uninterpretable);
+        if (find_strays) {
+            strays.replay(item);
+        }
+    };
     const auto counts = work.broker.stream_checkpoint([&](std::string_view payload) {
-        index_payload(index, payload, find_strays);
+        index_payload(index, payload, inspect);
         work.compatibility_check.check_records(payload);
         snapshot.append(chunk_header(payload));
         snapshot.append(payload);
@@ -221,6 +227,11 @@ void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& sum
     summary.metadata.items = counts.items;
     work.log.metadata(summary.metadata, bytes);
     for (auto& warning : warnings_of(strays.found(), summary.rabbitmq_version)) {
+        work.warnings.push_back(std::move(warning));
+    }
+    for (auto& warning : warnings_of(uninterpretable,
+                                     "The backup has it, and `restore --target-dir` restores it; "
+                                     "`definitions` and `restore --into` leave it out")) {
         work.warnings.push_back(std::move(warning));
     }
     const auto& standing = index.counts();

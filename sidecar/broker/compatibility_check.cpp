@@ -100,7 +100,7 @@ void CompatibilityCheck::check_layout(const NodeDescription& node) const {
 }
 
 void CompatibilityCheck::check_records(std::string_view payload) const {
-    if (tried_) {
+    if (is_among_tried(rabbitmq_version_)) {
         return;
     }
     for (erlang::ListReader items(payload); const auto encoded = items.next();) {

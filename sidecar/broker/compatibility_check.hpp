@@ -21,8 +21,8 @@ public:
     // data directory lacks what a node has there.
     explicit CompatibilityCheck(const NodeDescription& node);
 
-    // Error failed: a record of the stream of metadata has a shape that is not known. `payload` is
-    // a list of items (docs/format.md).
+    // Error failed: the release is outside the tested range, and a record of the stream of metadata
+    // has an unknown shape. `payload` is a list of items (docs/format.md).
     void check_records(std::string_view payload) const;
 
     // What to tell the operator; empty for a release that the tests run on.

@@ -4,34 +4,16 @@
 #include "sidecar/definitions/stray_bindings.hpp"
 
 #include <algorithm>
-#include <array>
 #include <string_view>
 #include <utility>
 
 namespace hot_backup {
 namespace {
 
-struct Section {
-    std::string_view name;  // in the document
-    std::string_view kind;  // of one of its definitions
-};
-constexpr std::array sections{
-    Section{"users", "user"},
-    Section{"vhosts", "vhost"},
-    Section{"permissions", "permission"},
-    Section{"topic_permissions", "topic permission"},
-    Section{"parameters", "parameter"},
-    Section{"global_parameters", "global parameter"},
-    Section{"policies", "policy"},
-    Section{"queues", "queue"},
-    Section{"exchanges", "exchange"},
-    Section{"bindings", "binding"},
-};
-
 std::string kind_of(std::string_view section) {
-    for (const auto& known : sections) {
-        if (known.name == section) {
-            return std::string(known.kind);
+    for (std::size_t number = 0; number < category_count; ++number) {
+        if (const auto category = static_cast<Category>(number); name_of(category) == section) {
+            return std::string(singular_of(category));
         }
     }
     return std::string(section);

@@ -27,7 +27,7 @@ public:
         Category category;
         void (DefinitionsWriter::*write_one)(const Term&);
     };
-    // In the order of the document.
+    // In the order of the document, which is that of Category.
     static constexpr std::array<Section, 10> sections() {
         return {{{Category::users, &DefinitionsWriter::user},
                  {Category::vhosts, &DefinitionsWriter::vhost},
@@ -43,26 +43,22 @@ public:
 
     // RabbitMQ 3.8 imports nothing but a string of tags; later versions take both
     // (tag_list_from/1).
-    DefinitionsWriter(Snapshot& snapshot, const DefinitionsHeader& header)
-        : snapshot_(snapshot),
-          json_(text_),
+    explicit DefinitionsWriter(const DefinitionsHeader& header)
+        : json_(text_),
           tags_as_string_(header.rabbitmq_version.starts_with("3.8.")),
           with_log_exchange_(RabbitmqVersion::of(header.rabbitmq_version) >=
                              RabbitmqVersion{4, 2, 4}) {}
 
-    // Calls `consume` with each definition of the section.
-    void write(const Section& section,
-               const std::function<void(std::string_view, const Term&)>& consume) {
-        snapshot_.for_each(section.category, [&](const Term& record) {
-            text_.clear();
-            (this->*section.write_one)(record);
-            if (!text_.empty()) {
-                consume(text_, record);
-            }
-        });
+    // The definition, valid until the next call; empty when the record is none. Throws
+    // UnknownShape.
+    std::string_view write(const Section& section, const Term& record) {
+        text_.clear();
+        json_.reset();
+        (this->*section.write_one)(record);
+        return text_;
     }
 
-    DefinitionsReport report() const { return {.replaced_strings = json_.replaced_strings()}; }
+    DefinitionsReport report() const { return {json_.replaced_strings(), has_backup_settings_}; }
 
 private:
     void user(const Term& record) {
@@ -154,6 +150,7 @@ private:
             parameter.name == "imported_definition_hash_value") {
             return;
         }
+        has_backup_settings_ = has_backup_settings_ || parameter.name == "hot_backup";
         json_.begin_object();
         member("name", parameter.name);
         json_.key("value");
@@ -260,13 +257,27 @@ private:
         return !left_out_.empty() && left_out_.contains(identity_of(resource));
     }
 
-    Snapshot& snapshot_;
     std::string text_;  // of the definition at hand; empty when it is left out
     JsonWriter json_;
     const bool tags_as_string_;
     const bool with_log_exchange_;
     std::unordered_set<std::string> left_out_;
+    bool has_backup_settings_ = false;
 };
+
+// RabbitMQ stops an import at a binding whose queue or exchange is missing.
+void throw_if_dangling(const Term& record, const SkippedRecords& skipped) {
+    const auto binding = binding_of(record);
+    for (const auto& end : {binding.source, binding.destination}) {
+        const auto category = end.kind == "queue" ? Category::queues : Category::exchanges;
+        const SkippedRecord first{category, std::string(end.vhost), std::string(end.name), {}, {}};
+        const auto found = skipped.lower_bound(first);
+        if (found != skipped.end() && found->category == category && found->vhost == first.vhost &&
+            found->name == first.name) {
+            throw UnknownShape("its " + std::string(end.kind) + " is left out");
+        }
+    }
+}
 
 }  // namespace
 
@@ -275,12 +286,19 @@ DefinitionsReport write_definitions(Snapshot& snapshot, const DefinitionsHeader&
     std::string version;
     JsonWriter(version).string(header.rabbitmq_version);
     out << R"({"rabbit_version":)" << version << R"(,"rabbitmq_version":)" << version;
-    DefinitionsWriter writer(snapshot, header);
+    DefinitionsWriter writer(header);
     for (const auto& section : DefinitionsWriter::sections()) {
         out << ",\"" << name_of(section.category) << "\":[";
         const char* before = "\n";
         const char* after = "";
-        writer.write(section, [&](std::string_view definition, const Term&) {
+        snapshot.for_each(section.category, [&](const Term& record) {
+            const auto definition = writer.write(section, record);
+            if (definition.empty()) {
+                return;
+            }
+            if (section.category == Category::bindings && !snapshot.skipped().empty()) {
+                throw_if_dangling(record, snapshot.skipped());
+            }
             out << before << definition;
             before = ",\n";
             after = "\n";
@@ -296,12 +314,30 @@ DefinitionsReport write_definitions(Snapshot& snapshot, const DefinitionsHeader&
 
 void for_each_definition(Snapshot& snapshot, const DefinitionsHeader& header,
                          const ConsumeDefinition& consume) {
-    DefinitionsWriter writer(snapshot, header);
+    DefinitionsWriter writer(header);
     for (const auto& section : DefinitionsWriter::sections()) {
-        writer.write(section, [&](std::string_view definition, const Term& record) {
-            consume(name_of(section.category), definition, record);
+        snapshot.for_each(section.category, [&](const Term& record) {
+            if (const auto definition = writer.write(section, record); !definition.empty()) {
+                consume(name_of(section.category), definition, record);
+            }
         });
     }
+}
+
+void find_uninterpretable(const Item& item, const DefinitionsHeader& header,
+                          SkippedRecords& found) {
+    if (item.kind != Item::Kind::record || item.category == Category::other) {
+        return;
+    }
+    const auto section = DefinitionsWriter::sections().at(static_cast<std::size_t>(item.category));
+    DefinitionsWriter writer(header);
+    for_each_record(item, [&](const Term& record) {
+        try {
+            writer.write(section, record);
+        } catch (const UnknownShape& error) {
+            found.insert(skipped_record(item.category, record, error));
+        }
+    });
 }
 
 }  // namespace hot_backup

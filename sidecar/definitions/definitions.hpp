@@ -30,12 +30,15 @@ struct DefinitionsHeader {
 struct DefinitionsReport {
     // Strings with bytes that are not UTF-8, which JSON cannot hold: each such byte became U+FFFD.
     std::uint64_t replaced_strings = 0;
+    // The global parameter `hot_backup` is among them: an importer takes over repository and
+    // schedule.
+    bool has_backup_settings = false;
 };
 
 // Writes the document to `out`, a definition a line, in memory that does not grow with the
-// snapshot. Throws Error (damaged) when the snapshot does not parse, and Error (failed) when a
-// record has a shape that is not known or `out` refuses bytes. What was written before an error is
-// no document.
+// snapshot. Records that cannot be interpreted are left out, and are in snapshot.skipped()
+// afterwards. Throws Error (damaged) when the snapshot does not parse, and Error (failed) when
+// `out` refuses bytes. What was written before an error is no document.
 DefinitionsReport write_definitions(Snapshot& snapshot, const DefinitionsHeader& header,
                                     std::ostream& out);
 
@@ -46,5 +49,8 @@ using ConsumeDefinition = std::function<void(std::string_view section, std::stri
                                              const erlang::Term& record)>;
 void for_each_definition(Snapshot& snapshot, const DefinitionsHeader& header,
                          const ConsumeDefinition& consume);
+
+// Adds those records of one item to `found` that the functions above would skip.
+void find_uninterpretable(const Item& item, const DefinitionsHeader& header, SkippedRecords& found);
 
 }  // namespace hot_backup

@@ -1,7 +1,7 @@
 #include "sidecar/definitions/json_writer.hpp"
 
-#include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/definitions/records.hpp"
 
 #include <algorithm>
 #include <array>
@@ -20,8 +20,6 @@ using erlang::Tuple;
 
 // The decimal form of an integer takes quadratic time; nobody means one of ten thousand digits.
 constexpr std::size_t longest_integer = 4096;  // bytes of its magnitude
-constexpr const char* no_place_hint =
-    "The snapshot itself is intact and holds it: report this as a defect with the record's name.";
 
 // The text of an atom or binary, or nullptr.
 const std::string* text_of(const Term& term) noexcept {
@@ -45,19 +43,15 @@ bool is_property_list(const List& list) noexcept {
 const std::string& member_name(const Term& term) {
     const auto* name = text_of(term);
     if (name == nullptr) {
-        throw Error(ErrorCode::failed, "JSON has no place for the key " + to_string(term),
-                    no_place_hint);
+        throw UnknownShape("JSON has no place for the key " + to_string(term));
     }
     return *name;
 }
 
 std::string decimal(const BigInteger& integer) {
     if (integer.magnitude.size() > longest_integer) {
-        throw Error(ErrorCode::failed,
-                    "an integer of " + std::to_string(integer.magnitude.size()) +
-                        " bytes is too long for JSON",
-                    "The snapshot itself is intact and holds it: find the argument or parameter "
-                    "with this value and give it a sensible one.");
+        throw UnknownShape("an integer of " + std::to_string(integer.magnitude.size()) +
+                           " bytes is too long for JSON");
     }
     return integer.to_decimal();
 }
@@ -129,7 +123,7 @@ void JsonWriter::term(const Term& term) {
             end_array();
         }
     } else {
-        throw Error(ErrorCode::failed, "JSON has no place for " + to_string(term), no_place_hint);
+        throw UnknownShape("JSON has no place for " + to_string(term));
     }
 }
 

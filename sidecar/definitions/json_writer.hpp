@@ -37,6 +37,12 @@ public:
     // A map or a property list as an object, the empty list too. Anything else goes to term().
     void object(const erlang::Term& term);
 
+    // Abandons a value that was begun, after an error.
+    void reset() noexcept {
+        empty_.clear();
+        after_key_ = false;
+    }
+
     // How many strings held bytes that are not UTF-8; each such byte became U+FFFD.
     std::uint64_t replaced_strings() const noexcept { return replaced_strings_; }
 

@@ -25,14 +25,14 @@ constexpr std::array<std::string_view, category_count> category_names = {
     "users",    "vhosts", "permissions", "topic_permissions", "parameters", "global_parameters",
     "policies", "queues", "exchanges",   "bindings",          "other"};
 
+constexpr std::array<std::string_view, category_count> category_singulars = {
+    "user",   "vhost", "permission", "topic permission", "parameter", "global parameter",
+    "policy", "queue", "exchange",   "binding",          "record"};
+
 constexpr std::string_view parameters_table = "rabbit_runtime_parameters";
 
 [[noreturn]] void unknown_shape(const char* what, const std::string& detail) {
-    throw Error(
-        ErrorCode::failed,
-        std::string(what) + " in the snapshot has a shape that is not known here: " + detail,
-        "The snapshot itself is intact. Its RabbitMQ is probably newer than this program: "
-        "use the version of the program that goes with it.");
+    throw UnknownShape(std::string(what) + " has an unknown shape: " + detail);
 }
 
 // Without the values: a record may hold a password hash.
@@ -190,6 +190,10 @@ void add_nodes(std::vector<std::string>& nodes, const Term& several) {
 
 std::string_view name_of(Category category) noexcept {
     return category_names[static_cast<std::size_t>(category)];
+}
+
+std::string_view singular_of(Category category) noexcept {
+    return category_singulars[static_cast<std::size_t>(category)];
 }
 
 // #resource in rabbit.hrl.

@@ -1,11 +1,12 @@
 // The shapes of RabbitMQ's metadata records, for every version this program knows: 3.8 to 4.3.
 //
 // This is the one place that knows them; each function names the RabbitMQ source it follows. The
-// results point into the term that they were made from. A record whose shape is not known is an
-// Error (failed) that shows it: skipping it would lose a definition in silence.
+// results point into the term that they were made from. A record whose shape is not known throws
+// UnknownShape.
 #pragma once
 
 #include "erlang_port/term.hpp"
+#include "sidecar/base/error.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +15,16 @@
 #include <vector>
 
 namespace hot_backup {
+
+// A record, or a part of it, that cannot be interpreted. It concerns that record alone
+// (skipped_record.hpp).
+class UnknownShape : public Error {
+public:
+    explicit UnknownShape(const std::string& message)
+        : Error(ErrorCode::failed, message,
+                "The backup itself is intact. Report this with the version of RabbitMQ and its "
+                "plugins.") {}
+};
 
 // What a record is about. The order is that of the definitions document.
 enum class Category : std::uint8_t {
@@ -33,6 +44,8 @@ constexpr std::size_t category_count = 11;
 
 // The key of the category in the definitions document; "other" for the last one.
 std::string_view name_of(Category category) noexcept;
+// What one of its records is called: "topic permission".
+std::string_view singular_of(Category category) noexcept;
 
 struct User {
     std::string_view name;

@@ -137,7 +137,16 @@ Snapshot::Snapshot(SnapshotSource& source, SnapshotIndex index)
 
 void Snapshot::for_each(Category category,
                         const std::function<void(const erlang::Term&)>& consume) {
-    for_each_item(bit_of(category), [&](const Item& item) { for_each_record(item, consume); });
+    const std::function<void(const erlang::Term&)> consume_or_skip =
+        [&](const erlang::Term& record) {
+            try {
+                consume(record);
+            } catch (const UnknownShape& error) {
+                skipped_.insert(skipped_record(category, record, error));
+            }
+        };
+    for_each_item(bit_of(category),
+                  [&](const Item& item) { for_each_record(item, consume_or_skip); });
 }
 
 bool Snapshot::stands(const Item& item, std::uint64_t position) const {

@@ -18,6 +18,7 @@
 #include "erlang_port/term.hpp"
 #include "sidecar/definitions/item.hpp"
 #include "sidecar/definitions/live_record_counter.hpp"
+#include "sidecar/definitions/skipped_record.hpp"
 #include "sidecar/definitions/snapshot_source.hpp"
 
 #include <array>
@@ -69,8 +70,11 @@ class Snapshot {
 public:
     Snapshot(SnapshotSource& source, SnapshotIndex index);
 
-    // Calls `consume` with each record of a category, in the order of the file.
+    // Calls `consume` with each record of a category, in the order of the file. A record for which
+    // it throws UnknownShape is skipped.
     void for_each(Category category, const std::function<void(const erlang::Term&)>& consume);
+    // By all calls so far. Whoever derives a result from the snapshot has to report them.
+    const SkippedRecords& skipped() const noexcept { return skipped_; }
 
 private:
     bool stands(const Item& item, std::uint64_t position) const;
@@ -78,6 +82,7 @@ private:
 
     SnapshotSource& source_;
     SnapshotIndex index_;
+    SkippedRecords skipped_;
 };
 
 }  // namespace hot_backup

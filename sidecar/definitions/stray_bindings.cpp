@@ -21,6 +21,15 @@ const erlang::Term& binding_in(const erlang::Term& record) {
     return record.element(0)->is_atom("binding") ? record : *record.element(1);
 }
 
+// Nothing for a binding that cannot be interpreted: it is never taken for a stray one.
+std::optional<Binding> known_binding(const erlang::Term& record) {
+    try {
+        return binding_of(record);
+    } catch (const UnknownShape&) {
+        return std::nullopt;
+    }
+}
+
 std::string encoded(const erlang::Term& key) {
     std::string bytes;
     erlang::encode_message(key, bytes);
@@ -40,12 +49,14 @@ std::string StrayBinding::describe() const {
 }
 
 void StrayBindings::write(Category category, const erlang::Term& record) {
-    if (category == Category::exchanges) {
-        const auto name = name_of(exchange_of(record).resource);
+    if (category == Category::exchanges && record.element(1) != nullptr) {
+        // By its key alone: an exchange that cannot be interpreted exists all the same.
+        const auto name = name_of(resource_of(*record.element(1)));
         strays_.erase(name);
         exchanges_.insert(name);
-    } else if (category == Category::bindings) {
-        const Binding binding = binding_of(record);
+    } else if (const auto known =
+                   category == Category::bindings ? known_binding(record) : std::nullopt) {
+        const Binding& binding = *known;
         const auto name = name_of(binding.source);
         if (exchanges_.contains(name)) {
             return;
@@ -63,7 +74,8 @@ void StrayBindings::remove(Category category, const erlang::Term& key) {
     if (category == Category::exchanges) {
         exchanges_.erase(name_of(resource_of(key)));
     } else if (category == Category::bindings && !strays_.empty()) {
-        const auto strays = strays_.find(name_of(binding_of(key).source));
+        const auto binding = known_binding(key);
+        const auto strays = binding ? strays_.find(name_of(binding->source)) : strays_.end();
         if (strays != strays_.end()) {
             strays->second.erase(encoded(key));
         }

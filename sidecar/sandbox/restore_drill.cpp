@@ -68,6 +68,7 @@ DrillReport hold_drill(const BackupSet& backup, const SandboxOptions& options,
         drill.definitions =
             find_definition_differences(in_backup, in_broker, backup.rabbitmq_version, count);
         read_counts(backup, in_backup, expected);
+        drill.skipped = in_backup.skipped();
         drill.queues = find_queue_differences(expected, served, count);
     });
     drill.shrunk =

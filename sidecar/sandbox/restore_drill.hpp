@@ -27,6 +27,7 @@ struct DrilledNode {
 struct DrillReport {
     DefinitionCounts definitions;
     QueueTotals queues;
+    SkippedRecords skipped;  // of the backup; they were not compared
     std::vector<DrilledNode> nodes;
     std::uint64_t files = 0;  // restored, of all nodes
     std::uint64_t bytes = 0;

@@ -58,6 +58,15 @@ void add(DefinitionSet& set, std::string_view section, Definition definition) {
     }
 }
 
+// RabbitMQ's PCRE accepts some expressions that PCRE2 rejects.
+Pattern policy_pattern(const Json& policy) {
+    try {
+        return {text_of(policy, "pattern"), {}};
+    } catch (const Error& error) {
+        throw UnknownShape(std::string("its pattern is not supported: ") + error.what());
+    }
+}
+
 bool is_of_vhost(std::string_view section) {
     return section != "users" && section != "global_parameters";
 }
@@ -68,7 +77,7 @@ PolicyDefinition::PolicyDefinition(Definition definition)
     : Definition(std::move(definition)),
       priority(text.value("priority", std::int64_t{0})),
       apply_to_(text_of(text, "apply-to")),
-      pattern_(text_of(text, "pattern"), {}) {
+      pattern_(policy_pattern(text)) {
     const auto defined = part_of(text, "definition");
     concerns_exchanges_ =
         std::any_of(defined.items().begin(), defined.items().end(), [](const auto& item) {

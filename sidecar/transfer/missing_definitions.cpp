@@ -170,8 +170,8 @@ private:
         }
         if (target_.vhosts.contains(name)) {
             find(State::same, "vhost", name, name);
-        } else {
-            declare("vhost", name, name, backup_.vhosts.at(name).declaration);
+        } else if (const auto ours = backup_.vhosts.find(name); ours != backup_.vhosts.end()) {
+            declare("vhost", name, name, ours->second.declaration);
         }
     }
 

@@ -1,4 +1,5 @@
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/lifetimes.hpp"
@@ -56,6 +57,29 @@ void look_at_existing(TransferPlan& plan, Broker& target) {
     }
 }
 
+// Whether the restore would have looked at the record, had it been able to interpret it.
+bool is_concerned(const SkippedRecord& record, const std::vector<QueueName>& queues,
+                  const std::set<std::string>& vhosts, const DefinitionWishes& wishes) {
+    if (!record.queue.empty()) {
+        return std::ranges::binary_search(queues, QueueName{record.vhost, record.queue});
+    }
+    const bool in_scope = record.vhost.empty() || vhosts.contains(record.vhost);
+    switch (record.category) {
+        case Category::vhosts:
+            return wishes.everything || vhosts.contains(record.name);
+        case Category::users:
+            return wishes.users;
+        case Category::permissions:
+        case Category::topic_permissions:
+            return wishes.permissions && in_scope;
+        case Category::parameters:
+        case Category::global_parameters:
+            return wishes.parameters && in_scope;
+        default:
+            return in_scope;
+    }
+}
+
 void plan_delayed(TransferPlan& plan, Snapshot& backup, const std::string& rabbitmq_version,
                   const std::set<std::string>& vhosts, const TransferRequest& request) {
     const bool all = request.delayed || request.delayed_only || request.selection.all ||
@@ -98,6 +122,14 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     std::vector<QueueName> to_declare;
     for (const auto& name : chosen.queues) {
         const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
+        if (!ours.queues.contains(moved)) {
+            plan.uninterpretable.emplace_back(
+                ErrorCode::failed,
+                describe(name) + " is not restored: its definition cannot be interpreted",
+                "`messages` prints its messages, and `restore --target-dir` restores it with its "
+                "node.");
+            continue;
+        }
         const auto& queue = ours.queues.at(moved);
         const QueueName to{moved.vhost, request.as.value_or(name.name)};
         if (request.except.contains(name)) {
@@ -123,6 +155,14 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     }
     const auto rules = read_definition_rules(target);
     plan.difference = compare_definitions(ours, theirs, moves, rules, wishes);
+    for (const auto& record : backup.skipped()) {
+        if (is_concerned(record, chosen.queues, vhosts, wishes)) {
+            plan.difference.findings.push_back(
+                {DefinitionFinding::State::withheld, std::string(singular_of(record.category)),
+                 replace_invalid_utf8(record.vhost), replace_invalid_utf8(record.name),
+                 "it cannot be interpreted: " + replace_invalid_utf8(record.reason)});
+        }
+    }
     plan.delayed = find_delaying_exchanges(plan.difference, ours, theirs, rules);
     plan_delayed(plan, backup, rabbitmq_version, vhosts, request);
     look_at_existing(plan, target);

@@ -27,6 +27,11 @@ std::set<QueueName> restorable_queues(Snapshot& snapshot) {
             queues.insert({std::string(queue.resource.vhost), std::string(queue.resource.name)});
         }
     });
+    for (const auto& skipped : snapshot.skipped()) {
+        if (skipped.category == Category::queues) {
+            queues.insert({skipped.vhost, skipped.name});
+        }
+    }
     return queues;
 }
 

@@ -74,6 +74,7 @@ struct TransferPlan {
     std::vector<PlannedQueue> queues;
     std::vector<DelayedMessages> delayed;
     std::vector<LeftOutQueue> left_out;
+    std::vector<Error> uninterpretable;  // one for each chosen queue whose record was skipped
     DefinitionDifference difference;
     std::vector<QueueNotice> changes;    // by the target's version: of queues to be declared
     std::vector<QueueNotice> lifetimes;  // of all

@@ -2,6 +2,7 @@
 #include "sidecar/broker/compatibility_check.hpp"
 
 #include "sidecar/backup/backup.hpp"
+#include "sidecar/base/text.hpp"
 #include "tests/backup/plugin_double.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -79,15 +80,23 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("a release whose records are others is refused") {
-    for (const std::string version : {"3.12.1", "5.0.0"}) {
+TEST_CASE("a release outside the tested range whose records are others is refused") {
+    auto behaviour = node_with("5.0.0");
+    behaviour.payloads.push_back(strange_vhost());
+    const auto attempt = back_up_node(behaviour);
+    CHECK_THAT(attempt.error, Catch::Contains("RabbitMQ 5.0.0") && Catch::Contains("vhost") &&
+                                  Catch::Contains("with 5 elements"));
+    CHECK(attempt.backups == 0);
+}
+
+TEST_CASE("within the tested range a record that cannot be interpreted is a warning") {
+    for (const std::string version : {"3.10.8", "3.12.1"}) {
         auto behaviour = node_with(version);
         behaviour.payloads.push_back(strange_vhost());
-        const auto attempt = back_up_node(behaviour);
-        CHECK_THAT(attempt.error, Catch::Contains("RabbitMQ " + version) &&
-                                      Catch::Contains("vhost") &&
-                                      Catch::Contains("with 5 elements"));
-        CHECK(attempt.backups == 0);
+        repository_test::MemoryFileSystem files;
+        Broker broker(std::make_unique<PluginDouble>(behaviour, std::make_shared<Record>()));
+        CHECK_THAT(joined(back_up(broker, files, {.repository = "/repository"}, {}).warnings, "\n"),
+                   Catch::Contains(R"(vhost "/" cannot be interpreted)"));
     }
 }
 

@@ -29,6 +29,7 @@ struct Written {
     std::string text;
     json document;
     DefinitionsReport report;
+    SkippedRecords skipped;
 };
 
 Written write(const std::vector<Term>& items, const std::string& version = "3.10.8") {
@@ -36,7 +37,7 @@ Written write(const std::vector<Term>& items, const std::string& version = "3.10
     Snapshot snapshot(source, SnapshotIndex::scan(source));
     std::ostringstream out;
     const auto report = write_definitions(snapshot, {.rabbitmq_version = version}, out);
-    return {out.str(), json::parse(out.str()), report};
+    return {out.str(), json::parse(out.str()), report, snapshot.skipped()};
 }
 
 json definitions(const std::vector<Term>& items) {
@@ -315,17 +316,44 @@ TEST_CASE("names that are not UTF-8 are written readably and reported") {
     CHECK(write({durable_queue(queue("v", "q"))}).report.replaced_strings == 0);
 }
 
-TEST_CASE("a record of an unknown shape is an error that names it and keeps its secrets") {
+TEST_CASE("an MQTT 5 subscription of RabbitMQ 3.13 is left out alone, and named") {
+    const auto options = tuple({atom("mqtt_subscription_opts"), integer(1), atom("false"),
+                                atom("false"), integer(0), atom("undefined")});
+    const auto written =
+        write({durable_queue(queue("v", "q")),
+               durable_route(binding("v", "amq.topic", "q", "cmd.*", list({options}))),
+               durable_route(binding("v", "amq.topic", "q", "other"))});
+    REQUIRE(written.document["bindings"].size() == 1);
+    CHECK(written.document["bindings"][0]["routing_key"] == "other");
+    REQUIRE(written.skipped.size() == 1);
+    CHECK_THAT(describe(*written.skipped.begin()),
+               Catch::StartsWith(R"x(binding "amq.topic -> queue q (cmd.*)" in vhost "v")x"));
+}
+
+TEST_CASE("the bindings of a queue that is skipped are skipped, so that the rest can be imported") {
+    const auto written = write({durable_queue(queue("v", "q", integer(1))),
+                                durable_route(binding("v", "amq.topic", "q", "k"))});
+    CHECK(written.document["bindings"].empty());
+    CHECK(written.skipped.size() == 2);
+}
+
+TEST_CASE("definitions report whether they contain the backup settings") {
+    CHECK(write({runtime_parameter(global_parameter("hot_backup", list({})))})
+              .report.has_backup_settings);
+    CHECK_FALSE(
+        write({runtime_parameter(global_parameter("site", list({})))}).report.has_backup_settings);
+}
+
+TEST_CASE("a record of an unknown shape is skipped with a reason that keeps its secrets") {
     const auto fails = [](const Term& item, const std::string& what) {
-        CHECK_THROWS_MATCHES(write({item}), Error, Catch::Predicate<Error>([&](const Error& error) {
-                                 INFO(error.what());
-                                 const std::string text = error.what();
-                                 return error.code() == ErrorCode::failed &&
-                                        !error.hint().empty() &&
-                                        text.find(what) != std::string::npos &&
-                                        text.find("hash") == std::string::npos;
-                             }));
+        const auto written = write({item, durable_queue(queue("v", "good"))});
+        CHECK(written.document["queues"].size() == 1);
+        REQUIRE(written.skipped.size() == 1);
+        CHECK_THAT(describe(*written.skipped.begin()),
+                   Catch::Contains(what) && !Catch::Contains("hash"));
     };
+    fails(runtime_parameter(global_parameter("odd", tuple({atom("a")}))),
+          R"(global parameter "odd")");
     const auto in_user = [](const Term& record) { return in_table("rabbit_user", record); };
     auto longer = user("u");
     std::get<erlang::Tuple>(longer.value()).elements.resize(8);

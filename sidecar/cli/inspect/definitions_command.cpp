@@ -1,6 +1,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/output_file.hpp"
+#include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/definitions/definitions.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
@@ -43,9 +44,18 @@ ExitCode definitions_command(const Arguments& arguments, Output& output) {
                        " strings have bytes that are not UTF-8, which JSON cannot hold; each such "
                        "byte became U+FFFD");
     }
+    print_skipped(snapshot.skipped(), id, "It is left out", output);
+    if (report.has_backup_settings) {
+        output.warning(
+            "these definitions contain the backup settings (global parameter hot_backup): a broker "
+            "that imports them takes over the repository, schedule and retention. Remove it from "
+            "global_parameters before you import them into another broker");
+    }
     output.summary({{"backup", id},
                     {"output", arguments.output_file},
-                    {"replaced_strings", report.replaced_strings}});
+                    {"replaced_strings", report.replaced_strings},
+                    {"skipped", snapshot.skipped().size()},
+                    {"backup_settings", report.has_backup_settings}});
     return exit_done;
 }
 

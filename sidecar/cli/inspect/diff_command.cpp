@@ -3,6 +3,7 @@
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/moment.hpp"
+#include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/definitions/backup_diff.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
@@ -34,12 +35,16 @@ Side side_of(const Repository& repository, const std::string& text, Output& outp
 
 // Both are read as definitions of the later release.
 std::vector<Difference> diff_stored_definitions(const Repository& repository, const Side& from,
-                                                const Side& to) {
+                                                const Side& to, Output& output) {
     StoredSnapshot stored_before(repository, from.part);
     StoredSnapshot stored_after(repository, to.part);
     Snapshot before(stored_before, SnapshotIndex::scan(stored_before));
     Snapshot after(stored_after, SnapshotIndex::scan(stored_after));
-    return diff_definitions(before, after, to.rabbitmq_version);
+    auto differences = diff_definitions(before, after, to.rabbitmq_version);
+    print_skipped(before.skipped(), from.id, "It is in " + from.id + ", and is not compared",
+                  output);
+    print_skipped(after.skipped(), to.id, "It is in " + to.id + ", and is not compared", output);
+    return differences;
 }
 
 const char* change_of(const Difference& difference) {
@@ -170,7 +175,7 @@ ExitCode diff_command(const Arguments& arguments, Output& output) {
     const auto to = side_of(repository, arguments.backups.at(1), output);
     print_sides(from, to, output);
 
-    const auto definitions = diff_stored_definitions(repository, from, to);
+    const auto definitions = diff_stored_definitions(repository, from, to, output);
     std::map<std::string, std::uint64_t> counts{{"added", 0}, {"removed", 0}, {"changed", 0}};
     for (const auto& difference : definitions) {
         ++counts[change_of(difference)];

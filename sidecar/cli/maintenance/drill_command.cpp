@@ -3,6 +3,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
+#include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/sandbox/restore_drill.hpp"
@@ -178,6 +179,7 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
         throw;
     }
     print(backup, drill, output);
+    print_skipped(drill.skipped, id, "It was not compared", output);
     std::vector<NamedFile> absent;
     for (const auto& node : backup.nodes) {
         add_new(absent_files(*node.repository, node.backup), absent);

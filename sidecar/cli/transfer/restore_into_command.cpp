@@ -49,6 +49,7 @@ public:
         plan_ = make_plan();
         check_choice();
         print_plan(plan_, output_);
+        note(plan_.uninterpretable);
         if (wanted_.dry_run) {
             print_expected_messages(plan_, expected_messages(), wanted_.messages, output_);
             output_.line("nothing was changed");

@@ -1,0 +1,36 @@
+// Metadata records that this program cannot interpret, such as the binding of an MQTT 5
+// subscription in RabbitMQ 3.13. A backup holds them as they are. Whatever is derived from it skips
+// such a record alone, and names it.
+#pragma once
+
+#include "sidecar/definitions/records.hpp"
+
+#include <compare>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+struct SkippedRecord {
+    Category category = Category::other;
+    // As far as the record's key tells. A binding is named "SOURCE -> queue NAME (ROUTING KEY)".
+    std::string vhost;
+    std::string name;
+    std::string queue;  // the queue that it is, or that it binds; else empty
+    std::string reason;
+
+    auto operator<=>(const SkippedRecord&) const = default;
+};
+using SkippedRecords = std::set<SkippedRecord>;
+
+SkippedRecord skipped_record(Category category, const erlang::Term& record,
+                             const UnknownShape& error);
+
+// `binding "amq.topic -> queue q (k)" in vhost "/" cannot be interpreted: REASON`.
+std::string describe(const SkippedRecord& record);
+
+// One warning for each of the first ten, and one for the rest. The former end with `consequence`.
+std::vector<std::string> warnings_of(const SkippedRecords& records, const std::string& consequence);
+
+}  // namespace hot_backup
