@@ -52,8 +52,8 @@ void add_choice(Parser& parser, CLI::App& restore, CLI::Option* into) {
     text->type_name("TEXT");
     for (auto* option : {numbers, text}) {
         option->needs(into);
-        for (const auto* other : {"--vhost", "--all", "--everything", "--definitions-only",
-                                  "--delayed", "--delayed-only"}) {
+        for (const auto* other :
+             {"--all", "--everything", "--definitions-only", "--delayed", "--delayed-only"}) {
             option->excludes(restore.get_option(other));
         }
     }
@@ -74,11 +74,13 @@ void add_restore_into(Parser& parser, CLI::App& restore) {
                   ->type_name("VHOST/NAME")
                   ->expected(1)
                   ->take_all());
-    with_into(
-        restore.add_option("--vhost", transfer.vhosts, "All queues of a vhost. May be repeated.")
-            ->type_name("VHOST")
-            ->expected(1)
-            ->take_all());
+    with_into(restore
+                  .add_option("--vhost", transfer.vhosts,
+                              "The vhost in which --queue NAME is; without --queue, all its "
+                              "queues. May be repeated.")
+                  ->type_name("VHOST")
+                  ->expected(1)
+                  ->take_all());
     with_into(restore.add_flag("--all", parser.arguments.all, "All queues of the backup."));
     with_into(restore
                   .add_option("--as", transfer.as,

@@ -89,8 +89,8 @@ void plan_delayed(TransferPlan& plan, Snapshot& backup, const std::string& rabbi
         if (request.to_vhost) {
             vhost = *vhosts.begin();
         }
-        delayed.wanted = all || std::ranges::find(request.selection.vhosts, vhost) !=
-                                    request.selection.vhosts.end();
+        delayed.wanted =
+            all || std::ranges::find(plan.whole_vhosts, vhost) != plan.whole_vhosts.end();
     }
     count_in_metadata(plan.delayed, backup, rabbitmq_version);
 }
@@ -102,6 +102,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     TransferPlan plan;
     auto chosen = choose_queues(backup, request.selection);
     plan.left_out = std::move(chosen.left_out);
+    plan.whole_vhosts = std::move(chosen.whole_vhosts);
     const auto& wishes = request.definitions;
     auto vhosts = wishes.everything ? vhosts_of(backup) : std::set<std::string>();
     for (const auto& queue : chosen.queues) {

@@ -63,22 +63,45 @@ void choose(const std::set<QueueName>& queues, QueueHome home, const std::string
     }
 }
 
-void choose_pattern(const std::set<QueueName>& queues, QueueHome home, const std::string& pattern,
-                    std::set<QueueName>& chosen) {
-    const auto is_it = [&](const QueueName& queue) { return full_name(queue) == pattern; };
-    if (std::any_of(queues.begin(), queues.end(), is_it)) {
-        choose(queues, home, pattern, is_it, chosen);
-        return;
+// A queue that has the pattern as its name is the only match.
+template <class Name>
+std::vector<QueueName> matching(const std::set<QueueName>& queues, const std::string& pattern,
+                                const Name& name) {
+    std::vector<QueueName> found;
+    std::ranges::copy_if(queues, std::back_inserter(found),
+                         [&](const QueueName& queue) { return name(queue) == pattern; });
+    if (found.empty()) {
+        std::ranges::copy_if(queues, std::back_inserter(found), [&](const QueueName& queue) {
+            return ::fnmatch(pattern.c_str(), name(queue).c_str(), 0) == 0;
+        });
     }
-    const auto matches = [&](const QueueName& queue) {
-        return ::fnmatch(pattern.c_str(), full_name(queue).c_str(), 0) == 0;
-    };
-    if (std::ranges::none_of(queues, matches)) {
+    return found;
+}
+
+std::string name_in_vhost(const QueueName& queue) {
+    return queue.name;
+}
+
+// Adds what the pattern matches in `scope`, the queues of the named vhosts, or else among all
+// `queues`. Returns whether it matched in the scope.
+bool choose_pattern(const std::set<QueueName>& queues, const std::set<QueueName>& scope,
+                    QueueHome home, const std::string& pattern, std::set<QueueName>& chosen) {
+    auto found = matching(scope, pattern, name_in_vhost);
+    if (found.empty()) {
+        found = matching(scope, pattern, full_name);
+    }
+    const bool scoped = !found.empty();
+    if (!scoped) {
+        found = matching(queues, pattern, full_name);
+    }
+    if (found.empty()) {
         std::vector<std::string> names;
-        std::ranges::transform(queues, std::back_inserter(names), full_name);
+        std::ranges::transform(scope.empty() ? queues : scope, std::back_inserter(names),
+                               scope.empty() ? full_name : name_in_vhost);
         nothing_matches(home, "that matches " + pattern, nearest(pattern, names));
     }
-    std::ranges::copy_if(queues, std::inserter(chosen, chosen.end()), matches);
+    chosen.insert(found.begin(), found.end());
+    return scoped;
 }
 
 }  // namespace
@@ -90,15 +113,21 @@ ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection, Queue
         choose(
             queues, home, "at all", [](const QueueName&) { return true; }, chosen);
     }
+    std::set<QueueName> scope;
     for (const auto& vhost : selection.vhosts) {
         choose(
             queues, home, "in vhost " + vhost,
-            [&](const QueueName& queue) { return queue.vhost == vhost; }, chosen);
-    }
-    for (const auto& pattern : selection.queues) {
-        choose_pattern(queues, home, pattern, chosen);
+            [&](const QueueName& queue) { return queue.vhost == vhost; }, scope);
     }
     ChosenQueues result;
+    bool scoped = false;
+    for (const auto& pattern : selection.queues) {
+        scoped = choose_pattern(queues, scope, home, pattern, chosen) || scoped;
+    }
+    if (!scoped) {
+        chosen.merge(scope);
+        result.whole_vhosts = selection.vhosts;
+    }
     for (const auto& queue : chosen) {
         if (is_utf8(queue.vhost) && is_utf8(queue.name)) {
             result.queues.push_back(queue);

@@ -14,8 +14,10 @@ struct Selection {
     // match, a backslash takes their meaning away. A queue whose name is a pattern, to the letter,
     // is chosen alone.
     std::vector<std::string> queues;
-    std::vector<std::string> vhosts;  // all queues of these
-    bool all = false;                 // all queues of the backup
+    // Where `queues` are looked for first, also by NAME alone. If none of them is in these vhosts,
+    // all queues of these are chosen besides.
+    std::vector<std::string> vhosts;
+    bool all = false;  // all queues of the backup
 };
 
 // A queue that was chosen and cannot be restored.
@@ -27,8 +29,9 @@ struct LeftOutQueue {
 enum class QueueHome { backup, node };
 
 struct ChosenQueues {
-    std::vector<QueueName> queues;       // by vhost and name
-    std::vector<LeftOutQueue> left_out;  // names that definitions JSON cannot hold
+    std::vector<QueueName> queues;          // by vhost and name
+    std::vector<LeftOutQueue> left_out;     // names that definitions JSON cannot hold
+    std::vector<std::string> whole_vhosts;  // of the selection's: all of their queues are chosen
 };
 
 // Exclusive and non-durable queues are never among them: backups do not bring them back. Error

@@ -73,6 +73,7 @@ struct DelayedMessages {
 struct TransferPlan {
     std::vector<PlannedQueue> queues;
     std::vector<DelayedMessages> delayed;
+    std::vector<std::string> whole_vhosts;  // chosen as such
     std::vector<LeftOutQueue> left_out;
     std::vector<Error> uninterpretable;  // one for each chosen queue whose record was skipped
     DefinitionDifference difference;

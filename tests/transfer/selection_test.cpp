@@ -49,6 +49,15 @@ TEST_CASE("queues are chosen by name, pattern, vhost, or all") {
         Names{"/ mail", "/ orders.*", "/ orders.a", "/ orders.b", "a b/c", "a/b c", "left out v"});
 }
 
+TEST_CASE("a vhost says where the queues are") {
+    CHECK(choose({.queues = {"mail"}, .vhosts = {"/"}}) == Names{"/ mail"});
+    CHECK(choose({.queues = {"//mail"}, .vhosts = {"/"}}) == Names{"/ mail"});
+    CHECK(choose({.queues = {"*"}, .vhosts = {"a"}}) == Names{"a b/c"});
+    CHECK(choose({.queues = {"a/b/c"}, .vhosts = {"a"}}) == Names{"a b/c"});
+    CHECK(choose({.queues = {"mail"}, .vhosts = {"/", "a"}}) == Names{"/ mail"});
+    CHECK_THROWS_AS(choose({.queues = {"mail"}, .vhosts = {"a"}}), hot_backup::Error);
+}
+
 TEST_CASE("a name to the letter comes before the pattern that it is") {
     CHECK(choose({.queues = {"//orders.*"}, .vhosts = {}}) == Names{"/ orders.*"});
     CHECK(choose({.queues = {"//orders.\\*"}, .vhosts = {}}) == Names{"/ orders.*"});

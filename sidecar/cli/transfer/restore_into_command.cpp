@@ -48,6 +48,7 @@ public:
         output_.line(printable(describe_origin(origin_)));
         plan_ = make_plan();
         check_choice();
+        warn_about_vhost_with_queue();
         print_plan(plan_, output_);
         note(plan_.uninterpretable);
         if (wanted_.dry_run) {
@@ -94,12 +95,29 @@ private:
 
     // A place says nothing without its queue.
     void check_choice() const {
-        if (!wanted_.messages.is_all() && plan_.queues.size() != 1) {
+        if (!wanted_.messages.is_all() &&
+            (plan_.queues.size() != 1 || !plan_.whole_vhosts.empty())) {
             throw Error(ErrorCode::usage,
                         "--message and --grep are about one queue, and " +
                             std::to_string(plan_.queues.size()) + " were chosen",
                         "Name one with --queue.");
         }
+    }
+
+    // With VHOST/NAME beside --vhost, either reading may have been meant.
+    void warn_about_vhost_with_queue() {
+        const auto has_vhost = [](const std::string& queue) {
+            return queue.find('/') != std::string::npos;
+        };
+        if (wanted_.vhosts.empty() || arguments_.all ||
+            std::ranges::none_of(wanted_.queues, has_vhost)) {
+            return;
+        }
+        output_.warning(plan_.whole_vhosts.empty()
+                            ? "--vhost says where --queue is: only the named queues are restored. "
+                              "For a whole vhost, leave out --queue"
+                            : "no --queue is in the vhost that --vhost names, so all queues of "
+                              "that vhost are restored too");
     }
 
     // By the statistics of the backup, which are some seconds off: to know more it would have to be
