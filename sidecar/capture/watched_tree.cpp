@@ -1,6 +1,7 @@
 #include "sidecar/capture/watched_tree.hpp"
 
 #include "sidecar/base/text.hpp"
+#include "sidecar/storage/file_server.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -156,7 +157,7 @@ void WatchedTree::handle(const inotify_event& event) {
         0) {  // What is written to a file does not change its directory.
         touched_.insert(&directory);
     }
-    if (event.len > 0) {
+    if (event.len > 0 && !is_file_server_entry(event.name)) {
         handle_name(directory, event.name, event.mask);
     }
 }

@@ -6,6 +6,7 @@
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/storage/file_server.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -40,7 +41,7 @@ Place examine(FileSystem& file_system, const Path& directory) {
             name == "writers") {
             has_backups = has_backups || !file_system.list(directory / name).empty();
         } else if (name != "lock" && name != "keys" && name != highest_id_file &&
-                   name != "repository.json.tmp" && name != "lost+found") {
+                   name != "repository.json.tmp" && !is_file_server_entry(name)) {
             return Place::foreign;
         }
     }

@@ -1,5 +1,7 @@
 #include "sidecar/restore/content_writer.hpp"
 
+#include "sidecar/storage/file_server.hpp"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -198,7 +200,7 @@ void ContentWriter::complete(File& file) {
     }
     ownership_.give(file.descriptor, file.place);
     const mode_t mode = file.entry.origin ? file.entry.origin->mode : 0600;
-    if (::fchmod(file.descriptor.number(), mode) < 0) {
+    if (::fchmod(file.descriptor.number(), mode) < 0 && !is_attribute_refused(errno)) {
         throw target_error(errno, "set the permissions of", file.place);
     }
     file.descriptor = Descriptor();

@@ -1,6 +1,7 @@
 #include "sidecar/restore/ownership.hpp"
 
 #include "sidecar/base/name_services.hpp"
+#include "sidecar/storage/file_server.hpp"
 
 #include <fcntl.h>
 #include <grp.h>
@@ -70,13 +71,23 @@ Ownership::Ownership(const std::optional<std::string>& owner, const Target& targ
 
 void Ownership::give(const Descriptor& file, const Path& path) const {
     if (changes_ && ::fchown(file.number(), user_, group_) < 0) {
-        throw target_error(errno, "set the owner of", path);
+        note_failure(errno, path);
     }
 }
 
 void Ownership::give(const Path& path) const {
     if (changes_ && ::lchown(path.c_str(), user_, group_) < 0) {
-        throw target_error(errno, "set the owner of", path);
+        note_failure(errno, path);
+    }
+}
+
+void Ownership::note_failure(int error_number, const Path& path) const {
+    struct stat status {};
+    if (!is_attribute_refused(error_number) || ::lstat(path.c_str(), &status) != 0) {
+        throw target_error(error_number, "set the owner of", path);
+    }
+    if (status.st_uid != user_) {
+        refused_ = true;
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "sidecar/restore/target.hpp"
 
+#include <atomic>
 #include <optional>
 #include <string>
 
@@ -18,8 +19,13 @@ public:
     // Of an open file, or of a path (a link itself).
     void give(const Descriptor& file, const Path& path) const;
     void give(const Path& path) const;
+    // Whether the file system refused that, so that something has another owner.
+    bool was_refused() const noexcept { return refused_; }
 
 private:
+    void note_failure(int error_number, const Path& path) const;
+
+    mutable std::atomic<bool> refused_ = false;
     bool changes_ = false;
     uid_t user_ = 0;
     gid_t group_ = 0;

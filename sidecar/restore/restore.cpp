@@ -5,6 +5,7 @@
 #include "sidecar/restore/node_repairs.hpp"
 #include "sidecar/restore/salvage.hpp"
 #include "sidecar/restore/staging.hpp"
+#include "sidecar/storage/file_server.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -218,7 +219,8 @@ private:
                 continue;  // given up
             }
             ownership_.give(directory->path);
-            if (::chmod(directory->path.c_str(), directory->mode) < 0) {
+            if (::chmod(directory->path.c_str(), directory->mode) < 0 &&
+                !is_attribute_refused(errno)) {
                 throw target_error(errno, "set the permissions of", directory->path);
             }
         }
@@ -239,6 +241,7 @@ private:
         result_.node = options_.renaming ? options_.renaming->node : summary.node;
         result_.rabbitmq_version = summary.rabbitmq_version;
         result_.data_directory = target_.name();
+        result_.owner_refused = ownership_.was_refused();
         result_.original_data_directory = summary.data_dir;
         result_.moved_parts = layout_.moved_parts(target_.name());
         if (is_there(staging_.feature_flags())) {

@@ -70,6 +70,7 @@ struct RestoredNode {
     std::vector<MovedPart> moved_parts;
     std::uint64_t files = 0;
     std::uint64_t bytes = 0;
+    bool owner_refused = false;  // the file system kept another owner than the intended one
     std::vector<LostFile> lost;
     std::vector<StrayBinding> left_out;  // of the metadata, as the node would not start with it
 };

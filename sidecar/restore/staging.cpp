@@ -1,6 +1,7 @@
 #include "sidecar/restore/staging.hpp"
 
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/storage/file_server.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -41,10 +42,8 @@ Path aside(const Path& path, const std::string& time) {
 }  // namespace
 
 Staging::Staging(const Target& target) : target_(target), directory_(target.beside(".restoring~")) {
-    std::error_code error;
     const bool leftover = is_there(directory_);
-    if (leftover && !is_there(directory_ / marker_name) &&
-        (!fs::is_directory(fs::symlink_status(directory_)) || !fs::is_empty(directory_, error))) {
+    if (leftover && !is_there(directory_ / marker_name) && !is_unused_directory(directory_)) {
         throw Error(ErrorCode::failed,
                     directory_.string() + " is in the way, and no restore made it",
                     "Move it away: a restore is made under this name first.");
@@ -74,6 +73,8 @@ Staging::~Staging() {
     try {
         clear();
         fs::remove(directory_ / marker_name);
+        // NFS keeps a deleted file under another name while it is open.
+        marker_ = Descriptor();
         fs::remove(directory_);
     } catch (const std::exception&) {
         // The next restore removes it.
@@ -92,7 +93,8 @@ bool Staging::try_lock() {
 
 void Staging::clear() {
     for (const auto& entry : fs::directory_iterator(directory_)) {
-        if (entry.path().filename() != marker_name) {
+        const std::string name = entry.path().filename();
+        if (name != marker_name && !is_file_server_entry(name)) {
             remove_tree(entry.path());
         }
     }

@@ -3,12 +3,15 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/restore/running_node.hpp"
+#include "sidecar/storage/file_server.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 
 #include <algorithm>
 #include <array>
+#include <fstream>
+#include <sstream>
 #include <system_error>
 
 namespace hot_backup {
@@ -56,7 +59,54 @@ bool is_mount_point(const Path& path) {
            (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
+// The kernel writes blanks, line feeds and backslashes as \ooo.
+std::string unescaped_mount_point(std::string_view text) {
+    std::string path;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        if (text[at] == '\\' && at + 3 < text.size()) {
+            path += static_cast<char>(std::stoi(std::string(text.substr(at + 1, 3)), nullptr, 8));
+            at += 3;
+        } else {
+            path += text[at];
+        }
+    }
+    return path;
+}
+
+// A file system that is mounted at `place` or below it. A file server's snapshots do not count.
+std::optional<Path> mount_within(const Path& place) {
+    std::ifstream mounts("/proc/self/mounts");
+    for (std::string line; std::getline(mounts, line);) {
+        std::istringstream fields(line.substr(line.find(' ') + 1));
+        std::string escaped;
+        fields >> escaped;
+        const Path point = unescaped_mount_point(escaped);
+        // The table also has mounts that a later one hides.
+        if (is_within(point.native(), place.native()) && is_there(point) &&
+            std::ranges::none_of(point.lexically_relative(place), [](const Path& name) {
+                return is_file_server_entry(name.native());
+            })) {
+            return point;
+        }
+    }
+    return std::nullopt;
+}
+
 }  // namespace
+
+bool is_unused_directory(const Path& path) {
+    std::error_code error;
+    if (!fs::is_directory(fs::symlink_status(path, error))) {
+        return false;
+    }
+    for (fs::directory_iterator entry(path, error), end; !error && entry != end;
+         entry.increment(error)) {
+        if (!is_file_server_entry(entry->path().filename().native())) {
+            return false;
+        }
+    }
+    return !error;
+}
 
 Target::Target(const Path& path, const Path& repository)
     : name_(absolute_name(path)), data_directory_(without_links(name_)) {
@@ -89,6 +139,17 @@ void Target::throw_if_it_cannot_be_replaced() const {
                         ": it is a mount point, and cannot be put in place in one step",
                     "Restore to a directory below it, and let RABBITMQ_MNESIA_DIR lead there.");
     }
+    for (const Path& replaced :
+         {data_directory_, beside(feature_flags_suffix), beside(configuration_suffix)}) {
+        if (const auto mount = mount_within(replaced)) {
+            throw Error(
+                ErrorCode::usage,
+                "cannot restore to " + name_.string() + ": " + mount->string() +
+                    " is a mount point, and its disk would be moved aside with the old files",
+                "Unmount it and restore. Then replace the contents of that disk with the restored "
+                "files of the same directory, and mount it again before you start the node.");
+        }
+    }
 }
 
 Path Target::beside(std::string_view suffix) const {
@@ -119,7 +180,8 @@ std::vector<Path> Target::occupied() const {
 }
 
 void Target::throw_if_occupied() const {
-    const auto found = occupied();
+    auto found = occupied();
+    std::erase_if(found, is_unused_directory);
     if (!found.empty()) {
         throw Error(ErrorCode::usage,
                     found.front().string() +
@@ -131,7 +193,7 @@ void Target::throw_if_occupied() const {
 
 void Target::throw_unless_replaceable() const {
     const auto has = [&](const char* name) { return is_there(data_directory_ / name); };
-    if (is_there(data_directory_) && !is_empty_directory(data_directory_) &&
+    if (is_there(data_directory_) && !is_unused_directory(data_directory_) &&
         std::ranges::none_of(marks_of_a_node, has)) {
         throw Error(ErrorCode::usage,
                     name_.string() + " is not empty, and not the data directory of a node",

@@ -11,8 +11,8 @@ namespace hot_backup {
 class Target {
 public:
     // Error usage: it may not be made there, whatever is done with what is there already: the
-    // directory around it is missing, it is a symbolic link or a mount point, or it and the
-    // repository lie within each other.
+    // directory around it is missing, it is a symbolic link or is or contains a mount point, or it
+    // and the repository lie within each other.
     Target(const Path& path, const Path& repository);
 
     // Absolute, as the operator has named it: for the node and for people.
@@ -27,7 +27,7 @@ public:
     void throw_if_in_use() const;
     // What is in the way: the data directory, unless it is empty, and what lies beside it.
     std::vector<Path> occupied() const;
-    // Error usage when something is in the way.
+    // Error usage when something is in the way, other than an unused directory.
     void throw_if_occupied() const;
     // Error usage when what is in the way is not the data directory of a node.
     void throw_unless_replaceable() const;
@@ -40,6 +40,9 @@ private:
     Path name_;
     Path data_directory_;
 };
+
+// Whether it is a directory that has nothing but what a file server added.
+bool is_unused_directory(const Path& path);
 
 inline constexpr std::string_view feature_flags_suffix = "-feature_flags";
 inline constexpr std::string_view configuration_suffix = "-configuration";

@@ -1,5 +1,7 @@
 #include "sidecar/storage/noatime_read.hpp"
 
+#include "sidecar/storage/file_server.hpp"
+
 #include <dirent.h>
 #include <fcntl.h>
 
@@ -95,7 +97,7 @@ std::vector<std::string> list_noatime(const Path& directory) {
     std::vector<std::string> names;
     while (const dirent* entry = ::readdir(entries.get())) {
         const std::string name = entry->d_name;
-        if (name != "." && name != "..") {
+        if (name != "." && name != ".." && !is_file_server_entry(name)) {
             names.push_back(name);
         }
     }

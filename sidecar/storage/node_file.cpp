@@ -1,6 +1,7 @@
 #include "sidecar/storage/node_file.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/storage/file_server.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -190,7 +191,7 @@ std::optional<ListedDirectory> list_directory(const std::string& path) {
         for (const char* next = buffer.data(); next < buffer.data() + size;) {
             const auto& entry = *reinterpret_cast<const dirent64*>(next);
             const std::string_view name(entry.d_name);
-            if (name != "." && name != "..") {
+            if (name != "." && name != ".." && !is_file_server_entry(name)) {
                 names.push_back({std::string(name), kind_of(entry)});
             }
             next += entry.d_reclen;

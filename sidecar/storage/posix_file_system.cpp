@@ -1,6 +1,7 @@
 // POSIX file system: the implementation of FileSystem for local disks and network shares.
 #include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/parallel.hpp"
+#include "sidecar/storage/file_server.hpp"
 #include "sidecar/storage/file_system.hpp"
 
 #include <dirent.h>
@@ -59,7 +60,7 @@ int open_descriptor(const Path& path, int flags, std::string_view action) {
     return number;
 }
 
-// In no order.
+// In no order, and without what a file server has added.
 std::vector<std::string> names_in(const Path& directory) {
     const std::unique_ptr<DIR, int (*)(DIR*)> stream(::opendir(directory.c_str()), ::closedir);
     if (!stream) {
@@ -73,7 +74,7 @@ std::vector<std::string> names_in(const Path& directory) {
             break;
         }
         const std::string_view name = entry->d_name;
-        if (name != "." && name != "..") {
+        if (name != "." && name != ".." && !is_file_server_entry(name)) {
             names.emplace_back(name);
         }
     }
@@ -89,7 +90,8 @@ public:
 
     // The umask may have taken bits away from a file that was just made.
     void set_mode() {
-        if (retry([&] { return ::fchmod(number(), file_mode); }) < 0) {
+        if (retry([&] { return ::fchmod(number(), file_mode); }) < 0 &&
+            !is_attribute_refused(errno)) {
             fail("set the permissions of", path_);
         }
     }
@@ -271,7 +273,7 @@ public:
 
     void make_directory(const Path& path) override {
         if (::mkdir(path.c_str(), directory_mode) == 0) {
-            if (::chmod(path.c_str(), directory_mode) < 0) {
+            if (::chmod(path.c_str(), directory_mode) < 0 && !is_attribute_refused(errno)) {
                 fail("set the permissions of", path);
             }
             return;
@@ -328,7 +330,8 @@ public:
         }
         const bool made_by_us = own.st_uid == 0 && (S_ISDIR(own.st_mode) || own.st_nlink == 1);
         if (made_by_us && (parent.st_uid != own.st_uid || parent.st_gid != own.st_gid) &&
-            ::fchown(descriptor.number(), parent.st_uid, parent.st_gid) < 0) {
+            ::fchown(descriptor.number(), parent.st_uid, parent.st_gid) < 0 &&
+            !is_attribute_refused(errno)) {
             fail("change the owner of", path);
         }
     }

@@ -96,6 +96,23 @@ TEST_CASE("what is written up to the stop is in the image") {
     CHECK(result.summary.cut->files == 2);
 }
 
+TEST_CASE("entries of file systems and file servers are not in the image") {
+    harness::TempDir node;
+    std::filesystem::create_directories(node / "quorum/lost+found");
+    harness::write_file(node / "quorum/lost+found/#12", "orphan");
+    auto behaviour = well_behaved();
+    behaviour.data_dir = node.path();
+    behaviour.before_stop = [&] {
+        harness::write_file(node / "quorum/.nfs000000000001", "deleted");
+    };
+    MemoryFileSystem files;
+    const auto result = back_up_with(behaviour, files, std::make_shared<Record>());
+    const auto repository = Repository::open(files, directory);
+    CHECK_NOTHROW(repository.find_file(result.id, "data/quorum"));
+    CHECK_THROWS_AS(repository.find_file(result.id, "data/quorum/lost+found"), Error);
+    CHECK_THROWS_AS(repository.find_file(result.id, "data/quorum/.nfs000000000001"), Error);
+}
+
 TEST_CASE("a stop that was of no use is repeated, with a new checkpoint") {
     const std::string outcome = GENERATE("committed", "late", "never held");
     INFO(outcome);

@@ -55,3 +55,8 @@ foreach(name IN ITEMS archive at cluster copy diff identity key list annotations
         LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
 endforeach()
 add_dependencies(cli_unit rabbitmq-hot-backup)
+
+add_hot_backup_test(cli.file_server
+    LABEL unit
+    SOURCES file_server_test.cpp samples.cpp
+    LIBRARIES hot_backup_backup snapshot_builder repository_test_support)

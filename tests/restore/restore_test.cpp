@@ -274,6 +274,19 @@ TEST_CASE("a target by way of a symbolic link, or relative, is what it leads to"
     CHECK(read_file(backup.parent() / "real/node/link") == "x");
 }
 
+TEST_CASE("a target with nothing but a file server's entries needs no force") {
+    NodeBackup backup;
+    const std::string id = backup.file("data/file", "x").write();
+    for (const char* directory : {"lost+found", "@eaDir"}) {
+        fs::create_directories(backup.target() / directory);
+    }
+    write_file(backup.target() / ".DS_Store", "x");
+    const RestoredNode node = backup.restore(id);
+    CHECK(read_file(backup.target() / "file") == "x");
+    REQUIRE(node.moved_aside.size() == 1);
+    CHECK(fs::exists(node.moved_aside.front() / "lost+found"));
+}
+
 TEST_CASE("damage leaves nothing at the target") {
     NodeBackup backup;
     const std::string id = restore_test::with_node_files(backup).write();

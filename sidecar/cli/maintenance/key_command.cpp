@@ -6,6 +6,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/ring_rollback.hpp"
+#include "sidecar/storage/file_server.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -33,13 +34,18 @@ std::string type_new_password() {
 }
 
 // Who writes to the repository needs the key: what root makes belongs to its owner.
-void give_to_owner(const std::string& key_file, const Path& repository) {
+void give_to_owner(const std::string& key_file, const Path& repository, Output& output) {
     struct stat owner {};
-    if (::geteuid() == 0 && !is_in_store(repository) &&
-        (::stat(repository.c_str(), &owner) != 0 ||
-         ::lchown(key_file.c_str(), owner.st_uid, owner.st_gid) != 0)) {
+    if (::geteuid() != 0 || is_in_store(repository) ||
+        (::stat(repository.c_str(), &owner) == 0 &&
+         ::lchown(key_file.c_str(), owner.st_uid, owner.st_gid) == 0)) {
+        return;
+    }
+    if (!is_attribute_refused(errno)) {
         throw SystemError(errno, "change the owner of", key_file);
     }
+    output.warning("cannot change the owner of " + printable(key_file) +
+                   ": make sure that the node can read it");
 }
 
 // Makes the key file where there is none. Returns whether it did.
@@ -108,7 +114,7 @@ ExitCode create_ring(const Arguments& arguments, Output& output) {
     const bool made = make_if_missing(keys.key_file);
     const auto repository = Repository::open_or_create(file_system, directory);
     if (made) {
-        give_to_owner(keys.key_file, directory);
+        give_to_owner(keys.key_file, directory, output);
     }
     const KeyRing ring(repository.file_system(), repository.keys());
     const auto& key = ring.keys().front();
@@ -136,7 +142,7 @@ ExitCode add_key_to_ring(const Arguments& arguments, Output& output) {
     const auto name = held.ring.add(new_key_from(source), held.opened.masters);
     held.write();
     if (made) {
-        give_to_owner(source.key_file, held.repository.directory());
+        give_to_owner(source.key_file, held.repository.directory(), output);
     }
     output.line("key " + name + " opens the repository from now on, too");
     output.summary({{"key", name}, {"key_file", source.key_file}, {"key_file_made", made}});

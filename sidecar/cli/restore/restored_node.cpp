@@ -103,6 +103,11 @@ void print(const Restored& restored, Output& output) {
                 ", " + format_duration(restored.seconds));
     print_places(restored, output);
     print_named_files(restored, output);
+    if (node.owner_refused) {
+        output.warning(
+            "the file system does not allow changing the owner of the restored files: make sure "
+            "that RabbitMQ's user can read and write them");
+    }
     if (node.data_directory != node.original_data_directory || !node.moved_parts.empty()) {
         output.line("Make sure that the original node does not run: it has the same name.");
     }
@@ -143,6 +148,7 @@ OrderedJson to_json(const Restored& restored) {
     for (const Path& path : node.moved_aside) {
         json["moved_aside"].push_back(path.string());
     }
+    json["owner_refused"] = node.owner_refused;
     json["lost"] = OrderedJson::array();
     for (const LostFile& lost : node.lost) {
         json["lost"].push_back({{"file", lost.path}, {"reason", lost.reason}});
