@@ -48,6 +48,11 @@ var actions = {
             if (!answer.ok) return;
             var file = new Blob([answer.text], {type: 'application/json'});
             save(URL.createObjectURL(file), 'definitions-' + id + '.json');
+            if (answer.body.global_parameters.some(function(one) { return one.name === 'hot_backup'; })) {
+                alert('These definitions contain the backup settings. A broker that imports them ' +
+                      'takes over the repository, schedule and retention. For another broker, ' +
+                      'remove hot_backup from global_parameters.');
+            }
         });
     },
     protect: function(button) {
