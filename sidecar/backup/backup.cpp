@@ -82,6 +82,7 @@ struct Plan {
     NodeDescription node;
     std::vector<CaptureRoot> roots;
     std::chrono::milliseconds max_pause{};
+    std::chrono::milliseconds busy_patience{};
     std::uint64_t rate_limit = 0;
     Compression compression = Compression::zstd;
     NamedFiles named_files = NamedFiles::definitions;
@@ -93,6 +94,7 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
     plan.node = broker.describe(absolute_directory(request.repository).string());
     plan.roots = roots_of(plan.node, request.repository);
     plan.max_pause = request.max_pause.value_or(job.max_pause);
+    plan.busy_patience = request.busy_patience;
     plan.rate_limit = request.rate_limit.value_or(job.rate_limit);
     plan.compression = request.compression.value_or(job.compression);
     if (request.secrets || job.secrets) {
@@ -273,7 +275,8 @@ void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
     if (work.part) {
         calls.ready = [&](const Remainder& left) { return work.part->ready(left); };
     }
-    const auto image = take_image(broker, copy, work.plan.max_pause, calls, work.log);
+    const auto image =
+        take_image(broker, copy, work.plan.max_pause, work.plan.busy_patience, calls, work.log);
     auto entries = std::async([&copy] { return copy.take_entries(); });
     summary.instant = image.instant;
     summary.cut = image.cut;

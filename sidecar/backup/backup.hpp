@@ -43,6 +43,8 @@ struct BackupRequest {
     bool full = false;
     std::optional<PartOrder> part = {};         // of a cluster backup; none: a backup of its own
     std::optional<OriginalNode> original = {};  // none: the broker's own node is backed up
+    // How long a node is waited for that is too busy for a pause.
+    std::chrono::milliseconds busy_patience = std::chrono::minutes(2);
 };
 
 // Hears how far a backup is, for every message that was written. `total` is 0 when unknown.

@@ -36,11 +36,17 @@ constexpr auto longest_lock = 1s;
 // How long what is done before a stop serves the next attempts, too.
 constexpr std::chrono::seconds prepared_for{3};
 
-// Why a stop was of no use, and how often that may be before the backup gives up. A stop that is
-// given up by ourselves costs the node a millisecond, one that is late costs it `max_pause`.
+// How long a checkpoint is held for a store that combines files.
+constexpr auto longest_combine_wait = 2s;
+// Between attempts, once the quick ones are used up.
+constexpr std::chrono::milliseconds slow_retry = 5s;
+
+// Why a stop was of no use. A stop that we give up ourselves costs the node a millisecond, so it is
+// repeated until the backup's patience is over, and at least `quick` times. One that is late costs
+// the node `max_pause`, so that count is all it gets.
 struct Miss {
     enum Kind : std::size_t { committed, combining, moved_on, late, apart, kinds };
-    static constexpr std::array<std::uint64_t, kinds> most{20, 100, 10, 6, 20};
+    static constexpr std::array<std::uint64_t, kinds> quick{20, 1, 10, 6, 20};
 };
 
 std::chrono::microseconds time_in_stop(const Remainder& left) {
@@ -78,14 +84,20 @@ bool has_changed(const MetadataLog& log) {
 class Taker {
 public:
     Taker(Broker& broker, LiveCopy& copy, std::chrono::milliseconds max_pause,
-          const ImageCalls& calls, CreationLog& log)
-        : broker_(broker), copy_(copy), max_pause_(max_pause), calls_(calls), log_(log) {
+          std::chrono::milliseconds patience, const ImageCalls& calls, CreationLog& log)
+        : broker_(broker),
+          copy_(copy),
+          max_pause_(max_pause),
+          patience_(patience),
+          calls_(calls),
+          log_(log) {
         image_.cut.attempts = 0;
     }
 
     Image take() {
         converge();
         for (;;) {
+            wait_for_store(LiveCopy::Clock::time_point::max());
             prepare_stop();
             const bool lock = wait_until_ready();
             checkpoint_begun_ = LiveCopy::Clock::now();
@@ -197,12 +209,11 @@ private:
     // milliseconds, and is mostly known before. The nodes of a cluster agree upon each stop anew.
     // Nothing when the image is taken.
     std::optional<Miss::Kind> stop_while_checkpoint_holds() {
+        const auto deadline = LiveCopy::Clock::now() + longest_combine_wait;
         for (;;) {
-            if (const auto file = copy_.combine_in_flight()) {
-                cut_.reason = *file;
-                count(Miss::combining, {});
-                wait_for_combine();
-                continue;
+            // A part of a cluster backup has to keep its appointment with the others.
+            if (!wait_for_store(deadline) && !calls_.ready) {
+                return Miss::combining;
             }
             const auto stop = stop_once();
             if (stop.outcome == Stop::Outcome::held) {
@@ -224,16 +235,35 @@ private:
             }
             const auto miss = miss_of(stop);
             count(miss, stop);
-            if (miss != Miss::combining || calls_.ready) {
+            if (miss != Miss::combining || calls_.ready || LiveCopy::Clock::now() >= deadline) {
                 return miss;
             }
             wait_for_combine();
         }
     }
 
+    // Whether the message store has stopped combining files by the deadline.
+    bool wait_for_store(LiveCopy::Clock::time_point deadline) {
+        while (const auto file = copy_.combine_in_flight()) {
+            if (LiveCopy::Clock::now() >= deadline) {
+                return false;
+            }
+            cut_.reason = *file;
+            count(Miss::combining, {});
+            wait_for_combine();
+        }
+        return true;
+    }
+
     void wait_for_combine() {
-        broker_.wait(std::chrono::milliseconds(
-            std::min<std::uint64_t>(50, 3 + misses_.at(Miss::combining))));
+        wait_after(Miss::combining, std::chrono::milliseconds(std::min<std::uint64_t>(
+                                        20, 3 + misses_.at(Miss::combining))));
+    }
+
+    void wait_after(Miss::Kind miss, std::chrono::milliseconds time) {
+        const auto begin = LiveCopy::Clock::now();
+        broker_.wait(time);
+        waited_.at(miss) += LiveCopy::Clock::now() - begin;
     }
 
     Stop stop_once() {
@@ -274,8 +304,12 @@ private:
     }
 
     void count(Miss::Kind miss, const Stop& stop) {
-        log_.missed(reason_of(miss));
-        if (++misses_.at(miss) >= Miss::most.at(miss)) {
+        const auto misses = ++misses_.at(miss);
+        if (misses <= Miss::quick.at(miss)) {
+            log_.missed(reason_of(miss));
+        }
+        if (misses >= Miss::quick.at(miss) &&
+            (miss == Miss::late || waited_.at(miss) >= patience_)) {
             give_up(miss, stop);
         }
     }
@@ -297,22 +331,31 @@ private:
 
     // What has to change before the next stop can be better, and a while for the node to recover.
     void recover(Miss::Kind miss) {
-        if (miss != Miss::combining) {
-            // The store has rested in between. One that combines files again and again, as under
-            // heavy load, is no reason to give up; one that never ends is.
-            misses_.at(Miss::combining) = 0;
+        if (miss == Miss::combining) {
+            wait_for_combine();
+            converge();
+            return;
+        }
+        // The store has rested in between. One that combines files again and again, as under heavy
+        // load, is no reason to give up; one that never ends is.
+        misses_.at(Miss::combining) = 0;
+        waited_.at(Miss::combining) = {};
+        if (misses_.at(miss) >= Miss::quick.at(miss)) {
+            wait_after(miss, std::min(slow_retry, patience_));
+            converge();
+            return;
         }
         if (miss == Miss::committed) {
             // The window between checkpoint and stop is a few milliseconds: what counts is to find
             // one without a commit.
-            broker_.wait(std::chrono::milliseconds(1 + 2 * misses_.at(miss)));
+            wait_after(miss, std::chrono::milliseconds(1 + 2 * misses_.at(miss)));
             if (misses_.at(miss) % 5 == 0) {
                 pass(Pace::gentle);
             }
             return;
         }
         if (miss != Miss::apart) {
-            broker_.wait(50ms * (1 << std::min<std::uint64_t>(misses_.at(miss), 5)));
+            wait_after(miss, 50ms * (1 << std::min<std::uint64_t>(misses_.at(miss), 5)));
         }
         converge();
     }
@@ -337,8 +380,8 @@ private:
                             hint_for_commits());
             case Miss::combining:
                 throw Error(ErrorCode::failed,
-                            "the message store was combining its files each of " + tries +
-                                " times that it was looked at" +
+                            "the message store was still combining its files after " +
+                                std::to_string(waited_.at(miss) / 1s) + " s" +
                                 (cut_.reason.empty() ? "" : ": " + cut_.reason),
                             "Make the backup when fewer messages are consumed.");
             case Miss::late:
@@ -368,6 +411,7 @@ private:
     Broker& broker_;
     LiveCopy& copy_;
     std::chrono::milliseconds max_pause_;
+    std::chrono::milliseconds patience_;
     const ImageCalls& calls_;
     CreationLog& log_;
     Image image_;
@@ -378,6 +422,9 @@ private:
     std::string phase_;
     std::uint64_t done_ = 0;
     std::array<std::uint64_t, Miss::kinds> misses_{};
+    // The time spent waiting after each kind of miss. Copying, and waiting for other nodes, do not
+    // count.
+    std::array<LiveCopy::Clock::duration, Miss::kinds> waited_{};
 };
 
 // While the plugin is waited for, the kernel's queue of events must not run over.
@@ -397,9 +444,9 @@ private:
 }  // namespace
 
 Image take_image(Broker& broker, LiveCopy& copy, std::chrono::milliseconds max_pause,
-                 const ImageCalls& calls, CreationLog& log) {
+                 std::chrono::milliseconds patience, const ImageCalls& calls, CreationLog& log) {
     const WatchWhileWaiting watching(broker, copy);
-    return Taker(broker, copy, max_pause, calls, log).take();
+    return Taker(broker, copy, max_pause, patience, calls, log).take();
 }
 
 }  // namespace hot_backup

@@ -43,7 +43,8 @@ struct Image {
 // Copies until little is left, then stops the node and takes the rest; again, if that was not to
 // be had. Afterwards copy.take_entries() has the files. Throws Error: then there is no image, and
 // the message says what kept it from becoming one. `log` is told what happens.
+// `patience`: how long it waits for a node that is too busy for a stop.
 Image take_image(Broker& broker, LiveCopy& copy, std::chrono::milliseconds max_pause,
-                 const ImageCalls& calls, CreationLog& log);
+                 std::chrono::milliseconds patience, const ImageCalls& calls, CreationLog& log);
 
 }  // namespace hot_backup

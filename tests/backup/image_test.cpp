@@ -26,9 +26,10 @@ const std::string directory = "/repository";
 
 BackupResult back_up_with(Behaviour behaviour, FileSystem& files,
                           const std::shared_ptr<Record>& record,
-                          const std::string& repository = directory) {
+                          const std::string& repository = directory,
+                          std::chrono::milliseconds patience = BackupRequest{}.busy_patience) {
     Broker broker(std::make_unique<PluginDouble>(std::move(behaviour), record));
-    return back_up(broker, files, {.repository = repository}, {});
+    return back_up(broker, files, {.repository = repository, .busy_patience = patience}, {});
 }
 
 std::string content_of(FileSystem& files, const std::string& id, const std::string& path) {
@@ -49,7 +50,8 @@ std::size_t count_of(const std::vector<std::string>& operations, const std::stri
 Error failure_of(const Behaviour& behaviour, const std::string& repository = directory) {
     MemoryFileSystem files;
     try {
-        back_up_with(behaviour, files, std::make_shared<Record>(), repository);
+        back_up_with(behaviour, files, std::make_shared<Record>(), repository,
+                     std::chrono::milliseconds(100));
     } catch (const Error& error) {
         if (files.status(directory)) {
             CHECK(Repository::open(files, directory).list().empty());
@@ -181,10 +183,33 @@ TEST_CASE("no stop is of use while the message store combines files") {
         const auto result = back_up_with(behaviour, files, std::make_shared<Record>());
         CHECK(result.summary.cut->attempts == 13);
     }
+    SECTION("for many seconds, during which no checkpoint is held") {
+        std::jthread combine;
+        behaviour.before_stop = [&] {
+            if (++stops == 1) {
+                harness::write_file(combining, "tail");
+                combine = std::jthread([&] {
+                    std::this_thread::sleep_for(std::chrono::seconds(6));
+                    std::filesystem::remove(combining);
+                });
+            }
+        };
+        MemoryFileSystem files;
+        const auto record = std::make_shared<Record>();
+        CHECK(back_up_with(behaviour, files, record).summary.cut->attempts == 2);
+        CHECK(count_of(record->operations, "checkpoint_begin") == 2);
+    }
     SECTION("for ever") {
         harness::write_file(combining, "tail");
         CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("combining"));
     }
+}
+
+TEST_CASE("a burst of changes of metadata is waited out") {
+    auto behaviour = well_behaved();
+    behaviour.stops.assign(20, "committed");
+    MemoryFileSystem files;
+    CHECK(back_up_with(behaviour, files, std::make_shared<Record>()).summary.cut->attempts == 21);
 }
 
 TEST_CASE("the engine gives up with an error that tells what to change") {

@@ -81,8 +81,17 @@ it_is_given_up_test_() ->
                 {Count, Error} = until_given_up(Miss, new(plain), 1),
                 ?assertMatch({Most, #{code := failed, hint := <<_, _/binary>>}}, {Count, Error})
             end)
-     || {Miss, Most} <- [{committed, 20}, {late, 6}, {refused, 20}, {apart, 10}, {silent, 5},
-                         {leaderless, 20}]].
+     || {Miss, Most} <- [{late, 6}, {apart, 10}, {silent, 5}, {leaderless, 20}]].
+
+busy_nodes_are_waited_for_two_minutes_test_() ->
+    Waited = fun Waited(Miss, Attempts) ->
+                     case missed(Miss, {b, 1000}, Attempts) of
+                         {again, Pause, Next} -> Pause + Waited(Miss, Next);
+                         {given_up, #{code := failed, hint := <<_, _/binary>>}} -> 0
+                     end
+             end,
+    [?_assertMatch(Time when Time >= 120000 andalso Time < 130000, Waited(Miss, new(plain)))
+     || Miss <- [committed, refused]].
 
 attempts_are_counted_test() ->
     ?assertEqual(2, number(next(next(new(plain))))).

@@ -28,7 +28,8 @@
 -record(attempts, {number = 0 :: non_neg_integer(),
                    window :: pos_integer(),
                    lead :: pos_integer(),
-                   misses = #{} :: #{miss() => pos_integer()}}).
+                   misses = #{} :: #{miss() => pos_integer()},
+                   waited = 0 :: non_neg_integer()}).
 
 -opaque attempts() :: #attempts{}.
 
@@ -41,6 +42,10 @@
 -define(LONGEST_LEAD, 160 * 1000).
 %% From this many misses by commits on, metadata writers are locked out.
 -define(POLITE, 4).
+%% How long busy nodes are waited for, and the pause between attempts once the quick ones are used up,
+%% in milliseconds.
+-define(PATIENCE, 120 * 1000).
+-define(SLOW_RETRY, 5000).
 
 -spec new(plain | tls) -> attempts().
 new(plain) -> #attempts{window = ?WINDOW, lead = ?LEAD};
@@ -165,15 +170,23 @@ ahead(Node, Here, Bounds) ->
         | {given_up, rabbit_hot_backup_protocol:error()}.
 %% `Slowest`: which node took how long to stop, or did not answer. The next attempt gives more of
 %% what this one lacked, after a while.
-missed(Miss, Slowest, #attempts{misses = Misses} = Attempts) ->
+missed(Miss, Slowest, #attempts{misses = Misses, waited = Waited} = Attempts) ->
     Count = maps:get(Miss, Misses, 0) + 1,
-    case Count < most(Miss) of
-        true ->
-            {again, pause(Miss, Count),
-             better(Miss, Slowest, Attempts#attempts{misses = Misses#{Miss => Count}})};
-        false ->
-            {given_up, given_up(Miss, Slowest, Count)}
+    Again = fun(Pause) ->
+                    {again, Pause,
+                     better(Miss, Slowest, Attempts#attempts{misses = Misses#{Miss => Count},
+                                                             waited = Waited + Pause})}
+            end,
+    case {Count < most(Miss), is_busy(Miss) andalso Waited < ?PATIENCE} of
+        {true, _} -> Again(pause(Miss, Count));
+        {false, true} -> Again(?SLOW_RETRY);
+        {false, false} -> {given_up, given_up(Miss, Slowest, Count)}
     end.
+
+-spec is_busy(miss()) -> boolean().
+%% These pass with time, and an attempt costs the nodes little.
+is_busy(Miss) ->
+    Miss =:= committed orelse Miss =:= refused.
 
 -spec most(miss()) -> pos_integer().
 most(committed) -> 20;
