@@ -1,16 +1,21 @@
 #include "sidecar/broker/node_access.hpp"
 
 #include "erlang_port/cookie.hpp"
+#include "erlang_port/epmd.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/rabbitmq/erlang_text.hpp"
 
+#include <array>
 #include <fstream>
 #include <iterator>
 #include <map>
 #include <sstream>
+
+#include <arpa/inet.h>
+#include <unistd.h>
 
 namespace hot_backup {
 namespace {
@@ -44,6 +49,14 @@ std::string configured_tls_file() {
         }
     }
     return tls_file_in(active_lines(environment_script()));
+}
+
+bool is_this_host(const std::string& host) {
+    std::array<char, 256> own{};
+    ::gethostname(own.data(), own.size() - 1);
+    const std::string name(own.data());
+    const auto short_name = name.substr(0, name.find('.'));
+    return host == "localhost" || host == name || host.substr(0, host.find('.')) == short_name;
 }
 
 }  // namespace
@@ -107,6 +120,24 @@ erlang::NodeOptions node_access(const NodeCredentials& credentials, const std::s
             .long_names = credentials.long_names,
             .tls = tls_options(credentials),
             .interrupt = throw_if_interrupted};
+}
+
+std::optional<erlang::NodeOptions> local_node_access(const NodeCredentials& credentials,
+                                                     const std::string& node) {
+    // A command is not to hang because a node does.
+    constexpr std::chrono::milliseconds patience{2000};
+    const auto at = std::min(node.find('@'), node.size());
+    const auto host = node.substr(std::min(at + 1, node.size()));
+    if (!host.empty() && !is_this_host(host)) {
+        return std::nullopt;
+    }
+    const auto port =
+        erlang::epmd_port_of(node.substr(0, at), "localhost", {htonl(INADDR_LOOPBACK)},
+                             erlang::Clock::now() + patience, throw_if_interrupted);
+    auto access = node_access(credentials, node);
+    access.loopback_port = port;
+    access.timeout = patience;
+    return access;
 }
 
 }  // namespace hot_backup

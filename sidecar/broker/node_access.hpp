@@ -22,6 +22,10 @@ std::optional<erlang::TlsOptions> tls_options(const NodeCredentials& credentials
 
 // What connects to a node. Errors as of find_cookie() and tls_options().
 erlang::NodeOptions node_access(const NodeCredentials& credentials, const std::string& node);
+// The same on the loopback interface, so that no name server has to answer, and with a short
+// timeout. Nothing for a node of another host. Error unreachable: it does not run.
+std::optional<erlang::NodeOptions> local_node_access(const NodeCredentials& credentials,
+                                                     const std::string& node);
 
 // ---- Of one text --------------------------------------------------------------------------------
 

@@ -1,34 +1,16 @@
 #include "sidecar/cli/choose_repository.hpp"
 
-#include "erlang_port/epmd.hpp"
 #include "sidecar/base/error.hpp"
-#include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/broker/store_environment.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
 
-#include <arpa/inet.h>
-#include <unistd.h>
-
-#include <array>
-
 namespace hot_backup {
 namespace {
 
-// `list` is not to hang because a node does.
-constexpr std::chrono::milliseconds patience{2000};
-
 constexpr const char* how_to_name = "name it with --repository DIR";
-
-bool is_this_host(const std::string& host) {
-    std::array<char, 256> own{};
-    ::gethostname(own.data(), own.size() - 1);
-    const std::string name(own.data());
-    const auto short_name = name.substr(0, name.find('.'));
-    return host == "localhost" || host == name || host.substr(0, host.find('.')) == short_name;
-}
 
 // Of a list of names and values.
 StoreVariables store_variables(const erlang::Term& answer) {
@@ -46,23 +28,12 @@ StoreVariables store_variables(const erlang::Term& answer) {
     return variables;
 }
 
-// On the loopback interface: no name server has to answer.
 std::optional<ChosenRepository> ask_node_here(const Arguments& arguments) {
     const auto& into = arguments.transfer.into;
-    const auto& name = into.empty() ? arguments.node : into;
-    const auto at = std::min(name.find('@'), name.size());
-    const auto host = name.substr(std::min(at + 1, name.size()));
-    if (!host.empty() && !is_this_host(host)) {
-        return std::nullopt;
-    }
     try {
-        const auto port =
-            erlang::epmd_port_of(name.substr(0, at), "localhost", {htonl(INADDR_LOOPBACK)},
-                                 erlang::Clock::now() + patience, throw_if_interrupted);
-        auto access = node_access(arguments.credentials, name);
-        access.loopback_port = port;
-        access.timeout = patience;
-        return ask_for_repository(access);
+        const auto access =
+            local_node_access(arguments.credentials, into.empty() ? arguments.node : into);
+        return access ? ask_for_repository(*access) : std::nullopt;
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted) {
             throw;

@@ -1,23 +1,77 @@
 #include "sidecar/cli/sandbox_options.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/sandbox/own_files.hpp"
 
+#include <set>
+
 namespace hot_backup {
+namespace {
+
+// Nothing when it does not run on this machine, or this user may not talk to it.
+std::optional<NodeLimits> ask_for_limits(const NodeCredentials& credentials,
+                                         const std::string& node) {
+    try {
+        if (const auto access = local_node_access(credentials, node)) {
+            const auto answer = erlang::NodeConnection(*access).rpc("rabbit_hot_backup_compat",
+                                                                    "limits", {}, access->timeout);
+            if (const auto* text = answer.as<erlang::Binary>()) {
+                return parse_node_limits(text->bytes);
+            }
+        }
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::interrupted) {
+            throw;
+        }
+    }
+    return std::nullopt;
+}
+
+// Of the node that has started this program. Else of `nodes` and those that the command names, as
+// far as they run here.
+std::vector<NodeLimits> limits_of_running_nodes(const Arguments& arguments,
+                                                std::set<std::string> nodes) {
+    if (const auto told =
+            parse_node_limits(environment_value("HOT_BACKUP_NODE_LIMITS").value_or(""))) {
+        return {*told};
+    }
+    nodes.insert({arguments.node, arguments.transfer.into});
+    nodes.erase("");
+    std::vector<NodeLimits> limits;
+    for (const auto& node : nodes) {
+        if (auto answer = ask_for_limits(arguments.credentials, node)) {
+            limits.push_back(std::move(*answer));
+        }
+    }
+    return limits;
+}
+
+}  // namespace
 
 Path scratch_parent(const SandboxArguments& arguments) {
     return arguments.scratch ? Path(*arguments.scratch) : default_scratch_parent();
 }
 
-SandboxOptions sandbox_options(const SandboxArguments& arguments,
-                               std::string_view rabbitmq_version) {
+SandboxOptions sandbox_options(const Arguments& arguments, std::string_view rabbitmq_version,
+                               std::set<std::string> nodes) {
+    const auto& wanted = arguments.sandbox;
     SandboxOptions options;
-    options.rabbitmq = find_rabbitmq(arguments.rabbitmq_home, rabbitmq_version);
-    throw_unless_bootable(options.rabbitmq, rabbitmq_version, arguments.any_version);
+    options.rabbitmq = find_rabbitmq(wanted.rabbitmq_home, rabbitmq_version);
+    throw_unless_bootable(options.rabbitmq, rabbitmq_version, wanted.any_version);
     options.plugins = own_plugins_directory();
     options.preloaded = own_preloaded_library();
-    options.scratch_parent = scratch_parent(arguments);
-    options.boot_timeout = arguments.boot_timeout;
+    options.scratch_parent = scratch_parent(wanted);
+    options.boot_timeout = wanted.boot_timeout;
+    options.running_nodes = limits_of_running_nodes(arguments, std::move(nodes));
     return options;
+}
+
+SandboxOptions sandbox_options(const Arguments& arguments, const BackupSet& backup) {
+    std::set<std::string> nodes;
+    for (const auto& node : backup.nodes) {
+        nodes.insert(node.summary.node);
+    }
+    return sandbox_options(arguments, backup.rabbitmq_version, std::move(nodes));
 }
 
 BootCallbacks boot_callbacks(const BackupSet& backup, Output& output) {

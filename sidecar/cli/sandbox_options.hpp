@@ -5,6 +5,8 @@
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/sandbox/sandbox.hpp"
 
+#include <set>
+#include <string>
 #include <string_view>
 
 namespace hot_backup {
@@ -14,8 +16,10 @@ Path scratch_parent(const SandboxArguments& arguments);
 
 // Error failed: there is no RabbitMQ here that can boot a backup of this version, or not all that
 // belongs to this program.
-SandboxOptions sandbox_options(const SandboxArguments& arguments,
-                               std::string_view rabbitmq_version);
+// `nodes` will be booted; their originals may be running on this machine.
+SandboxOptions sandbox_options(const Arguments& arguments, std::string_view rabbitmq_version,
+                               std::set<std::string> nodes);
+SandboxOptions sandbox_options(const Arguments& arguments, const BackupSet& backup);
 
 // Shows how far the restore and the boot are; the interrupt is left to the caller. All outlive the
 // result.

@@ -21,6 +21,10 @@ constexpr std::uint64_t recovery_space = std::uint64_t{256} << 20U;
 // How long the node's own counts may take to say what its queues say.
 constexpr auto counting_time = 15s;
 
+std::uint64_t space_to_revive(const NodeDirectory& directory) {
+    return directory.bytes + directory.bytes / 20 + recovery_space;
+}
+
 bool counts_messages(const ServedQueue& queue) {
     return queue.running() && queue.type != "stream" && queue.ready;
 }
@@ -76,11 +80,12 @@ bool are_counted(Broker& broker, const std::vector<RevivedQueue>& queues) {
 RevivedNode::RevivedNode(const NodeDirectory& directory, const std::string& rabbitmq_version,
                          bool salvage, const SandboxOptions& options,
                          const BootCallbacks& callbacks)
-    : scratch_(options.scratch_parent, directory.bytes + directory.bytes / 20 + recovery_space) {
+    : scratch_(options.scratch_parent, space_to_revive(directory)),
+      guard_(scratch_.path(), space_to_revive(directory), 1, options.running_nodes) {
     const auto place = directory_of(scratch_, 0);
     posix_file_system().make_directory(place);
     RestoreCallbacks copying;
-    copying.interrupt = callbacks.interrupt;
+    copying.interrupt = guard_.around(callbacks.interrupt);
     copying.progress = [&](std::uint64_t done, std::uint64_t total) {
         if (callbacks.progress) {
             callbacks.progress(directory.node, done, total);
@@ -96,14 +101,14 @@ RevivedNode::RevivedNode(const NodeDirectory& directory, const std::string& rabb
             brokers_.emplace(*sandbox_, callbacks.interrupt);
             look_at_queues(brokers_->first(), salvage);
         },
-        scratch_, nodes_);
+        scratch_, guard_, nodes_);
 }
 
 void RevivedNode::boot(const NodeDirectory& directory, bool salvage, const SandboxOptions& options,
                        const std::function<void()>& interrupt) {
     const SandboxStart start{directory.last_write, 0, salvage ? Revival::salvage : Revival::whole};
     try {
-        sandbox_.emplace(nodes_, start, scratch_, options, interrupt);
+        sandbox_.emplace(nodes_, start, scratch_, guard_, options, interrupt);
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted || salvage) {
             throw;
@@ -155,7 +160,7 @@ void RevivedNode::look_at_queues(Broker& broker, bool salvage) {
 }
 
 void RevivedNode::use(const std::function<void(Broker&)>& use) {
-    keep_log_of([&] { use(brokers_->first()); }, scratch_, nodes_);
+    keep_log_of([&] { use(brokers_->first()); }, scratch_, guard_, nodes_);
 }
 
 }  // namespace hot_backup

@@ -58,6 +58,7 @@ private:
     void look_at_queues(Broker& broker, bool salvage);
 
     ScratchDirectory scratch_;
+    ResourceGuard guard_;
     std::vector<RestoredNode> nodes_;
     std::optional<Sandbox> sandbox_;
     std::optional<SandboxBrokers> brokers_;

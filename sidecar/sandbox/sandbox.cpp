@@ -119,15 +119,32 @@ private:
 }  // namespace
 
 Sandbox::Sandbox(const std::vector<RestoredNode>& restored, const SandboxStart& start,
-                 const ScratchDirectory& scratch, const SandboxOptions& options,
-                 const std::function<void()>& interrupt)
+                 const ScratchDirectory& scratch, const ResourceGuard& guard,
+                 const SandboxOptions& options, const std::function<void()>& interrupt)
     : interrupt_(interrupt ? interrupt : [] {}) {
     plan(restored, start, scratch, options);
     for (const auto& plan : plans_) {
         write_configuration(plan);
     }
     this->start(scratch);
+    watchdog_ = std::jthread([this, &guard](const std::stop_token& stop) { watch(guard, stop); });
     wait_until_serving(options.boot_timeout);
+}
+
+// In a thread of its own: the command may be waiting for a broker, or for its user.
+void Sandbox::watch(const ResourceGuard& guard, const std::stop_token& stop) {
+    for (; !stop.stop_requested(); std::this_thread::sleep_for(poll_interval)) {
+        try {
+            guard.check();
+        } catch (const Error&) {
+            const std::lock_guard lock(brokers_mutex_);
+            for (auto& broker : brokers_) {
+                if (broker) {
+                    broker->kill();
+                }
+            }
+        }
+    }
 }
 
 void Sandbox::plan(const std::vector<RestoredNode>& restored, const SandboxStart& start,
@@ -227,6 +244,7 @@ void Sandbox::wait_until_serving(std::chrono::seconds timeout) {
 }
 
 void Sandbox::keep_running() {
+    const std::lock_guard lock(brokers_mutex_);
     for (std::size_t number = 0; number < size(); ++number) {
         if (!brokers_[number]->running()) {
             if (ram_nodes_.contains(number)) {
@@ -254,13 +272,14 @@ Path directory_of(const ScratchDirectory& scratch, std::size_t number) {
 }
 
 void keep_log_of(const std::function<void()>& use, const ScratchDirectory& scratch,
-                 const std::vector<RestoredNode>& restored) {
+                 const ResourceGuard& guard, const std::vector<RestoredNode>& restored) {
     try {
         use();
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted) {
             throw;
         }
+        guard.throw_if_tripped();
         std::string logs;
         for (std::size_t number = 0; number < restored.size(); ++number) {
             logs += everything_in(directory_of(scratch, number) / "log", restored[number].node);
@@ -275,7 +294,8 @@ void keep_log_of(const std::function<void()>& use, const ScratchDirectory& scrat
 
 BootedBackup::BootedBackup(const BackupSet& backup, const SandboxOptions& options,
                            const BootCallbacks& callbacks)
-    : scratch_(options.scratch_parent, needed_space(backup)) {
+    : scratch_(options.scratch_parent, needed_space(backup)),
+      guard_(scratch_.path(), needed_space(backup), backup.nodes.size(), options.running_nodes) {
     for (const auto& node : backup.nodes) {
         throw_unless_nameable(node.summary.node);
     }
@@ -301,7 +321,7 @@ void BootedBackup::restore(const BackupSet& backup, const std::optional<Renaming
         options.durable = false;
         options.renaming = renaming;
         RestoreCallbacks of_node;
-        of_node.interrupt = callbacks.interrupt;
+        of_node.interrupt = guard_.around(callbacks.interrupt);
         if (callbacks.progress) {
             of_node.progress = [&](std::uint64_t done, std::uint64_t total) {
                 callbacks.progress(node.summary.node, done, total);
@@ -327,7 +347,7 @@ void BootedBackup::boot(const BackupSet& backup, const SandboxOptions& options,
         start.force_boot = backup.metadata;
     }
     try {
-        sandbox_.emplace(restored_, start, scratch_, options, interrupt);
+        sandbox_.emplace(restored_, start, scratch_, guard_, options, interrupt);
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted ||
             options.rabbitmq.version == backup.rabbitmq_version) {

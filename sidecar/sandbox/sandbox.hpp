@@ -13,15 +13,18 @@
 #include "sidecar/base/claimed_port.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
 #include "sidecar/restore/restore.hpp"
+#include "sidecar/sandbox/resource_guard.hpp"
 #include "sidecar/sandbox/sandbox_configuration.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
 
 #include <chrono>
 #include <deque>
 #include <functional>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace hot_backup {
@@ -32,7 +35,8 @@ struct SandboxOptions {
     Path preloaded;       // own_preloaded_library()
     Path scratch_parent;  // the scratch directory is made in it
     std::chrono::seconds boot_timeout{600};
-    std::optional<Renaming> renaming = {};  // of the one node of a BootedBackup
+    std::optional<Renaming> renaming = {};       // of the one node of a BootedBackup
+    std::vector<NodeLimits> running_nodes = {};  // of this machine
 };
 
 // What decides how the restored nodes come up.
@@ -48,10 +52,11 @@ class Sandbox {
 public:
     // Boots all nodes at the same time; returns once they serve and know each other to. `restored`
     // lie within `scratch`, which outlives the sandbox. Error failed: one did not boot, or not in
-    // time. What `interrupt` throws ends the wait.
+    // time. What `interrupt` throws ends the wait. The brokers are killed as soon as `guard`, which
+    // outlives the sandbox too, finds a shortage.
     Sandbox(const std::vector<RestoredNode>& restored, const SandboxStart& start,
-            const ScratchDirectory& scratch, const SandboxOptions& options,
-            const std::function<void()>& interrupt);
+            const ScratchDirectory& scratch, const ResourceGuard& guard,
+            const SandboxOptions& options, const std::function<void()>& interrupt);
 
     std::size_t size() const noexcept { return plans_.size(); }
     // Nodes are numbered as they were given.
@@ -67,6 +72,7 @@ private:
     void start(const ScratchDirectory& scratch);
     void wait_until_serving(std::chrono::seconds timeout);
     void keep_running();
+    void watch(const ResourceGuard& guard, const std::stop_token& stop);
 
     std::vector<ClaimedPort> ports_;
     std::vector<SandboxPlan> plans_;
@@ -75,6 +81,8 @@ private:
     std::vector<ChildOptions> broker_options_;
     std::set<std::size_t> ram_nodes_;
     std::deque<std::optional<ChildProcess>> brokers_;
+    std::mutex brokers_mutex_;
+    std::jthread watchdog_;
 };
 
 // Where the files of the node with this number are.
@@ -82,8 +90,9 @@ Path directory_of(const ScratchDirectory& scratch, std::size_t number);
 
 // Runs `use`, which starts or uses brokers of these nodes. Should it fail, their logs are kept
 // beside the scratch directory, and the error's hint names the file. An interrupt is no failure.
+// Where `guard` has ended the brokers, its error is thrown instead.
 void keep_log_of(const std::function<void()>& use, const ScratchDirectory& scratch,
-                 const std::vector<RestoredNode>& restored);
+                 const ResourceGuard& guard, const std::vector<RestoredNode>& restored);
 
 struct BootCallbacks {
     // How far the restore of a node is, in bytes.
@@ -110,7 +119,7 @@ public:
 
     // As the function of that name; the boot is used so too.
     void keep_log_of(const std::function<void()>& use) {
-        hot_backup::keep_log_of(use, scratch_, restored_);
+        hot_backup::keep_log_of(use, scratch_, guard_, restored_);
     }
 
 private:
@@ -120,6 +129,7 @@ private:
               const std::function<void()>& interrupt);
 
     ScratchDirectory scratch_;
+    ResourceGuard guard_;
     std::vector<RestoredNode> restored_;
     std::optional<Sandbox> sandbox_;
     std::chrono::duration<double> restore_time_{};

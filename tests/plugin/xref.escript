@@ -29,7 +29,7 @@ knows_releases(Module) ->
 
 is_rabbitmq(Module) ->
     lists:member(Module, [rabbit, rabbit_core_ff, rabbit_stream_coordinator, vhost, osiris_util,
-                          rabbit_db_queue, rabbit_db_vhost, rabbit_access_control,
+                          rabbit_db_queue, rabbit_db_vhost, rabbit_access_control, vm_memory_monitor,
                           rabbit_auth_backend_internal, rabbit_binding, rabbit_exchange, rabbit_vhost, rabbit_event, rabbit_nodes, rabbit_khepri, khepri_machine, rabbit_prelaunch,
                           rabbit_prelaunch_conf, rabbit_feature_flags, rabbit_disk_monitor,
                           ra, ra_directory, ra_leaderboard, ra_system, rabbit_fifo, rabbit_quorum_queue, osiris_counters, rabbit_definitions, rabbit_alarm, rabbit_json,

@@ -7,6 +7,7 @@ add_hot_backup_test(sandbox.parts
     SOURCES
         last_writes_test.cpp
         queue_differences_test.cpp
+        resource_guard_test.cpp
         sandbox_configuration_test.cpp
         scratch_directory_test.cpp
     LIBRARIES hot_backup_sandbox restore_test_support snapshot_builder)

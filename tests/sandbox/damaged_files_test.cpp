@@ -138,7 +138,7 @@ private:
         options.boot_timeout = 120s;
         try {
             sandbox_.emplace(restored_, SandboxStart{node_.last_write, 0, Revival::salvage},
-                             scratch_, options, [] {});
+                             scratch_, guard_, options, [] {});
         } catch (const Error& error) {
             std::cout << "  " << error.what() << "\n";
             sandbox_.reset();
@@ -196,6 +196,7 @@ private:
     const NodeDirectory& node_;
     const std::string version_;
     ScratchDirectory scratch_{fs::temp_directory_path(), 0};
+    ResourceGuard guard_{scratch_.path(), 0, 1, {}};
     std::vector<RestoredNode> restored_;
     std::optional<Sandbox> sandbox_;
 };

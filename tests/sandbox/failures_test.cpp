@@ -49,6 +49,41 @@ Process& wait_for_broker(Process& drill, const fs::path& scratch, bool booted) {
 
 }  // namespace
 
+TEST_CASE("a drill is refused where it would bring the running node below its disk_free_limit") {
+    auto& node = backed_up_node();
+    const TempDir scratch;
+    const auto set_limit = [&](std::uintmax_t bytes) {
+        node.broker.eval("rabbit_disk_monitor:set_disk_free_limit(" + std::to_string(bytes) + ").");
+    };
+    auto environment = node.broker.client_environment();
+    environment["RABBITMQ_ERLANG_COOKIE"] = read_file(node.broker.cookie_file());
+    set_limit(fs::space(scratch.path()).capacity - 1);
+    const auto result = run_cli(drill_arguments(node.repository(), node.backup, scratch.path()),
+                                {.environment = environment});
+    set_limit(50'000'000);
+    CHECK_THAT(error_of(result, 1), Catch::Contains("have to stay free for the running node"));
+    CHECK(names_in(scratch.path()).empty());
+}
+
+TEST_CASE("a sandbox is ended when the disk that it shares with a node runs short") {
+    auto& node = backed_up_node();
+    const TempDir scratch;
+    // The disk shrinks as soon as the broker has been started.
+    std::vector<std::string> arguments{"--map-root-user", "--mount", "sh", "-c", R"sh(
+        mount -t tmpfs -o size=900m disk "$0" || exit
+        HOT_BACKUP_NODE_LIMITS="400000000 0 $0" "$@" &
+        until [ -e "$0"/*/1/log/rabbitmq-server.output ] || ! kill -0 $!; do sleep 0.05; done
+        mount -t tmpfs --options-mode ignore -o remount,size=420m disk "$0"
+        wait $!)sh",
+                                       scratch.path(),    cli_path()};
+    const auto drilling = drill_arguments(node.repository(), node.backup, scratch.path());
+    arguments.insert(arguments.end(), drilling.begin(), drilling.end());
+    const auto result = Process("unshare", arguments).wait();
+    INFO(result.error_output);
+    CHECK(result.exit_code == 1);
+    CHECK_THAT(result.output, Catch::Contains("the sandbox was ended to protect the running node"));
+}
+
 TEST_CASE("a broker that does not boot leaves its log and nothing else") {
     auto& node = backed_up_node();
     // Mnesia's schema; the names of the Raft servers where there is none.

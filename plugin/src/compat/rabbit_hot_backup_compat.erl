@@ -13,7 +13,7 @@
 -export([log/3, notify/2, has/3, backup_level/0, set_backup_level/1]).
 -export([rabbitmq_version/0, cluster_name/0, data_dir/0, plugins/0, plugin_version/0]).
 -export([variables/0]).
--export([is_booted/0, disk_free_limit/0]).
+-export([is_booted/0, disk_free_limit/0, limits/0]).
 -export([metadata_store/0, store_fingerprint/0, is_first_boot/0, imports_definitions_at_boot/0]).
 -export([members/0, running/0, is_disc_node/0]).
 -export([configuration_files/0, directories/0, node_files/0, path/1]).
@@ -105,6 +105,24 @@ disk_free_limit() ->
         exit:_ -> 0
     end.
 
+-spec limits() -> binary().
+%% What a sandbox on this machine has to leave to the node, a line each: `disk_free_limit`, the bytes
+%% that it may still allocate below its memory high watermark, and its directories. The command line
+%% calls this, too.
+limits() ->
+    Lines = [integer_to_binary(disk_free_limit()), integer_to_binary(memory_headroom()), data_dir()
+            | [Path || #{path := Path} <- directories()]],
+    iolist_to_binary(lists:join("\n", Lines)).
+
+-spec memory_headroom() -> non_neg_integer().
+memory_headroom() ->
+    try vm_memory_monitor:get_memory_use(bytes) of
+        {Used, Limit} when is_number(Used), is_number(Limit) -> max(0, trunc(Limit - Used));
+        _ -> 0
+    catch
+        exit:_ -> 0
+    end.
+
 -spec data_dir() -> binary().
 %% rabbit:data_dir/0 is there from 3.11; before that the data directory is Mnesia's.
 data_dir() ->
@@ -116,13 +134,14 @@ data_dir() ->
 
 -spec variables() -> [{Name :: string(), Value :: string()}].
 %% Where RabbitMQ and its nodes' data directories are, as its own scripts name that in their
-%% environment: for a program that boots another one. A VM without RabbitMQ has neither.
+%% environment, and limits/0: for a program that boots another one. A VM without RabbitMQ has none.
 variables() ->
     case code:lib_dir(rabbit) of
         {error, bad_name} -> [];
         Rabbit ->
             Places = [{"RABBITMQ_HOME", home(filename:dirname(Rabbit))},
-                      {"RABBITMQ_MNESIA_BASE", filename:dirname(data_dir())}],
+                      {"RABBITMQ_MNESIA_BASE", filename:dirname(data_dir())},
+                      {"HOT_BACKUP_NODE_LIMITS", limits()}],
             [{Name, Text} || {Name, Place} <- Places,
                              Text <- [unicode:characters_to_list(Place)], is_list(Text)]
     end.

@@ -220,7 +220,7 @@ ExitCode create_from_directory_command(const Arguments& arguments, Output& outpu
     throw_if_it_would_change(node, repository, "the repository");
     throw_if_it_would_change(node, scratch_parent(arguments.sandbox), "the scratch directory");
     const auto version = version_of(node, arguments);
-    const auto options = sandbox_options(arguments.sandbox, version);
+    const auto options = sandbox_options(arguments, version, {node.node});
     const auto configuration = configuration_of(node);
 
     BootCallbacks callbacks;

@@ -147,7 +147,7 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
     const auto& repository = repositories.front();
     const auto id = choose_backup(repository, arguments.backups.front(), output);
     const auto backup = find_backup_set(repositories, id);
-    const auto options = sandbox_options(arguments.sandbox, backup.rabbitmq_version);
+    const auto options = sandbox_options(arguments, backup);
 
     auto callbacks = boot_callbacks(backup, output);
     callbacks.interrupt = throw_if_interrupted;

@@ -62,7 +62,7 @@ Renaming proven_renaming(const Repository& repository, const std::string& id,
     const std::vector repositories{repository};
     auto backup = find_backup_set(repositories, id);
     throw_if_hopeless(backup, repository, arguments);
-    auto options = sandbox_options(arguments.sandbox, backup.rabbitmq_version);
+    auto options = sandbox_options(arguments, backup);
     const auto old_name = std::exchange(backup.nodes.front().summary.node, arguments.as_node);
     options.renaming = renaming(old_name, arguments.as_node, options, throw_if_interrupted);
 

@@ -63,11 +63,11 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
     const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
     const auto backup = find_backup_set(repositories, id);
     if (arguments.messages.serve) {
-        serve_messages(backup, sandbox_options(arguments.sandbox, backup.rabbitmq_version), output);
+        serve_messages(backup, sandbox_options(arguments, backup), output);
         return exit_done;
     }
     const auto queue = find_queue(backup, arguments.messages.queue);
-    const auto options = sandbox_options(arguments.sandbox, backup.rabbitmq_version);
+    const auto options = sandbox_options(arguments, backup);
     std::optional<BodyDirectory> bodies;
     if (const auto& directory = arguments.messages.body_directory) {
         bodies.emplace(*directory);

@@ -168,7 +168,7 @@ private:
     }
 
     void restore_messages() {
-        const auto options = sandbox_options(arguments_.sandbox, backup_.rabbitmq_version);
+        const auto options = sandbox_options(arguments_, backup_);
         Journal journal(journal_path(), restore_identity());
         if (journal.resumed()) {
             output_.line("going on with the restore of the journal " + printable(journal.path()));

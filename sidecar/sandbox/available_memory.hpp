@@ -1,0 +1,15 @@
+// How much more memory this process and its children can use: on the machine, and in their
+// container.
+#pragma once
+
+#include "sidecar/storage/file_system.hpp"
+
+#include <cstdint>
+
+namespace hot_backup {
+
+// The least of the kernel's MemAvailable and of what each enclosing cgroup (v1 or v2) has left. The
+// page cache counts as available. What cannot be read is no limit. `root` has proc/ and sys/.
+std::uint64_t available_memory(const Path& root = "/");
+
+}  // namespace hot_backup

@@ -1,0 +1,151 @@
+#include "sidecar/sandbox/resource_guard.hpp"
+
+#include "sidecar/base/text.hpp"
+#include "sidecar/sandbox/available_memory.hpp"
+
+#include <linux/magic.h>
+#include <sys/vfs.h>
+
+#include <algorithm>
+#include <sstream>
+#include <string>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20U;
+// A broker with little data takes about 170 MB.
+constexpr std::uint64_t memory_of_a_broker = 192 * mebibyte;
+// What may be written or allocated between two checks.
+constexpr std::uint64_t check_margin = 64 * mebibyte;
+constexpr std::uint64_t highest_memory_floor = 256 * mebibyte;
+constexpr std::chrono::milliseconds check_interval{20};
+
+constexpr const char* disk_hint =
+    "Free disk space, or name a directory on another disk with --scratch, or in TMPDIR: where the "
+    "node itself boots backups, by a line `export TMPDIR=...` in its rabbitmq-env.conf.";
+constexpr const char* memory_hint =
+    "Raise the memory limit of the container or service, or run this command on another machine "
+    "that can read the repository.";
+
+// A container's overlay, a btrfs subvolume or a ZFS dataset is a device of its own, and still takes
+// from the same free space.
+bool shares_space(const Path& directory, const Space& scratch) {
+    try {
+        const auto space = posix_file_system().space(directory);
+        const auto [less, more] = std::minmax(space.available, scratch.available);
+        return space.device == scratch.device || more - less <= 4 * mebibyte;
+    } catch (const Error&) {
+        return false;  // in another container
+    }
+}
+
+std::uint64_t disk_reserve_of(const NodeLimits& node, const Space& scratch) {
+    // A limit beyond the size of the disk is how operators block publishers on purpose.
+    const bool applies = node.disk_free_limit < scratch.total &&
+                         std::ranges::any_of(node.directories, [&](const Path& directory) {
+                             return shares_space(directory, scratch);
+                         });
+    return applies ? node.disk_free_limit : 0;
+}
+
+bool is_in_memory(const Path& directory) {
+    struct statfs status {};
+    return ::statfs(directory.c_str(), &status) == 0 && status.f_type == TMPFS_MAGIC;
+}
+
+}  // namespace
+
+std::optional<NodeLimits> parse_node_limits(std::string_view text) {
+    std::istringstream lines{std::string(text)};
+    NodeLimits limits;
+    if (!(lines >> limits.disk_free_limit >> limits.memory_headroom)) {
+        return std::nullopt;
+    }
+    for (std::string directory; std::getline(lines >> std::ws, directory);) {
+        limits.directories.emplace_back(directory);
+    }
+    return limits;
+}
+
+ResourceGuard::ResourceGuard(Path scratch, std::uint64_t bytes, std::size_t brokers,
+                             const std::vector<NodeLimits>& nodes)
+    : scratch_(std::move(scratch)) {
+    const auto space = posix_file_system().space(scratch_);
+    std::uint64_t headroom = 0;
+    for (const auto& node : nodes) {
+        disk_reserve_ = std::max(disk_reserve_, disk_reserve_of(node, space));
+        headroom += node.memory_headroom;
+    }
+    if (disk_reserve_ > 0 && space.available < bytes + disk_reserve_) {
+        throw Error(ErrorCode::failed,
+                    "there is not enough space in " + scratch_.parent_path().string() + ": " +
+                        megabytes(space.available) + " are free, " + megabytes(bytes) +
+                        " are needed, and " + megabytes(disk_reserve_) +
+                        " have to stay free for the running node (disk_free_limit)",
+                    disk_hint);
+    }
+    // A watermark often promises more than there is: RabbitMQ derives it from the machine's memory,
+    // not the container's. The nodes then keep half of what is available.
+    const auto available = available_memory();
+    const auto reserve = std::max(check_margin, std::min(headroom, available / 2));
+    const auto needed = brokers * memory_of_a_broker + (is_in_memory(scratch_) ? bytes : 0);
+    if (available < needed + reserve) {
+        throw Error(ErrorCode::failed,
+                    "there is not enough memory to boot the backup: " + megabytes(available) +
+                        " are available, " + megabytes(needed) + " are needed, and " +
+                        megabytes(reserve) + " have to stay free",
+                    memory_hint);
+    }
+    memory_floor_ = std::min(reserve, highest_memory_floor);
+}
+
+std::optional<Error> ResourceGuard::find_shortage() const {
+    if (disk_reserve_ > 0) {
+        if (const auto available = posix_file_system().space(scratch_).available;
+            available < disk_reserve_ + check_margin) {
+            return Error(
+                ErrorCode::failed,
+                "the sandbox was ended to protect the running node: " + megabytes(available) +
+                    " are free in " + scratch_.parent_path().string() +
+                    ", and its disk_free_limit is " + megabytes(disk_reserve_),
+                disk_hint);
+        }
+    }
+    if (const auto available = available_memory(); available < memory_floor_) {
+        return Error(
+            ErrorCode::failed,
+            "the sandbox was ended because only " + megabytes(available) + " of memory were left",
+            memory_hint);
+    }
+    return std::nullopt;
+}
+
+void ResourceGuard::check() const {
+    {
+        const std::lock_guard lock(mutex_);
+        if (const auto time = std::chrono::steady_clock::now(); !shortage_ && time >= next_check_) {
+            shortage_ = find_shortage();
+            next_check_ = time + check_interval;
+        }
+    }
+    throw_if_tripped();
+}
+
+std::function<void()> ResourceGuard::around(std::function<void()> interrupt) const {
+    return [this, next = std::move(interrupt)] {
+        check();
+        if (next) {
+            next();
+        }
+    };
+}
+
+void ResourceGuard::throw_if_tripped() const {
+    const std::lock_guard lock(mutex_);
+    if (shortage_) {
+        throw Error(*shortage_);
+    }
+}
+
+}  // namespace hot_backup
