@@ -14,6 +14,7 @@ start(_Type, _Arguments) ->
     case code:ensure_modules_loaded(Modules) of
         ok ->
             ok = rabbit_hot_backup_settings:take_back(),
+            ok = rabbit_hot_backup_approval:start(),
             ok = rabbit_hot_backup_identity:start(),
             ok = load_nap(),
             start();

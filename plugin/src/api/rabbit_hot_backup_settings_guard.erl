@@ -142,10 +142,10 @@ check(Before) ->
                     true -> none;
                     false -> Stored
                 end,
-    ok = rabbit_hot_backup_parameter:set_unconfirmed(case Differing of
-                                                         Before -> Differing;
-                                                         _ -> none
-                                                     end),
+    ok = rabbit_hot_backup_approval:set_unconfirmed(case Differing of
+                                                        Before -> Differing;
+                                                        _ -> none
+                                                    end),
     Differing.
 
 -spec adopt_newest([rabbit_hot_backup_approval:approval()]) -> ok.

@@ -6,8 +6,9 @@
 %% reset. Of two approvals the one with the higher version counts.
 -module(rabbit_hot_backup_approval).
 
--export([current/0, next/1, of_peers/0, peers/0]).
+-export([start/0, current/0, next/1, of_peers/0, peers/0]).
 -export([load/0, set/1, save_if_missing/0]).
+-export([unconfirmed/0, set_unconfirmed/1]).
 
 -export_type([approval/0]).
 
@@ -16,10 +17,36 @@
 %% How long other nodes may take to answer, in milliseconds.
 -define(ANSWER, 2000).
 
+-spec start() -> ok.
+%% The table is the caller's, so it ends with the application: the node may be reset, and join
+%% another cluster, before the next start. A VM without RabbitMQ has none.
+start() ->
+    _ = rabbit_hot_backup_parameter_compat:has_events()
+        andalso ets:new(?MODULE, [named_table, public]),
+    ok.
+
 -spec current() -> approval() | none.
 %% Other nodes call this.
 current() ->
-    application:get_env(rabbitmq_hot_backup, approval, none).
+    lookup(approval).
+
+-spec unconfirmed() -> rabbit_hot_backup_parameter:parameter() | none.
+%% A stored value whose author is unknown.
+unconfirmed() ->
+    lookup(unconfirmed).
+
+-spec set_unconfirmed(rabbit_hot_backup_parameter:parameter() | none) -> ok.
+set_unconfirmed(Parameter) ->
+    true = ets:insert(?MODULE, {unconfirmed, Parameter}),
+    ok.
+
+-spec lookup(approval | unconfirmed) -> term().
+lookup(Key) ->
+    try
+        ets:lookup_element(?MODULE, Key, 2)
+    catch
+        error:badarg -> none
+    end.
 
 -spec next(rabbit_hot_backup_parameter:parameter()) -> approval().
 %% Newer than the current one, also after the clock was set back.
@@ -51,7 +78,7 @@ load() ->
 -spec set(approval()) -> ok.
 %% It applies even if the file cannot be written.
 set(Approval) ->
-    ok = application:set_env(rabbitmq_hot_backup, approval, Approval),
+    true = ets:insert(?MODULE, {approval, Approval}),
     case load() =:= [Approval] orelse save(Approval) of
         {error, Reason} ->
             rabbit_hot_backup_compat:log(

@@ -7,8 +7,7 @@
 -module(rabbit_hot_backup_parameter).
 
 -export([name/0, read/0, stored/0, from_value/1, write/2, is_imported_at_boot/1]).
--export([set_unconfirmed/1, unconfirmed/0]).
--export([value/2, changed/2, problems/1, difference/2, describe/1]).
+-export([value/2, changed/2, problems/1, unconfirmed/0, difference/2, describe/1]).
 
 -export_type([parameter/0, changes/0, problem/0]).
 
@@ -69,14 +68,9 @@ is_imported_at_boot(Parameter) ->
     lists:any(fun(Value) -> from_value(Value) =:= Parameter end,
               rabbit_hot_backup_parameter_compat:imported_at_boot(?NAME)).
 
--spec set_unconfirmed(parameter() | none) -> ok.
-%% A stored value whose author is unknown.
-set_unconfirmed(Parameter) ->
-    application:set_env(rabbitmq_hot_backup, unconfirmed_parameter, Parameter).
-
 -spec unconfirmed() -> [problem()].
 unconfirmed() ->
-    Stored = application:get_env(rabbitmq_hot_backup, unconfirmed_parameter, none),
+    Stored = rabbit_hot_backup_approval:unconfirmed(),
     [{null, <<"the global parameter hot_backup was changed by an unknown user, on a node where the "
               "plugin did not run (", (describe(difference(read(), Stored)))/binary,
               "); an administrator has to set it again">>}
