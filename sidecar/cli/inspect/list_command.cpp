@@ -20,12 +20,12 @@ std::string messages_text(const std::optional<MessageTotals>& messages) {
     return messages ? std::to_string(messages->ready + messages->unacknowledged) : "-";
 }
 
-constexpr std::size_t columns = 10;
+constexpr std::size_t column_count = 10;
 
-std::string row(const std::array<std::string, columns>& cells) {
-    constexpr std::array<std::size_t, columns> widths{20, 6, 8, 8, 9, 6, 9, 22, 9, 0};
+std::string row(const std::array<std::string, column_count>& cells) {
+    constexpr std::array<std::size_t, column_count> widths{20, 6, 8, 8, 9, 6, 9, 22, 9, 0};
     std::string text;
-    for (std::size_t i = 0; i < columns; ++i) {
+    for (std::size_t i = 0; i < column_count; ++i) {
         text += (i == 0 ? "" : "  ") + pad(cells[i], widths[i]);
     }
     return text;
