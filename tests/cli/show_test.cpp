@@ -133,6 +133,16 @@ TEST_CASE("show says what is in the queues, and how long the node was held") {
     CHECK(json["vhosts"][1]["queues"].empty());
 }
 
+TEST_CASE("show names a queue whose record cannot be interpreted") {
+    const harness::TempDir files;
+    auto content = two_vhosts();
+    content.records.push_back(with(a_queue("/", "odd"), 2, erlang::atom("maybe")));
+    make_backup(files / "r", content);
+    const auto result = run_cli({"show", "latest", "--repository", files / "r", "--json"});
+    CHECK(result.exit_code == 0);
+    CHECK(result.line("skipped")["name"] == "odd");
+}
+
 TEST_CASE("a backup without messages says so") {
     const harness::TempDir files;
     auto content = two_vhosts();

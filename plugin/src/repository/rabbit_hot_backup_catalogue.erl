@@ -111,7 +111,7 @@ part(Backup, List, Options) ->
     case look_into(Backup, ["--list", List | Options]) of
         {ok, Objects} ->
             Items = [Object || #{<<"message_type">> := Type} = Object <- Objects,
-                               Type =/= <<"summary">>],
+                               Type =/= <<"summary">>, Type =/= <<"skipped">>],
             {ok, Items, summary(Objects)};
         {error, Error} ->
             {error, Error}

@@ -181,8 +181,8 @@ ExitCode diff_command(const Arguments& arguments, Output& output) {
         ++counts[change_of(difference)];
         report(difference, output);
     }
-    auto queues =
-        diff_queues(read_vhosts(repository, from.id, {}), read_vhosts(repository, to.id, {}));
+    auto queues = diff_queues(read_vhosts(repository, from.id, {}, nullptr),
+                              read_vhosts(repository, to.id, {}, nullptr));
     const auto changed_queues = queues.size();
     print_queues(std::move(queues), arguments.all, output);
     output.line(plural(definitions.size(), "definition", "definitions") + " and " +

@@ -68,14 +68,14 @@ OrderedJson affected_json(const ClusterManifest& manifest) {
 std::optional<std::vector<StoredVhost>> read_queues(const Repository& repository,
                                                     const std::string& id,
                                                     const std::vector<PlacedPart>& parts,
-                                                    const Arguments& arguments) {
+                                                    const Arguments& arguments, Output& output) {
     const bool has_them = std::any_of(parts.begin(), parts.end(), [](const PlacedPart& placed) {
         return placed.part.metadata && placed.state == PartState::here;
     });
     if (!has_them) {
         return std::nullopt;
     }
-    return read_vhosts(repository, id, arguments.show.vhost);
+    return read_vhosts(repository, id, arguments.show.vhost, &output);
 }
 
 }  // namespace
@@ -107,7 +107,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
 
     const bool with_queues =
         std::find(wanted.without.begin(), wanted.without.end(), "queues") == wanted.without.end();
-    const auto vhosts = read_queues(repository, cluster_id, parts, arguments);
+    const auto vhosts = read_queues(repository, cluster_id, parts, arguments, output);
     const auto strays =
         vhosts ? read_stray_bindings(repository, choose_part(repository, cluster_id, {}))
                : std::vector<StrayBinding>{};

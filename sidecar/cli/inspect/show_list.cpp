@@ -3,6 +3,7 @@
 #include "sidecar/backup/named_files.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
+#include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/pagination.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
@@ -104,7 +105,7 @@ void print_queue(const StoredQueue& queue, Output& output) {
 
 void list_queues_of(const Backup& backup, Output& output) {
     std::vector<StoredQueue> queues;
-    for (auto& vhost : read_vhosts(backup.repository, backup.id, backup.wanted.vhost)) {
+    for (auto& vhost : read_vhosts(backup.repository, backup.id, backup.wanted.vhost, &output)) {
         std::move(vhost.queues.begin(), vhost.queues.end(), std::back_inserter(queues));
     }
     output.line("READY       UNACKED   SIZE      TYPE        QUEUE");
@@ -282,12 +283,15 @@ void show_list(const Repository& repository, const std::string& backup_id,
 }
 
 std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::string& backup_id,
-                                     const std::optional<std::string>& name) {
+                                     const std::optional<std::string>& name, Output* output) {
     const auto part = choose_part(repository, backup_id, {});
     StoredSnapshot stored(repository, part);
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
     auto vhosts = list_queues(snapshot, repository.read_manifest(part).summary().rabbitmq_version,
                               read_all_statistics(repository, backup_id));
+    if (output != nullptr) {
+        print_skipped(snapshot.skipped(), backup_id, "It is not shown", *output);
+    }
     if (name) {
         std::erase_if(vhosts, [&](const StoredVhost& vhost) { return vhost.name != *name; });
         if (vhosts.empty()) {

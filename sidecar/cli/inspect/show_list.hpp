@@ -19,8 +19,9 @@ void show_list(const Repository& repository, const std::string& backup_id,
 
 // The vhosts of a backup, of a node or of a cluster, with their queues; with a name, that one.
 // Error failed: there is none of that name; not_found: the part with the metadata is not here.
+// Records that cannot be interpreted are named in `output`, if that is given.
 std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::string& backup_id,
-                                     const std::optional<std::string>& name);
+                                     const std::optional<std::string>& name, Output* output);
 
 // A file of a backup.
 void print_file(const FileEntry& file, Output& output);
