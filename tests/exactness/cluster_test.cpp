@@ -6,6 +6,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 
@@ -113,6 +114,10 @@ TEST_CASE("backups of a cluster under load hold what was confirmed, on whatever 
 TEST_CASE("backups of the nodes at different times are found out") {
     const Cluster cluster(3, small_files());
     Load load(nodes_of(cluster), {.bytes_per_second = 5e5, .metadata = false});
+    // First the node of a classic queue that is fed from a quorum queue: what moves afterwards is
+    // then in neither, whichever member is elected.
+    auto order = nodes_of(cluster);
+    std::ranges::rotate(order, std::ranges::find(order, &load.place_of(load.pipelines().at(1).to)));
     bool found_out = false;
     for (int attempt = 0; attempt < 10 && !found_out; ++attempt) {
         const TempDir scratch;
@@ -120,7 +125,7 @@ TEST_CASE("backups of the nodes at different times are found out") {
         load.resume();
         load.run_for(confirms_before);
         const Time begin = now();
-        for (const auto* node : nodes_of(cluster)) {
+        for (const auto* node : order) {
             run({"create", "--this-node", "--node", node->node(), "--cookie-file",
                  node->cookie_file(), "--repository", node->repository(), "--json"},
                 {.environment = node->client_environment()});

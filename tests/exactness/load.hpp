@@ -58,6 +58,10 @@ public:
     const Ledger& ledger() const noexcept { return ledger_; }
     // How often a quorum queue has got another leader; in a cluster only.
     std::uint64_t moved_leaders() const noexcept { return moved_leaders_; }
+    // The node on which a classic queue is.
+    const harness::Broker& place_of(const QueueName& queue) const {
+        return surroundings_.place_of(queue);
+    }
     const std::vector<Pipeline>& pipelines() const noexcept { return pipelines_; }
 
 private:
