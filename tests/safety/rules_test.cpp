@@ -277,6 +277,11 @@ TEST_CASE("neither create nor copy builds on a pack that is missing or short") {
         site.write(pack, bytes.substr(0, bytes.size() / 2));
     }
     const auto next = scene.back_up();
+    if (in_copies && GENERATE(false, true)) {
+        // Copying the same backup again is enough.
+        CHECK(scene.copy({first}).empty());
+        CHECK(scene.restores(site, first));
+    }
     CHECK(scene.copy({next}).empty());
     CHECK(Scene::verifies(site, next));
     CHECK(Scene::verifies(site, first));

@@ -77,7 +77,9 @@ std::vector<std::string> copy_backups(const Repository& source, const Repository
     std::vector<std::string> not_copied;
     for (const std::string& id : ids) {
         try {
-            if (!has_copy(source, target, id)) {
+            if (has_copy(source, target, id)) {
+                copy.repair_missing(id);
+            } else {
                 copy.add(id);
             }
         } catch (const NotCopied&) {

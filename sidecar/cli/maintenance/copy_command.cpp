@@ -121,6 +121,7 @@ Outcome copy_all(const Repository& source, const Repository& target, const Lock&
     for (const auto& id : ids) {
         throw_if_interrupted();
         if (has_copy(source, target, id)) {
+            copy.repair_missing(id);
             ++outcome.there;
             continue;
         }

@@ -152,6 +152,34 @@ void BackupCopy::repair() {
     }
 }
 
+void BackupCopy::repair_missing(const std::string& backup_id) {
+    std::vector<std::string> manifests{backup_id};
+    if (target_.has_cluster(backup_id)) {
+        manifests.clear();
+        for (const ClusterPart& part : source_.read_cluster(backup_id).parts) {
+            if (source_.has_part(part)) {
+                manifests.push_back(part.backup);
+            }
+        }
+    }
+    UsablePacks usable(target_);
+    const auto inspect = [&](const std::string& pack, std::uint64_t end) {
+        if (inspected_.insert(pack).second && !usable.reaches(pack, end) &&
+            !usable.is_archived(pack)) {
+            repair_from_source(pack);
+        }
+    };
+    for (const std::string& id : manifests) {
+        auto manifest = target_.read_manifest(id);
+        for (const PackSize& made : manifest.summary().packs) {
+            inspect(made.name, made.bytes);
+        }
+        for (const PackUse& use : manifest.uses()) {
+            inspect(use.pack, pack_header_size + use.bytes);
+        }
+    }
+}
+
 void BackupCopy::repair_from_source(const std::string& pack) {
     std::optional<SourcePack> from;
     const auto read = [&](const Piece& piece) -> std::optional<std::string> {

@@ -57,6 +57,8 @@ public:
     // Repairs the packs of the target that have a damage record, as far as the source has their
     // bytes.
     void repair();
+    // The same for packs that are missing or short, of a backup that the target has.
+    void repair_missing(const std::string& backup_id);
     // By pack: what this object has repaired, or found and could not.
     const std::map<std::string, RepairResult>& repairs() const noexcept { return repairs_; }
 
@@ -96,6 +98,7 @@ private:
     const Lock& lock_;
     CopyCallbacks callbacks_;
     std::map<std::string, RepairResult> repairs_;
+    std::set<std::string> inspected_;                     // packs, by repair_missing()
     std::map<std::string, std::set<std::string>> known_;  // manifests in the target, by node
 };
 
