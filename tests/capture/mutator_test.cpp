@@ -174,7 +174,7 @@ TEST_CASE("an image is exact when the queue of events ran over") {
 }
 
 TEST_CASE("an image is exact without inotify") {
-    play_all({.inotify = false}, rounds_here(200));
+    CHECK(play_all({.inotify = false}, rounds_here(200)).rounds > 0);
 }
 
 TEST_CASE("an image is exact where only some directories get a watch") {
@@ -200,11 +200,13 @@ TEST_CASE("images that are built upon each other are exact") {
 }
 
 TEST_CASE("an image of thousands of files is exact") {
-    play_all({.tiny_files = 5000}, rounds_here(16));
+    CHECK(play_all({.tiny_files = 5000}, rounds_here(16)).rounds > 0);
 }
 
 TEST_CASE("an image in a repository is exact") {
-    play_all({.destination = [] { return std::make_unique<InRepository>(); }}, rounds_here(24));
+    CHECK(
+        play_all({.destination = [] { return std::make_unique<InRepository>(); }}, rounds_here(24))
+            .rounds > 0);
 }
 
 }  // namespace mutator_cases
