@@ -75,8 +75,10 @@ void StrayBindings::remove(Category category, const erlang::Term& key) {
         exchanges_.erase(name_of(resource_of(key)));
     } else if (category == Category::bindings && !strays_.empty()) {
         const auto binding = known_binding(key);
-        const auto strays = binding ? strays_.find(name_of(binding->source)) : strays_.end();
-        if (strays != strays_.end()) {
+        if (!binding) {
+            return;
+        }
+        if (const auto strays = strays_.find(name_of(binding->source)); strays != strays_.end()) {
             strays->second.erase(encoded(key));
         }
     }

@@ -13,7 +13,8 @@ void remove_duplicates(std::vector<Extent>& extents) {
         return std::tuple(extent.offset, extent.stored_size(), extent.stored_digest().bytes);
     };
     std::ranges::sort(extents, {}, key);
-    extents.erase(std::ranges::unique(extents, {}, key).begin(), extents.end());
+    const auto duplicates = std::ranges::unique(extents, {}, key);
+    extents.resize(extents.size() - duplicates.size());
 }
 
 }  // namespace
