@@ -139,7 +139,7 @@ TEST_CASE("a directory that does not answer is a failure soon") {
     wait_for("the failure", 30s,
              [&] { return last_failure(broker).find("does not answer") != std::string::npos; });
     wait_for("the log", 20s, [&] {
-        return broker.log().find("backups are not copied: " + copies) != std::string::npos;
+        return broker.log().find("the scheduled copy failed: " + copies) != std::string::npos;
     });
     CHECK_FALSE(std::filesystem::exists(copies));
 }
