@@ -120,7 +120,9 @@ memory_headroom() ->
         {Used, Limit} when is_number(Used), is_number(Limit) -> max(0, trunc(Limit - Used));
         _ -> 0
     catch
-        exit:_ -> 0
+        exit:_ -> 0;
+        %% RabbitMQ may run a command to find out, which fails on a node without descriptors.
+        error:_ -> 0
     end.
 
 -spec data_dir() -> binary().
