@@ -68,7 +68,11 @@ publish(Exchange, Delivery) when element(1, Delivery) =:= delivery ->
     rabbit_amqqueue:deliver(rabbit_amqqueue:lookup(rabbit_exchange:route(Exchange, Due)), Due);
 publish(Exchange, Message) ->
     Due = mc:set_annotation(<<"x-delay">>, -delay(Message), Message),
-    Queues = rabbit_db_queue:get_targets(rabbit_exchange:route(Exchange, Due)),
+    Names = rabbit_exchange:route(Exchange, Due),
+    Queues = case erlang:function_exported(rabbit_db_queue, get_targets, 1) of
+                 true -> rabbit_db_queue:get_targets(Names);
+                 false -> rabbit_db_queue:get_many(Names)
+             end,
     rabbit_queue_type:deliver(Queues, Due, #{}, stateless).
 
 %% ------------------------------------------------------------------
