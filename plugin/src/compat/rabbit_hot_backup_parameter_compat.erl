@@ -28,8 +28,11 @@ subscribe(Name) ->
 
 -spec unsubscribe() -> ok.
 unsubscribe() ->
-    _ = catch gen_event:delete_handler(rabbit_event, ?MODULE, []),
-    ok.
+    try gen_event:delete_handler(rabbit_event, ?MODULE, []) of
+        _ -> ok
+    catch
+        exit:_ -> ok
+    end.
 
 -spec flush() -> ok.
 %% Returns when the subscriber has the messages for the caller's own writes.
@@ -83,9 +86,11 @@ is_administrator(User) ->
 -spec is_external_administrator(User :: binary()) -> boolean().
 %% LDAP and HTTP backends can look up a user without a password. OAuth 2 cannot.
 is_external_administrator(User) ->
-    case catch rabbit_access_control:check_user_login(User, []) of
+    try rabbit_access_control:check_user_login(User, []) of
         {ok, #user{tags = Tags}} -> lists:member(administrator, Tags);
         _ -> false
+    catch
+        _:_ -> false
     end.
 
 -spec imported_at_boot(Name :: atom()) -> [Value :: term()].
