@@ -328,6 +328,18 @@ TEST_CASE("copy repairs its target from the source") {
     }
 }
 
+TEST_CASE("copy keeps the extents that an interrupted copy has left in a pack") {
+    Scene scene;
+    const auto first = scene.back_up();
+    scene.node.files.erase("data/2");
+    const auto second = scene.back_up();
+    REQUIRE(scene.copy({second}).empty());
+    // As if the copy had ended before its manifest.
+    scene.second.remove("manifests/" + second + ".manifest");
+    CHECK(scene.copy({first}).empty());
+    CHECK(scene.restores(scene.second, first));
+}
+
 TEST_CASE("copy publishes nothing on damage that the source cannot repair either") {
     Scene scene;
     const auto first = scene.back_up();

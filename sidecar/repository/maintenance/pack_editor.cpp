@@ -184,6 +184,8 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
     const auto status = confirmed_status(repository_, pack).value_or(FileStatus());
     std::optional<PackReader> old;
     NamedExtents named;
+    std::vector<Piece>
+        present;  // an interrupted copy may have left some that no manifest names yet
     if (status.size > 0) {
         named = std::move(live().extents_of({pack}).at(pack));
         if (!status.archived) {
@@ -192,6 +194,9 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
         std::erase_if(pieces, [&](const Piece& piece) {
             const bool is_there = old && read_if_intact(*old, piece);
             source.advance(is_there ? piece.size : 0);
+            if (is_there) {
+                present.push_back(piece);
+            }
             return is_there;
         });
         refuse_conflicts(pack, length, pieces, named, old ? &*old : nullptr);
@@ -217,6 +222,7 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
             "Move the object back to a storage class that can be read, and remove the lifecycle "
             "rule that archived it.");
     }
+    kept.insert(kept.end(), present.begin(), present.end());
     auto lost = layout_known ? read_damage_record(repository_, pack) : std::nullopt;
     rewrite_pack(repository_, lock_,
                  {.name = pack,
