@@ -243,8 +243,14 @@ MemoryFileSystem::NodePointer MemoryFileSystem::after_cut(
         left->content = node.content;
         const std::size_t whole = up_to(node.content.size());
         left->content.replace(whole, std::string::npos, node.content.size() - whole, '\0');
+        // Bytes that were synced before are not lost.
+        const std::size_t synced = std::min(node.content.size(), node.durable_content.size());
+        if (whole < synced) {
+            left->content.replace(whole, synced - whole, node.durable_content, whole,
+                                  synced - whole);
+        }
         if (survives()) {
-            left->content.resize(whole);
+            left->content.resize(std::max(whole, synced));
         }
     }
     std::set<std::string> names;

@@ -5,6 +5,7 @@
 #include "sidecar/repository/maintenance/backup_choice.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/safety/site.hpp"
 #include "tests/safety/source_node.hpp"
@@ -312,6 +313,7 @@ private:
     // ones of the same data follow, or that was found damaged.
     static Ids may_be_pruned(Place& place, const PruneRequest& request) {
         const Repository& repository = place.site.open();
+        const auto recorded = backups_with_recorded_damage(repository);
         Ids ids;
         for (auto backup = place.backups.begin(); backup != place.backups.end(); ++backup) {
             const auto& [id, expected] = *backup;
@@ -324,8 +326,8 @@ private:
                 request.identity.empty() ||
                 (expected.identity == request.identity && expected.node == request.source);
             if (in_scope && !is_protected(repository, id) &&
-                (newer >= request.rules.last || expected.hit ||
-                 was_found_damaged(repository, id))) {
+                (newer >= request.rules.last || expected.hit || was_found_damaged(repository, id) ||
+                 recorded.contains(id))) {
                 ids.push_back(id);
             }
         }
