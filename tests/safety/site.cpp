@@ -97,7 +97,7 @@ void Site::flip_bit(const std::string& name, std::size_t offset) {
 void Site::add_files_of(Site& source) {
     const auto own = names();
     for (const std::string& name : source.names()) {
-        if (!name.starts_with("lock") &&
+        if (!name.starts_with("lock") && name.find(".claims/") == std::string::npos &&
             (name.starts_with("keys/") || std::ranges::count(own, name) == 0)) {
             write(name, source.read(name));
         }

@@ -34,7 +34,7 @@ public:
     void write(const std::string& name, std::string bytes);
     void remove(const std::string& name);
     void flip_bit(const std::string& name, std::size_t offset);
-    // As `rsync --ignore-existing`, but for the keys: no file is replaced or deleted.
+    // As `rsync --ignore-existing`, but for keys and locks: no file is replaced or deleted.
     void add_files_of(Site& source);
 
 private:
