@@ -5,7 +5,8 @@
 %% goes on when its time is over, whatever the others do.
 -module(rabbit_hot_backup_attempts).
 
--export([new/1, next/1, number/1, is_polite/1, appoint/4, judge/4, missed/3, verdict/1]).
+-export([new/1, next/1, number/1, is_polite/1, unanswered/1, appoint/4, judge/4, missed/3,
+         verdict/1]).
 
 -export_type([attempts/0, armed/0, stop/0, miss/0]).
 
@@ -70,6 +71,13 @@ verdict(_) -> apart.
 
 %% ------------------------------------------------------------------
 %% The appointment
+
+-spec unanswered(armed()) -> [node()].
+%% The nodes that did not answer another node's ping. No overlap could be proven with them, so a
+%% pause, and the lock of the metadata store before it, would be in vain.
+unanswered(Armed) ->
+    lists:usort([Node || #{bounds := Bounds} <- maps:values(Armed),
+                         {Node, #{round_trip_us := unknown}} <- maps:to_list(Bounds)]).
 
 -spec appoint(rabbit_hot_backup_part:id(), Here :: node(), armed(), attempts()) ->
           {ok, #{node() => rabbit_hot_backup_holder:appointment()}} | {unknown, node()}.

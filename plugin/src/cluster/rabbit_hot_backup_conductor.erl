@@ -297,18 +297,11 @@ all_answered(basing, _, #cluster{plan = #{metadata := leader}} = Data) ->
     flush(Data);
 all_answered(basing, _, Data) ->
     activate(Data);
-all_answered(arming, Armed, #cluster{metadata = Node, plan = #{metadata := leader, nodes := Nodes,
-                                                               members := Members}} = Data) ->
-    case [Now || #{members := Now} <- maps:values(Armed), Now =/= Members] of
-        [] ->
-            ok = rabbit_hot_backup_part:tell(Node, Data#cluster.id,
-                                             {lock, number(Data), Nodes, length(Members)}),
-            {next_state, locking, Data#cluster{armed = Armed}};
-        [Now | _] ->
-            {next_state, ended, failed(rabbit_hot_backup_members:differ(Members, Now), Data)}
-    end;
 all_answered(arming, Armed, Data) ->
-    hold(none, Data#cluster{armed = Armed});
+    case rabbit_hot_backup_attempts:unanswered(Armed) of
+        [] -> armed(Armed, Data);
+        [Node | _] -> missed(silent, {Node, 0}, Data)
+    end;
 all_answered(holding, Reports, Data) ->
     judge(Reports, Data);
 all_answered(storing, Prepared, Data) ->
@@ -400,6 +393,20 @@ activated(Now, #cluster{plan = #{members := Members}} = Data) ->
 flush(#cluster{metadata = Node} = Data) ->
     ok = tell_all({flush, number(Data), Node}, Data),
     {next_state, arming, Data}.
+
+-spec armed(rabbit_hot_backup_attempts:armed(), #cluster{}) -> result().
+armed(Armed, #cluster{metadata = Node, plan = #{metadata := leader, nodes := Nodes,
+                                                members := Members}} = Data) ->
+    case [Now || #{members := Now} <- maps:values(Armed), Now =/= Members] of
+        [] ->
+            ok = rabbit_hot_backup_part:tell(Node, Data#cluster.id,
+                                             {lock, number(Data), Nodes, length(Members)}),
+            {next_state, locking, Data#cluster{armed = Armed}};
+        [Now | _] ->
+            {next_state, ended, failed(rabbit_hot_backup_members:differ(Members, Now), Data)}
+    end;
+armed(Armed, Data) ->
+    hold(none, Data#cluster{armed = Armed}).
 
 -spec hold(rabbit_hot_backup_khepri:position() | none, #cluster{}) -> result().
 hold(Position, #cluster{id = Id, armed = Armed, attempts = Attempts} = Data) ->
