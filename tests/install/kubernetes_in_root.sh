@@ -57,6 +57,8 @@ create_cluster() {
             sh /tmp/pod.sh "$pod" "$container" >> "/run/$pod-$container.log" 2>&1 < /dev/null &
             running="$running $!"
         done
+        # RabbitMQ 3.10 can fail to boot if another node is setting up its feature flags at that moment.
+        await "$pod does not boot" grep "Starting broker" "/run/$pod-rabbitmq.log"
         [ "$is_first" = no ] || await "$pod does not start" has_started "$pod"
     done
     for pod in $pods; do await "$pod does not start" has_started "$pod"; done

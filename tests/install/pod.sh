@@ -42,8 +42,5 @@ mount -o remount,ro,bind /tmp
 eval "$(of_container '(.envFrom[]? | $secrets[0][.secretRef.name] | to_entries[] | {name: .key, value}), .env[]? |
     @sh "export \(.name)=\(.value // {"metadata.name": $pod, "metadata.namespace": "shop"}[.valueFrom.fieldRef.fieldPath])"')"
 [ $# -gt 0 ] || eval "set -- $(of_container '.command // [] | @sh')"
-# The kubelet starts again whatever fails. Here only this may: RabbitMQ 3.10 tells a plugin's feature flag to a node that starts at the
-# same time, and does not know the flag yet. Its script ends with 0 all the same.
-[ $# -gt 0 ] || set -- sh -c 'dump=/var/log/rabbitmq/erl_crash.dump
-    while rabbitmq-server; grep -qs "^Slogan.*incompatible_feature_flags" $dump; do rm $dump; done'
+[ $# -gt 0 ] || set -- rabbitmq-server
 exec setpriv --reuid=999 --regid=999 --groups=0 --inh-caps=-all --bounding-set=-all --no-new-privs --pdeathsig=KILL "$@"

@@ -9,7 +9,7 @@ await() {  # DESCRIPTION COMMAND...
         if "$@" > /run/await 2>&1; then return; fi
         sleep 0.2
     done
-    cat /run/await /run/*.log /tmp/node.log /var/log/rabbitmq/*.log >&2 || true
+    tail -n 40 /run/await /run/*.log /tmp/node.log /var/log/rabbitmq/*.log >&2 || true
     fail "$what"
 }
 
