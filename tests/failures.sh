@@ -8,6 +8,8 @@ awk -v most=40 '
 /^[0-9]+\/[0-9]+ Test: / { test = $3; lines = 0; last_assertion = -most }
 /^Output:$/ { inside = 1; next }
 /^<end of output>$/ { inside = 0 }
+# Progress lines would crowd out the cause.
+inside && /"message_type":"status"|^  "bytes_total"/ { next }
 inside {
     output[++lines] = $0
     # What Catch2 says from there on: the place, what was compared, what the test knew.

@@ -220,7 +220,7 @@ leftovers() ->
         ++ [{port, Name} || Port <- erlang:ports(), {name, Name} <- [erlang:port_info(Port, name)],
                             string:find(Name, "rabbitmq-hot-backup") =/= nomatch,
                             %% The path of the Erlang that the tests install has that name, too.
-                            not lists:prefix(code:root_dir(), Name)]
+                            string:find(Name, code:root_dir()) =:= nomatch]
         ++ [{held, Held} || Held <- held()].
 
 is_ours(Name) when is_atom(Name) -> lists:prefix("rabbit_hot_backup", atom_to_list(Name));
