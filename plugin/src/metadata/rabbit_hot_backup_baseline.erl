@@ -8,7 +8,7 @@
 
 -include_lib("kernel/include/file.hrl").
 
--export([commits/0, flush/1, flush_log/0, log/1, is_unchanged/1, is_confirmed/1]).
+-export([keep_ram_nodes/0, commits/0, flush/1, flush_log/0, log/1, is_unchanged/1, is_confirmed/1]).
 -export([confirm/2]).
 
 -export_type([commits/0, baseline/0]).
@@ -28,6 +28,18 @@
 
 %% How long a Ra server's name may be on its way from memory to the file.
 -define(REGISTRATION, 2000).
+
+-spec keep_ram_nodes() -> ok.
+%% Call it before commits/0, which a dump of the log moves.
+%%
+%% A node that becomes a RAM node leaves the cluster and joins it again. While both are in the log,
+%% Mnesia's recovery replays only the leaving, and the RAM node is refused from then on. Once the log
+%% is dumped there is nothing to replay.
+keep_ram_nodes() ->
+    case mnesia:system_info(use_dir) andalso mnesia:table_info(schema, ram_copies) =/= [] of
+        true -> _ = mnesia:dump_log(), ok;
+        false -> ok
+    end.
 
 -spec commits() -> commits().
 %% Read it before the checkpoint is activated.

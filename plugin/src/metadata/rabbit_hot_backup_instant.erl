@@ -99,6 +99,7 @@ start(At, Session, Lock) ->
 -spec start_mnesia(at(), Session :: pid(), Lock :: boolean()) -> started().
 %% Only the node with the metadata is asked to lock, before the others count.
 start_mnesia(At, Session, Lock) ->
+    ok = rabbit_hot_backup_baseline:keep_ram_nodes(),
     Locks = lock(Lock, Session),
     Commits = rabbit_hot_backup_baseline:commits(),
     case At(based) of
