@@ -179,11 +179,19 @@ is_json(_) ->
     false.
 
 -spec json(term()) -> term().
-%% As Elixir has it: `nil` is the JSON value null.
-json(null) -> nil;
-json(Map) when is_map(Map) -> maps:map(fun(_, Value) -> json(Value) end, Map);
-json(List) when is_list(List) -> [json(Value) || Value <- List];
-json(Other) -> Other.
+%% As the formatter takes it. The JSON value null is `null` for the encoder that rabbitmqctl has from
+%% 4.3 on, and Elixir's `nil` before; each prints the other as a string.
+json(Term) ->
+    case code:ensure_loaded('Elixir.RabbitMQ.CLI.Core.JSON') of
+        {module, _} -> Term;
+        {error, _} -> with_nil(Term)
+    end.
+
+-spec with_nil(term()) -> term().
+with_nil(null) -> nil;
+with_nil(Map) when is_map(Map) -> maps:map(fun(_, Value) -> with_nil(Value) end, Map);
+with_nil(List) when is_list(List) -> [with_nil(Value) || Value <- List];
+with_nil(Other) -> Other.
 
 -spec failure(rabbit_hot_backup:error()) -> failure().
 failure(#{code := Code} = Error) ->
