@@ -136,12 +136,13 @@ data_dir() ->
 
 -spec variables() -> [{Name :: string(), Value :: string()}].
 %% Where RabbitMQ and its nodes' data directories are, as its own scripts name that in their
-%% environment, and limits/0: for a program that boots another one. A VM without RabbitMQ has none.
+%% environment, and limits/0: for a program that boots another one. A VM in which RabbitMQ is not
+%% loaded has none.
 variables() ->
-    case code:lib_dir(rabbit) of
-        {error, bad_name} -> [];
-        Rabbit ->
-            Places = [{"RABBITMQ_HOME", home(filename:dirname(Rabbit))},
+    case application:get_key(rabbit, vsn) of
+        undefined -> [];
+        {ok, _} ->
+            Places = [{"RABBITMQ_HOME", home(filename:dirname(code:lib_dir(rabbit)))},
                       {"RABBITMQ_MNESIA_BASE", filename:dirname(data_dir())},
                       {"HOT_BACKUP_NODE_LIMITS", limits()}],
             [{Name, Text} || {Name, Place} <- Places,
