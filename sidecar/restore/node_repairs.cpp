@@ -15,6 +15,18 @@
 #include <utility>
 
 namespace hot_backup {
+namespace {
+
+bool ends_within_quotes(std::string_view text) {
+    try {
+        parts_of_erlang_text(text);
+        return false;
+    } catch (const Error&) {
+        return true;
+    }
+}
+
+}  // namespace
 
 NodeRepairs::NodeRepairs(std::string rabbitmq_version, Relocation relocation,
                          std::function<void()> interrupt)
@@ -78,6 +90,10 @@ bool NodeRepairs::cannot_read_its_latin1() const {
 
 void NodeRepairs::rewrite_ra_config(const Path& place, const Path& later) const {
     const std::string text = read_target(place);
+    // Ra cannot read it, so its paths lead nowhere. The damage concerns one queue, not the node.
+    if (ends_within_quotes(text)) {
+        return;
+    }
     std::string moved;
     try {
         moved = relocation_.moved_config(text, later);

@@ -3,6 +3,8 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/rabbitmq/erlang_text.hpp"
+#include "sidecar/restore/node_repairs.hpp"
+#include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -132,6 +134,22 @@ TEST_CASE("a directory that Ra knows by another name is found by what it calls i
                                     "/restored/here/quorum/rabbit@here/UID/config") ==
           "#{data_dir => \"/restored/here/quorum/rabbit@here\","
           "wal_data_dir => \"/restored/here/quorum/rabbit@here\"}.");
+}
+
+TEST_CASE("a Ra configuration that is cut off does not keep the others from being moved") {
+    const harness::TempDir node;
+    const std::string whole = "#{path => \"" + original + "/quorum\"}.";
+    const std::string cut = whole.substr(0, whole.size() - 5);
+    NodeRepairs repairs("4.2.5", relocation(), {});
+    for (const auto& [server, text] : {std::pair{"CUT", cut}, std::pair{"WHOLE", whole}}) {
+        std::filesystem::create_directory(node / server);
+        harness::write_file(node / server / "config", text);
+        repairs.note("data/quorum/rabbit@here/" + std::string(server) + "/config",
+                     node / server / "config");
+    }
+    CHECK(repairs.run(node.path(), "/restored/here", "rabbit@here").empty());
+    CHECK(harness::read_file(node / "CUT/config") == cut);
+    CHECK(harness::read_file(node / "WHOLE/config") == "#{path => \"/restored/here/quorum\"}.");
 }
 
 TEST_CASE("paths that are not ASCII are found, and written so that Erlang reads them") {
