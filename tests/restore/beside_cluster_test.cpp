@@ -89,7 +89,7 @@ TEST_CASE("one node is not restored beside its cluster, and an empty one takes i
     lost.kill9();
     const Arguments part{"--part", lost.node()};
     check_refused(restore(lost, repository, part), first, lost);
-    CHECK(fs::exists(lost.data_directory() / "cluster_nodes.config"));
+    CHECK(fs::exists(lost.data_directory() / "msg_stores"));
 
     // Without the cookie nobody can tell what the others are.
     const auto blind = restore(lost, repository, part, {{"HOME", "/nonexistent"}});

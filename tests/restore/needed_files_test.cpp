@@ -36,7 +36,9 @@ TEST_CASE("what the configuration names is backed up, or named by whoever tells 
     write_file(definitions, R"({"vhosts": [{"name": "/"}],
         "users": [{"name": "guest", "password": "guest", "tags": "administrator"}],
         "permissions": [{"user": "guest", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]})");
-    write_file(key, "SECRET");
+    // RabbitMQ 4.3 does not start with a key that is not in PEM.
+    const std::string pem = "-----BEGIN PRIVATE KEY-----\nSECRETAA\n-----END PRIVATE KEY-----\n";
+    write_file(key, pem);
     const Broker broker({.configuration = "load_definitions = " + definitions.string() +
                                           "\nssl_options.keyfile = " + key.string() + "\n"});
     const auto repository = files / "repository";
@@ -69,7 +71,7 @@ TEST_CASE("what the configuration names is backed up, or named by whoever tells 
     CHECK(absent_files(summary_of(create_backup(broker, repository))).empty());
     const auto whole = at_repository({"restore", "--target-dir", files / "whole"});
     const fs::path all = whole.at("named_files").get<std::string>();
-    CHECK(read_file(all / key.relative_path()) == "SECRET");
+    CHECK(read_file(all / key.relative_path()) == pem);
     const auto shown =
         run_cli({"show", "--list", "configuration", "--repository", repository, "--json"});
     CHECK_THAT(shown.output, Catch::Contains("key.pem") && !Catch::Contains("SECRET"));
