@@ -140,8 +140,9 @@ TEST_CASE("participants that do not reach each other leave nothing") {
             "not lists:member('" + shared().cluster().at(other).node() + "', nodes()).";
         wait_for("that it is noticed", 30s, [&] { return broker.eval(is_lost).is_atom("true"); });
         backup.go_on();
-        // The coordinator reaches both: what they need each other for decides.
-        backup.finish();
+        // The coordinator reaches both: what they need each other for decides. Where that looks
+        // like busy nodes, it tries again for two minutes.
+        backup.finish(4min);
         shared().wait_until_idle(all_nodes());
         backup.check_pauses(all_nodes());
         network.repair();

@@ -4,7 +4,7 @@
 -include_lib("eunit/include/eunit.hrl").
 
 -import(rabbit_hot_backup_attempts, [new/1, next/1, appoint/4, judge/4, missed/3, is_polite/1,
-                                     verdict/1, number/1]).
+                                     verdict/1, number/1, unanswered/1]).
 
 -define(ID, <<"20261123T053000.000Z">>).
 
@@ -24,6 +24,19 @@ who_has_no_clock_is_not_met_test() ->
     #{a := Known} = Armed = armed(),
     Deaf = Armed#{a := Known#{bounds := #{b => #{bounds => none, round_trip_us => unknown}}}},
     ?assertEqual({unknown, b}, appoint(?ID, a, Deaf, next(new(plain)))).
+
+nodes_that_did_not_answer_a_ping_are_named_once_test() ->
+    #{a := A, b := B} = Armed = armed(),
+    ?assertEqual([], unanswered(Armed)),
+    ?assertEqual([], unanswered(#{a => A#{bounds := #{}}})),
+    Silent = #{bounds => none, round_trip_us => unknown},
+    %% The coordinator `a` reaches both; `b` and `c` do not reach each other.
+    Split = #{a => A#{bounds := maps:merge(bounds_of(b, ?AHEAD), bounds_of(c, 0))},
+              b => B#{bounds := (bounds_of(a, -?AHEAD))#{c => Silent}},
+              c => B#{bounds := (bounds_of(a, 0))#{b => Silent}}},
+    ?assertEqual([b, c], unanswered(Split)),
+    ?assertEqual([c], unanswered(#{a => A#{bounds := #{c => Silent}},
+                                   b => B#{bounds := #{c => Silent}}})).
 
 nobody_waits_longer_than_anybody_may_be_held_test() ->
     #{a := Known} = Armed = armed(),
