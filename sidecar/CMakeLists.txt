@@ -35,7 +35,7 @@ add_layer(base base)
 set(top_layer erlang_port)
 add_layer(storage storage)
 add_layer(object_storage storage/s3 storage/object)
-add_layer(rabbitmq rabbitmq)
+add_layer(rabbitmq rabbitmq rabbitmq/message)
 add_layer(definitions definitions)
 add_layer(repository repository/format repository/encryption repository
     repository/maintenance repository/write repository/copy)

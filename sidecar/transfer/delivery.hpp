@@ -7,7 +7,7 @@
 
 #include "erlang_port/term.hpp"
 #include "sidecar/broker/broker.hpp"
-#include "sidecar/transfer/message.hpp"
+#include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/transfer/queue_name.hpp"
 
 #include <chrono>

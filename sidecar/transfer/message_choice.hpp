@@ -1,7 +1,7 @@
 // Which messages of a queue are meant: by their place in it, and by what is in them.
 #pragma once
 
-#include "sidecar/transfer/message.hpp"
+#include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/transfer/queue_reader.hpp"
 
 #include <cstdint>

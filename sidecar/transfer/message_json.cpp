@@ -2,7 +2,7 @@
 
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
-#include "sidecar/transfer/field_bytes.hpp"
+#include "sidecar/rabbitmq/message/field_bytes.hpp"
 #include "sidecar/transfer/field_json.hpp"
 
 #include <algorithm>

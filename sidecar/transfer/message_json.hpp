@@ -2,8 +2,8 @@
 #pragma once
 
 #include "sidecar/base/json.hpp"
+#include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/transfer/body_directory.hpp"
-#include "sidecar/transfer/message.hpp"
 
 #include <cstdint>
 #include <optional>

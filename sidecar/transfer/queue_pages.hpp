@@ -5,8 +5,8 @@
 #pragma once
 
 #include "sidecar/base/json.hpp"
+#include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/storage/file_system.hpp"
-#include "sidecar/transfer/message.hpp"
 
 #include <functional>
 

@@ -2,7 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/random_uuid.hpp"
-#include "sidecar/transfer/message_properties.hpp"
+#include "sidecar/rabbitmq/message/message_properties.hpp"
 
 #include <amqp.h>
 #include <amqp_framing.h>

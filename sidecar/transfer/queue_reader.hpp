@@ -6,7 +6,7 @@
 // that is where it ends.
 #pragma once
 
-#include "sidecar/transfer/message.hpp"
+#include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/transfer/queue_name.hpp"
 
 #include <chrono>

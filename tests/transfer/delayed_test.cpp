@@ -1,5 +1,5 @@
 // Messages that wait in an exchange until they are due.
-#include "sidecar/transfer/message_properties.hpp"
+#include "sidecar/rabbitmq/message/message_properties.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"

@@ -3,7 +3,7 @@
 
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
-#include "sidecar/transfer/field_bytes.hpp"
+#include "sidecar/rabbitmq/message/field_bytes.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>

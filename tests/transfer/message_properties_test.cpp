@@ -1,4 +1,4 @@
-#include "sidecar/transfer/message_properties.hpp"
+#include "sidecar/rabbitmq/message/message_properties.hpp"
 
 #include "sidecar/base/error.hpp"
 

@@ -1,6 +1,6 @@
 #include "tests/transfer/messages.hpp"
 
-#include "sidecar/transfer/message_properties.hpp"
+#include "sidecar/rabbitmq/message/message_properties.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,7 +1,7 @@
-#include "sidecar/transfer/message_properties.hpp"
+#include "sidecar/rabbitmq/message/message_properties.hpp"
 
 #include "sidecar/base/big_endian.hpp"
-#include "sidecar/transfer/field_bytes.hpp"
+#include "sidecar/rabbitmq/message/field_bytes.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "sidecar/transfer/field_bytes.hpp"
+#include "sidecar/rabbitmq/message/field_bytes.hpp"
 
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
