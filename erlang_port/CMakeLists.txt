@@ -37,6 +37,7 @@ add_library(erlang_port STATIC
     tcp.cpp
     term.cpp
     term_text.cpp
+    term_view.cpp
     tls_tunnel.cpp)
 find_package(OpenSSL REQUIRED)
 target_link_libraries(erlang_port PUBLIC hot_backup_base PRIVATE ei OpenSSL::SSL Threads::Threads)

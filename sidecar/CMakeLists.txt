@@ -36,6 +36,7 @@ set(top_layer erlang_port)
 add_layer(storage storage)
 add_layer(object_storage storage/s3 storage/object)
 add_layer(rabbitmq rabbitmq rabbitmq/message)
+add_layer(queue_files rabbitmq/queue)
 add_layer(definitions definitions)
 add_layer(repository repository/format repository/encryption repository
     repository/maintenance repository/write repository/copy)

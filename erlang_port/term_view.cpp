@@ -1,0 +1,183 @@
+#include "erlang_port/term_view.hpp"
+
+#include "erlang_port/external_bytes.hpp"
+#include "erlang_port/external_term.hpp"
+#include "sidecar/base/big_endian.hpp"
+#include "sidecar/base/error.hpp"
+
+#include <array>
+#include <limits>
+#include <string>
+
+namespace erlang {
+namespace {
+
+Tag first_tag(std::string_view bytes) {
+    return static_cast<Tag>(bytes.front());
+}
+
+std::uint64_t number_after_tag(std::string_view bytes, std::size_t size) {
+    return hot_backup::from_big_endian(bytes.substr(1, size));
+}
+
+[[noreturn]] void not_the_type(const char* name) {
+    throw hot_backup::Error(hot_backup::ErrorCode::failed,
+                            std::string("an Erlang term is not the expected ") + name);
+}
+
+// A list of bytes is sent as a string, whose elements have no external form of their own.
+constexpr auto small_integers = [] {
+    std::array<char, 512> forms{};
+    for (std::size_t byte = 0; byte < 256; ++byte) {
+        forms[2 * byte] = static_cast<char>(Tag::small_integer);
+        forms[2 * byte + 1] = static_cast<char>(byte);
+    }
+    return forms;
+}();
+
+}  // namespace
+
+TermView TermView::of_message(std::string_view bytes) {
+    if (bytes.empty() || bytes.front() != version_byte) {
+        malformed_term("not the version byte 131", 0);
+    }
+    return TermView(bytes.substr(1, check_term(bytes, 1).length));
+}
+
+TermView::Type TermView::type() const noexcept {
+    switch (first_tag(bytes_)) {
+        case Tag::atom:
+        case Tag::small_atom:
+        case Tag::atom_utf8:
+        case Tag::small_atom_utf8:
+            return Type::atom;
+        case Tag::small_integer:
+        case Tag::integer:
+        case Tag::small_big:
+            return Type::integer;
+        case Tag::binary:
+            return Type::binary;
+        case Tag::small_tuple:
+        case Tag::large_tuple:
+            return Type::tuple;
+        case Tag::nil:
+        case Tag::string:
+        case Tag::list:
+            return Type::list;
+        case Tag::map:
+            return Type::map;
+        case Tag::pid:
+        case Tag::new_pid:
+            return Type::pid;
+        default:
+            return Type::other;
+    }
+}
+
+void TermView::expect(Type wanted, const char* name) const {
+    if (type() != wanted) {
+        not_the_type(name);
+    }
+}
+
+TermView TermView::take(std::size_t& position) const {
+    const TermView term(bytes_.substr(position, check_term(bytes_, position).length));
+    position += term.bytes_.size();
+    return term;
+}
+
+bool TermView::is_atom(std::string_view name) const {
+    return type() == Type::atom && atom() == name;
+}
+
+std::string_view TermView::atom() const {
+    expect(Type::atom, "atom");
+    const auto tag = first_tag(bytes_);
+    return bytes_.substr(tag == Tag::small_atom || tag == Tag::small_atom_utf8 ? 2 : 3);
+}
+
+std::int64_t TermView::integer() const {
+    expect(Type::integer, "integer");
+    if (first_tag(bytes_) == Tag::small_integer) {
+        return static_cast<std::int64_t>(number_after_tag(bytes_, 1));
+    }
+    if (first_tag(bytes_) == Tag::integer) {
+        return static_cast<std::int32_t>(number_after_tag(bytes_, 4));
+    }
+    const auto digits = bytes_.substr(3);
+    const auto magnitude = hot_backup::from_big_endian(std::string(digits.rbegin(), digits.rend()));
+    if (digits.size() > sizeof magnitude ||
+        magnitude > std::uint64_t{std::numeric_limits<std::int64_t>::max()}) {
+        not_the_type("integer of 64 bits");
+    }
+    const auto value = static_cast<std::int64_t>(magnitude);
+    return bytes_[2] == 0 ? value : -value;
+}
+
+std::string_view TermView::binary() const {
+    expect(Type::binary, "binary");
+    return bytes_.substr(5);
+}
+
+std::size_t TermView::arity() const {
+    expect(Type::tuple, "tuple");
+    return number_after_tag(bytes_, first_tag(bytes_) == Tag::small_tuple ? 1 : 4);
+}
+
+TermView TermView::operator[](std::size_t position) const {
+    const auto count = arity();
+    if (position >= count) {
+        not_the_type("longer tuple");
+    }
+    std::size_t at = first_tag(bytes_) == Tag::small_tuple ? 2 : 5;
+    for (std::size_t before = 0; before < position; ++before) {
+        take(at);
+    }
+    return position + 1 == count ? TermView(bytes_.substr(at)) : take(at);
+}
+
+bool TermView::is_record(std::string_view name) const {
+    return type() == Type::tuple && arity() > 0 && (*this)[0].is_atom(name);
+}
+
+std::optional<TermView> TermView::for_each(const std::function<void(TermView)>& consume) const {
+    expect(Type::list, "list");
+    TermView rest = *this;
+    while (first_tag(rest.bytes_) == Tag::list) {
+        std::size_t at = 5;
+        for (auto left = number_after_tag(rest.bytes_, 4); left > 0; --left) {
+            consume(rest.take(at));
+        }
+        rest = TermView(rest.bytes_.substr(at));
+    }
+    if (first_tag(rest.bytes_) == Tag::string) {
+        for (const char byte : rest.bytes_.substr(3)) {
+            consume(
+                TermView({&small_integers[2 * std::size_t{static_cast<unsigned char>(byte)}], 2}));
+        }
+    }
+    return rest.type() == Type::list ? std::nullopt : std::optional(rest);
+}
+
+void TermView::for_each_pair(const std::function<void(TermView, TermView)>& consume) const {
+    expect(Type::map, "map");
+    std::size_t at = 5;
+    for (auto left = number_after_tag(bytes_, 4); left > 0; --left) {
+        const auto key = take(at);
+        consume(key, take(at));
+    }
+}
+
+std::optional<TermView> TermView::find(std::string_view atom_key) const {
+    expect(Type::map, "map");
+    std::size_t at = 5;
+    for (auto left = number_after_tag(bytes_, 4); left > 0; --left) {
+        const auto key = take(at);
+        if (const auto value = take(at); key.is_atom(atom_key)) {
+            return value;
+        }
+    }
+    return std::nullopt;
+}
+
+}  // namespace erlang

@@ -1,0 +1,19 @@
+// Stored forms: converts the bytes that a queue stored to what an AMQP 0-9-1 consumer would get.
+#pragma once
+
+#include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/rabbitmq/message/message.hpp"
+
+#include <string_view>
+
+namespace hot_backup {
+
+// `term` is an external term of a classic or quorum queue; more bytes may follow it. `version` is
+// that of the broker. Error failed: the form is unknown.
+Message message_of_term(std::string_view term, RabbitmqVersion version);
+
+// `record` is one message of the stream `queue`. Bytes that are no AMQP 1.0 message become the
+// body.
+Message message_of_record(std::string_view record, std::string_view queue, RabbitmqVersion version);
+
+}  // namespace hot_backup

@@ -1,0 +1,16 @@
+// Classic queue reader: both index versions, priorities and the shared message store.
+#pragma once
+
+#include "sidecar/rabbitmq/queue/queue_contents.hpp"
+
+#include <memory>
+
+namespace hot_backup {
+
+// Finds the messages that a recovery would, before it applies limits and expiry. `max_priority` is
+// the queue's argument x-max-priority. Throws UnsupportedQueue, and Error damaged.
+std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::string_view vhost,
+                                                  std::string_view name,
+                                                  std::optional<std::int64_t> max_priority);
+
+}  // namespace hot_backup

@@ -1,0 +1,24 @@
+#include "sidecar/rabbitmq/queue/data_directory.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+namespace hot_backup {
+
+std::vector<NumberedFile> numbered_files(const DataDirectory& data, std::string_view directory,
+                                         std::string_view suffix) {
+    std::vector<NumberedFile> files;
+    for (const auto& file : data.list(directory)) {
+        const char* const end = file.path.data() + file.path.size();
+        std::uint64_t number = 0;
+        const auto [rest, error] =
+            std::from_chars(file.path.data() + directory.size() + 1, end, number);
+        if (error == std::errc() && std::string_view(rest, end) == suffix) {
+            files.push_back({number, file});
+        }
+    }
+    std::ranges::sort(files, {}, &NumberedFile::number);
+    return files;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,58 @@
+// Queue contents: what a queue owed its consumers at the instant of its files. Nothing expires and
+// no limit applies.
+#pragma once
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/rabbitmq/message/message.hpp"
+#include "sidecar/rabbitmq/queue/data_directory.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace hot_backup {
+
+// A reader never guesses: it throws this when it opens files that it cannot interpret with
+// certainty. Only a booted broker can read that queue.
+class UnsupportedQueue : public Error {
+public:
+    explicit UnsupportedQueue(const std::string& reason) : Error(ErrorCode::failed, reason) {}
+};
+
+// The Error for a file whose content contradicts its own format.
+inline Error corrupt_file(const DataFile& file, std::uint64_t offset, const std::string& reason) {
+    return {ErrorCode::damaged,
+            file.path + " is corrupt at offset " + std::to_string(offset) + ": " + reason,
+            "Use another backup, or let RabbitMQ recover what it can with --boot."};
+}
+
+struct QueueCounts {
+    std::uint64_t messages = 0;
+    std::uint64_t dead_letters = 0;  // of `messages`
+    // Persistent messages that an index names, but that were not stored yet, or not any more. They
+    // were never confirmed or already acknowledged, and are not among `messages`.
+    std::uint64_t incomplete = 0;
+};
+
+struct StoredMessage {
+    std::string_view bytes;  // as in StoredForm
+    MessageState state = MessageState::ready;
+};
+
+// Its DataDirectory outlives it.
+class QueueContents {
+public:
+    QueueContents() = default;
+    QueueContents(const QueueContents&) = delete;
+    QueueContents& operator=(const QueueContents&) = delete;
+    virtual ~QueueContents() = default;
+
+    virtual QueueCounts counts() const = 0;
+    // `position` counts from 0 in the order of delivery, and is below counts().messages. Ascending
+    // positions are fastest. The bytes are valid until the next call, or the next read of the
+    // DataDirectory. Error damaged: names the file.
+    virtual StoredMessage read(std::uint64_t position) = 0;
+};
+
+}  // namespace hot_backup
