@@ -4,10 +4,13 @@ find_package(Boost 1.74 REQUIRED COMPONENTS filesystem)
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json 3.11 REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
+find_library(LZ4_LIBRARY lz4 REQUIRED)
 find_library(PCRE2_LIBRARY pcre2-8 REQUIRED)
 find_path(RABBITMQ_C_INCLUDE amqp.h REQUIRED)
 find_library(RABBITMQ_C_LIBRARY rabbitmq REQUIRED)
+find_library(SNAPPY_LIBRARY snappy REQUIRED)
 find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)
+find_library(ZLIB_LIBRARY z REQUIRED)
 find_library(ZSTD_LIBRARY zstd REQUIRED)
 
 # add_folders(TARGET FOLDER...): the files of a folder are compiled together, which takes a fraction
@@ -57,6 +60,7 @@ target_include_directories(hot_backup_base PUBLIC ${PROJECT_BINARY_DIR}/generate
 
 target_link_libraries(hot_backup_base PRIVATE ${PCRE2_LIBRARY} OpenSSL::SSL)
 target_link_libraries(hot_backup_object_storage PRIVATE OpenSSL::SSL)
+target_link_libraries(hot_backup_queue_files PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_repository PRIVATE ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_sandbox PRIVATE Boost::filesystem)
 target_link_libraries(hot_backup_transfer PRIVATE ${RABBITMQ_C_LIBRARY})
