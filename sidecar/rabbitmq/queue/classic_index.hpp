@@ -1,0 +1,33 @@
+// Classic queue index: lists the persistent, unacknowledged entries of one queue directory.
+#pragma once
+
+#include "sidecar/rabbitmq/queue/data_directory.hpp"
+
+#include <array>
+#include <functional>
+
+namespace hot_backup {
+
+using ClassicMessageId = std::array<char, 16>;
+
+struct ClassicIndexEntry {
+    enum class Store {
+        none,    // the message was only in memory, or its .qs file is absent
+        index,   // version 1: a term within `file`
+        queue,   // version 2: a record of the .qs `file`
+        shared,  // the message `id` of the vhost's store
+    };
+    Store store = Store::none;
+    const DataFile* file = nullptr;  // valid during the callback
+    std::uint64_t offset = 0;
+    std::uint32_t size = 0;  // without the header of a record
+    ClassicMessageId id = {};
+};
+
+// Calls `consume`, which may read from `data`, in the order of the sequence numbers. Throws
+// UnsupportedQueue, and Error damaged.
+void read_classic_index(DataDirectory& data, const std::string& vhost_directory,
+                        const std::string& queue_directory,
+                        const std::function<void(const ClassicIndexEntry&)>& consume);
+
+}  // namespace hot_backup

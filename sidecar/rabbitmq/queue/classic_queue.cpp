@@ -1,0 +1,216 @@
+#include "sidecar/rabbitmq/queue/classic_queue.hpp"
+
+#include "erlang_port/term_view.hpp"
+#include "sidecar/base/big_endian.hpp"
+#include "sidecar/base/crypto.hpp"
+#include "sidecar/rabbitmq/queue/classic_index.hpp"
+#include "sidecar/rabbitmq/queue/zlib_checksums.hpp"
+#include "sidecar/rabbitmq/stored_messages.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <limits>
+
+namespace hot_backup {
+namespace {
+
+// RabbitMQ names the directories of vhosts and queues by an MD5 digest in base 36.
+std::string hashed_directory_name(std::string_view text) {
+    std::string number = md5(text);
+    std::string digits;
+    while (number.find_first_not_of('\0') != std::string::npos) {
+        unsigned remainder = 0;
+        for (char& byte : number) {
+            remainder = remainder * 256 + static_cast<unsigned char>(byte);
+            byte = static_cast<char>(remainder / 36);
+            remainder %= 36;
+        }
+        digits.insert(0, 1, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"[remainder]);
+    }
+    return digits;
+}
+
+// A record of a .qs file is `Size:32 Flags:8 Crc:16 0:8 Term`, possibly with zeros after the term.
+constexpr std::uint64_t queue_store_header = 8;
+
+bool is_queue_store_record(std::string_view record, std::uint32_t size) {
+    if (record.size() != queue_store_header + size || load_big_endian<4>(record.data()) != size) {
+        return false;
+    }
+    const bool has_checksum = (record[4] & 1) != 0;
+    return !has_checksum || load_big_endian<2>(&record[5]) ==
+                                (crc32_of(record.substr(queue_store_header)) & 0xFFFFU);
+}
+
+class ClassicQueue final : public QueueContents {
+public:
+    // `directories` are in the order of delivery.
+    ClassicQueue(DataDirectory& data, const std::string& vhost_directory,
+                 const std::vector<std::string>& directories)
+        : data_(data) {
+        std::deque<SharedMessage> shared;
+        for (const std::string& directory : directories) {
+            const std::size_t first = locations_.size();
+            read_classic_index(data_, vhost_directory, directory,
+                               [&](const ClassicIndexEntry& entry) { add(entry, shared); });
+            check_newest_records(first);
+        }
+        locate(shared, vhost_directory + "/msg_store_persistent");
+        incomplete_ =
+            std::erase_if(locations_, [](const Location& place) { return place.file == absent; });
+    }
+
+    QueueCounts counts() const override {
+        return {.messages = locations_.size(), .incomplete = incomplete_};
+    }
+
+    StoredMessage read(std::uint64_t position) override {
+        const Location& location = locations_.at(position);
+        const DataFile& file = files_[location.file].file;
+        const auto bytes = bytes_at(location);
+        if (!bytes) {
+            throw corrupt_file(file, location.offset, "a message has a wrong size or checksum");
+        }
+        try {
+            return {bytes->substr(0, 1 + erlang::TermView::of_message(*bytes).bytes().size())};
+        } catch (const Error&) {
+            throw corrupt_file(file, location.offset, "a message is no Erlang term");
+        }
+    }
+
+private:
+    static constexpr std::uint32_t absent = std::numeric_limits<std::uint32_t>::max();
+
+    struct MessageFile {
+        DataFile file;
+        bool is_queue_store = false;
+    };
+    struct Location {
+        std::uint64_t offset = 0;
+        std::uint32_t size = 0;
+        std::uint32_t file = absent;  // in files_
+    };
+    struct SharedMessage {
+        ClassicMessageId id;
+        std::size_t position;  // in locations_
+    };
+
+    std::uint32_t number_of(const DataFile& file, bool is_queue_store) {
+        if (files_.empty() || files_.back().file.path != file.path) {
+            files_.push_back({file, is_queue_store});
+        }
+        return static_cast<std::uint32_t>(files_.size() - 1);
+    }
+
+    void add(const ClassicIndexEntry& entry, std::deque<SharedMessage>& shared) {
+        using Store = ClassicIndexEntry::Store;
+        Location location{entry.offset, entry.size};
+        if (entry.store == Store::shared) {
+            shared.push_back({entry.id, locations_.size()});
+        } else if (entry.store == Store::index) {
+            location.file = number_of(*entry.file, false);
+        } else if (entry.store == Store::queue && entry.offset <= entry.file->size &&
+                   queue_store_header + entry.size <= entry.file->size - entry.offset) {
+            location.file = number_of(*entry.file, true);
+        }
+        locations_.push_back(location);
+    }
+
+    // None: the record is not valid.
+    std::optional<std::string_view> bytes_at(const Location& location) {
+        const auto& [file, is_queue_store] = files_[location.file];
+        if (!is_queue_store) {
+            return data_.read(file, location.offset, location.size);
+        }
+        const auto record = data_.read(file, location.offset, queue_store_header + location.size);
+        if (!is_queue_store_record(record, location.size)) {
+            return std::nullopt;
+        }
+        return record.substr(queue_store_header);
+    }
+
+    // The index may be ahead of the queue's store, but only by what the queue had buffered. Older
+    // records are not read before they are needed.
+    void check_newest_records(std::size_t first) {
+        constexpr std::size_t newest = 16384;
+        const std::size_t end = locations_.size();
+        for (std::size_t position = end - std::min(end - first, newest); position < end;
+             ++position) {
+            Location& location = locations_[position];
+            if (location.file != absent && files_[location.file].is_queue_store &&
+                !bytes_at(location)) {
+                location.file = absent;
+            }
+        }
+    }
+
+    // The shared store has no index on disk, so its files are scanned. Any copy of a message will
+    // do.
+    void locate(std::deque<SharedMessage>& shared, const std::string& store) {
+        std::ranges::sort(shared, {}, &SharedMessage::id);
+        std::size_t missing = shared.size();
+        for (const auto& numbered : numbered_files(data_, store, ".rdq")) {
+            if (missing == 0) {
+                return;
+            }
+            missing -= locate_in(numbered.file, shared);
+        }
+    }
+
+    // Returns the number of entries that got a location.
+    std::size_t locate_in(const DataFile& file, const std::deque<SharedMessage>& shared) {
+        constexpr std::size_t length_size = 8;
+        std::size_t found = 0;
+        const std::string_view content = data_.read(file, 0, file.size);
+        for (const FilePart& run : stored_messages(content)) {
+            for (std::uint64_t at = run.offset; at < run.offset + run.size;) {
+                ClassicMessageId id{};
+                content.copy(id.data(), id.size(), at + length_size);
+                const std::uint64_t length = stored_length(&content[at]);
+                for (const auto& message :
+                     std::ranges::equal_range(shared, id, {}, &SharedMessage::id)) {
+                    if (Location& location = locations_[message.position];
+                        location.file == absent) {
+                        location = {at + length_size + id.size(),
+                                    static_cast<std::uint32_t>(length - id.size()),
+                                    number_of(file, false)};
+                        ++found;
+                    }
+                }
+                at += length_size + length + 1;
+            }
+        }
+        return found;
+    }
+
+    DataDirectory& data_;
+    std::vector<MessageFile> files_;
+    std::deque<Location> locations_;  // grows without a second copy
+    std::uint64_t incomplete_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::string_view vhost,
+                                                  std::string_view name,
+                                                  std::optional<std::int64_t> max_priority) {
+    const std::string vhost_directory = "msg_stores/vhosts/" + hashed_directory_name(vhost);
+    if (!data.has_directory(vhost_directory)) {
+        throw UnsupportedQueue("the directory of its vhost, " + vhost_directory + ", is missing");
+    }
+    std::vector<std::string> directories;
+    const auto add_directory = [&](const std::string& suffix) {
+        const std::string key = std::string("queue").append(vhost).append(name).append(suffix);
+        directories.push_back(vhost_directory + "/queues/" + hashed_directory_name(key));
+    };
+    if (max_priority) {
+        for (auto level = std::clamp<std::int64_t>(*max_priority, 1, 255); level >= 0; --level) {
+            add_directory({'\0', static_cast<char>(level)});
+        }
+    } else {
+        add_directory("");
+    }
+    return std::make_unique<ClassicQueue>(data, vhost_directory, directories);
+}
+
+}  // namespace hot_backup

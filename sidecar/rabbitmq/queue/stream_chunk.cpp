@@ -1,0 +1,111 @@
+#include "sidecar/rabbitmq/queue/stream_chunk.hpp"
+
+#include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/queue/queue_contents.hpp"
+#include "sidecar/rabbitmq/queue/zlib_checksums.hpp"
+#include "sidecar/rabbitmq/stream_files.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace hot_backup {
+
+std::optional<WholeChunk> read_stream_chunk(DataDirectory& data, const DataFile& segment,
+                                            std::uint64_t place, std::uint64_t first_offset) {
+    constexpr std::size_t header_size = StreamChunkHeader::size;
+    constexpr std::size_t checksum_at = 32;
+    const std::string_view bytes = data.read(segment, place, header_size);
+    if (bytes.size() < header_size) {
+        return std::nullopt;
+    }
+    const StreamChunkHeader header(std::span<const char, header_size>(bytes.data(), header_size));
+    const std::uint64_t checksum = load_big_endian<4>(&bytes[checksum_at]);
+    const std::uint64_t start = place + header_size + header.filter_size;
+    if (!header.has_magic || header.first_offset != first_offset ||
+        start + header.data_size > segment.size) {
+        return std::nullopt;
+    }
+    const std::string_view entries = data.read(segment, start, header.data_size);
+    if (crc32_of(entries) != checksum) {
+        return std::nullopt;
+    }
+    return WholeChunk{header.records, entries};
+}
+
+ChunkRecords::ChunkRecords(const WholeChunk& chunk, DataFile segment, std::uint64_t place)
+    : segment_(std::move(segment)), place_(place), bytes_(chunk.entries) {
+    std::string_view rest = bytes_;
+    std::uint64_t records = 0;
+    while (auto entry = take_entry(rest)) {
+        entry->first_record = records;
+        records += entry->records;
+        entries_.push_back(*entry);
+    }
+    if (!rest.empty() || records != chunk.records) {
+        throw corrupt_file(segment_, place_, "the entries of a chunk do not match its header");
+    }
+}
+
+std::string_view ChunkRecords::at(std::uint64_t record) {
+    const Entry& entry =
+        *std::prev(std::ranges::upper_bound(entries_, record, {}, &Entry::first_record));
+    if (!entry.codec) {
+        return entry.bytes;
+    }
+    if (unpacked_ != &entry) {
+        try {
+            unpack(entry);
+        } catch (const Error& error) {
+            throw Error(ErrorCode::failed,
+                        "cannot read a batch in the chunk at offset " + std::to_string(place_) +
+                            " of " + segment_.path + ": " + error.what(),
+                        "RabbitMQ stores a batch as its publisher sent it. Restore the node, and "
+                        "read the stream with that publisher's client library.");
+        }
+    }
+    return batch_records_.at(record - entry.first_record);
+}
+
+// `0:1 Size:31 Record`, or `1:1 Codec:3 0:4 Records:16 PlainSize:32 Size:32 Batch`. None: `rest`
+// does not begin with a whole entry.
+std::optional<ChunkRecords::Entry> ChunkRecords::take_entry(std::string_view& rest) {
+    const std::uint64_t type = from_big_endian(rest.substr(0, 1));
+    const bool is_batch = type >= 0x80;
+    const std::size_t header_size = is_batch ? 11 : 4;
+    if (rest.size() < header_size) {
+        return std::nullopt;
+    }
+    const std::uint64_t size = load_big_endian<4>(&rest[header_size - 4]);
+    if (size > rest.size() - header_size) {
+        return std::nullopt;
+    }
+    Entry entry{.bytes = rest.substr(header_size, size)};
+    if (is_batch) {
+        entry.codec = static_cast<BatchCodec>(type >> 4U & 7U);
+        entry.records = load_big_endian<2>(&rest[1]);
+    }
+    rest.remove_prefix(header_size + size);
+    return entry;
+}
+
+// PlainSize is ignored: it is the client's claim, which RabbitMQ does not check.
+void ChunkRecords::unpack(const Entry& batch) {
+    constexpr std::size_t largest_batch = std::size_t{256} << 20U;
+    unpacked_ = nullptr;
+    batch_records_.clear();
+    batch_ = decompress_batch(*batch.codec, batch.bytes, largest_batch);
+    std::string_view rest = batch_;
+    while (batch_records_.size() < batch.records) {
+        const auto entry = take_entry(rest);
+        if (!entry || entry->codec) {
+            break;
+        }
+        batch_records_.push_back(entry->bytes);
+    }
+    if (!rest.empty() || batch_records_.size() != batch.records) {
+        throw Error(ErrorCode::failed, "its records do not match its header");
+    }
+    unpacked_ = &batch;
+}
+
+}  // namespace hot_backup
