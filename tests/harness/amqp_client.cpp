@@ -329,6 +329,13 @@ void AmqpClient::delete_queue(const std::string& name) {
     call(AMQP_QUEUE_DELETE_METHOD, &request, AMQP_QUEUE_DELETE_OK_METHOD);
 }
 
+void AmqpClient::purge_queue(const std::string& name) {
+    amqp_queue_purge_t request{};
+    request.queue = bytes_of(name);
+    request.nowait = without_waiting_;
+    call(AMQP_QUEUE_PURGE_METHOD, &request, AMQP_QUEUE_PURGE_OK_METHOD);
+}
+
 void AmqpClient::delete_exchange(const std::string& name) {
     amqp_exchange_delete_t request{};
     request.exchange = bytes_of(name);
@@ -420,9 +427,11 @@ void AmqpClient::consume(const std::string& queue, std::uint16_t prefetch,
     amqp_basic_qos(connection_->state, channel, 0, prefetch, 0);
     check(amqp_get_rpc_reply(connection_->state), "qos");
     TableEncoder encoder;
-    amqp_basic_consume(connection_->state, channel, bytes_of(queue), amqp_empty_bytes, 0,
-                       !options.acknowledge, 0, encoder.encode(options.arguments));
+    const auto* accepted =
+        amqp_basic_consume(connection_->state, channel, bytes_of(queue), amqp_empty_bytes, 0,
+                           !options.acknowledge, 0, encoder.encode(options.arguments));
     check(amqp_get_rpc_reply(connection_->state), "consume from " + queue);
+    consumer_tag_ = text_of(accepted->consumer_tag);
 }
 
 std::optional<Delivery> AmqpClient::next_delivery(std::chrono::milliseconds timeout) {
@@ -442,6 +451,22 @@ std::optional<Event> AmqpClient::next_event(std::chrono::milliseconds timeout) {
 
 void AmqpClient::acknowledge(std::uint64_t tag) {
     check(amqp_basic_ack(connection_->state, channel, tag, 0), "acknowledge");
+}
+
+void AmqpClient::nack(std::uint64_t tag, bool requeue, bool multiple) {
+    check(amqp_basic_nack(connection_->state, channel, tag, multiple, requeue), "nack");
+}
+
+void AmqpClient::abandon() {
+    connection_->logged_in = false;
+}
+
+void AmqpClient::cancel() {
+    amqp_basic_cancel_t request{};
+    request.consumer_tag = bytes_of(consumer_tag_);
+    request.nowait = 1;
+    check(amqp_send_method(connection_->state, channel, AMQP_BASIC_CANCEL_METHOD, &request),
+          "cancel");
 }
 
 }  // namespace harness

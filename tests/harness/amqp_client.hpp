@@ -114,6 +114,7 @@ public:
     void bind_exchange(const std::string& destination, const std::string& source,
                        const std::string& routing_key, const AmqpTable& arguments = {});
     void delete_queue(const std::string& name);
+    void purge_queue(const std::string& name);
     void delete_exchange(const std::string& name);
 
     // How long the broker may take to answer or confirm: two minutes at first. Then Error is
@@ -142,6 +143,12 @@ public:
     // As next_delivery(), where confirms may come too.
     std::optional<Event> next_event(std::chrono::milliseconds timeout);
     void acknowledge(std::uint64_t tag);
+    // basic.nack; `multiple`: also all unacknowledged deliveries before it.
+    void nack(std::uint64_t tag, bool requeue, bool multiple = false);
+    // Ends the last subscription without waiting. Its deliveries stay unacknowledged.
+    void cancel();
+    // The destructor will close the socket without the closing handshake, as a killed client does.
+    void abandon();
 
 private:
     struct Connection;
@@ -152,6 +159,7 @@ private:
     bool without_waiting_ = false;
     bool confirms_ = false;
     std::uint64_t published_ = 0;
+    std::string consumer_tag_;
 };
 
 }  // namespace harness
