@@ -114,6 +114,7 @@ ServedQueue served_queue(const MapFields& fields) {
     queue.directory = fields.find("directory") ? fields.text("directory") : "";
     queue.first_offset = fields.optional_count("first_offset");
     queue.last_offset = fields.optional_count("last_offset");
+    queue.dead_letters = fields.optional_count("dead_letters").value_or(0);
     return queue;
 }
 

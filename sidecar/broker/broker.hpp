@@ -136,6 +136,8 @@ struct ServedQueue {
     std::string directory;                        // of a stream, below the node's stream directory
     std::optional<std::uint64_t> first_offset;    // of a stream with something in it
     std::optional<std::uint64_t> last_offset;
+    // Of a quorum queue: at-least-once dead letters that their target has not confirmed yet.
+    std::uint64_t dead_letters = 0;
 
     bool running() const noexcept { return state == "running"; }
     // Whether it can run where only these nodes do: it needs more than half of its own.

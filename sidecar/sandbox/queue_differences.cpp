@@ -208,7 +208,9 @@ private:
         auto& totals = totals_.nodes[node];
         ++totals.queues;
         totals.messages += found;
-        if (*wanted != found) {
+        // RabbitMQ counts waiting dead letters in a queue's total, but not as ready or
+        // unacknowledged.
+        if (*wanted != found && *wanted != found + served.dead_letters) {
             // Seconds may move a count, but they hardly take all of many.
             const bool emptied = found == 0 && *wanted >= many_messages;
             report(name, "messages", *wanted, found,

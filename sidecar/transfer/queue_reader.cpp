@@ -19,6 +19,8 @@ using Clock = std::chrono::steady_clock;
 using namespace std::chrono_literals;
 
 constexpr amqp_channel_t channel = 1;
+// A sandbox cancels all other consumers of a quorum queue (rabbit_hot_backup_retention.erl).
+constexpr const char* consumer_tag = "rabbitmq-hot-backup";
 constexpr int frame_size = 128 * 1024;
 // Messages that the broker sends ahead, and how many are acknowledged at once.
 constexpr std::uint16_t prefetch = 2000;
@@ -191,8 +193,8 @@ void QueueReader::start_consuming() {
         argument.value.kind = AMQP_FIELD_KIND_UTF8;
         argument.value.value.bytes = amqp_cstring_bytes("first");
     }
-    amqp_basic_consume(state, channel, bytes_of(queue_.name), amqp_empty_bytes, 0, 0, 0,
-                       amqp_table_t{type_ == "classic" ? 0 : 1, &argument});
+    amqp_basic_consume(state, channel, bytes_of(queue_.name), amqp_cstring_bytes(consumer_tag), 0,
+                       0, 0, amqp_table_t{type_ == "classic" ? 0 : 1, &argument});
     try {
         check_step(queue_, "consume", amqp_get_rpc_reply(state));
     } catch (const Unconnected& attempt) {

@@ -45,8 +45,10 @@ private:
         } else if (&node == &source_.front() && queue.running()) {
             const auto* home = queue.nodes.empty() ? nullptr : find(queue.nodes.front());
             contents_[{queue.vhost, queue.name}] = {
-                home != nullptr ? home : &node, queue.type,
-                queue.ready.value_or(0) + queue.unacknowledged.value_or(0)};
+                .node = home != nullptr ? home : &node,
+                .type = queue.type,
+                .messages = queue.ready.value_or(0) + queue.unacknowledged.value_or(0),
+                .dead_letters = queue.dead_letters};
         }
     }
 

@@ -25,6 +25,9 @@ struct Contents {
     bool complete = true;  // of a stream: all replicas run that the source has
     // Where it is, if it cannot run because the source lacks too many of these nodes.
     std::vector<std::string> out_of_reach = {};
+    // At-least-once dead letters that wait for their target. They are not among `messages`, and no
+    // consumer can get them.
+    std::uint64_t dead_letters = 0;
 };
 
 // By the name in the source.

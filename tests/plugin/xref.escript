@@ -24,7 +24,7 @@ knows_releases(Module) ->
                           rabbit_hot_backup_khepri, rabbit_hot_backup_queue_type,
                           rabbit_hot_backup_queue_compat, rabbit_hot_backup_sandbox,
                           rabbit_hot_backup_revival, rabbit_hot_backup_last_member, rabbit_hot_backup_salvage,
-                          rabbit_hot_backup_parameter_compat,
+                          rabbit_hot_backup_parameter_compat, rabbit_hot_backup_retention,
                           rabbit_hot_backup_prometheus, rabbit_hot_backup_mgmt_compat]).
 
 is_rabbitmq(Module) ->

@@ -1,5 +1,5 @@
 // What had little of its lifetime left at the instant of a backup is still there in a sandbox,
-// which takes longer to boot.
+// which takes longer to boot. So is what a boot would push over a queue's limits.
 #include "sidecar/base/timestamp.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
@@ -7,6 +7,8 @@
 #include "tests/sandbox/support.hpp"
 
 #include <catch2/catch.hpp>
+
+#include <list>
 
 namespace lifetimes_cases {
 
@@ -87,6 +89,58 @@ TEST_CASE("neither messages nor queues expire in a sandbox") {
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
     CHECK(restored.line("summary").at("messages") == load.messages.size() * messages);
+}
+
+TEST_CASE("a sandbox keeps the messages that consumers held, whatever the limits of their queues") {
+    constexpr std::int32_t limit = 5;
+    const TempDir files;
+    const Broker broker({.plugins = {"rabbitmq_management_agent"}});
+    AmqpClient client(broker.amqp_port());
+    std::list<AmqpClient> consumers;
+    // Declares a queue whose consumer holds `limit` messages; returns the last delivery's tag.
+    const auto hold = [&](const std::string& queue, const AmqpTable& arguments) {
+        client.declare_queue(queue, {.arguments = arguments});
+        fill(client, queue, limit);
+        auto& consumer = consumers.emplace_back(broker.amqp_port());
+        consumer.consume(queue, limit);
+        std::uint64_t tag = 0;
+        for (int received = 0; received < limit; ++received) {
+            tag = consumer.next_delivery(1min).value().tag;
+        }
+        return tag;
+    };
+    Load load;
+    for (const auto& type : types_with_lifetimes()) {
+        hold("full." + type, {{"x-queue-type", {type}}, {"x-max-length", {limit}}});
+        fill(client, "full." + type, limit);
+        load.messages["full." + type] = 2 * limit;
+    }
+    if (tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0}) {
+        const harness::AmqpField quorum{"x-queue-type", {std::string("quorum")}};
+        const auto returned = hold("last.delivery", {quorum, {"x-delivery-limit", {1}}});
+        consumers.back().nack(returned, true, true);
+        load.messages["last.delivery"] = limit;
+
+        const auto rejected =
+            hold("dead.letters", {quorum,
+                                  {"x-overflow", {std::string("reject-publish")}},
+                                  {"x-dead-letter-strategy", {std::string("at-least-once")}},
+                                  {"x-dead-letter-exchange", {std::string("missing")}}});
+        consumers.back().nack(rejected, false, true);
+    }
+    wait_until_quiet(broker, load);
+    const auto created = create_backup(broker, files / "repository");
+    REQUIRE(created.exit_code == 0);
+
+    const auto proven =
+        drill(files / "repository", created.line("summary").at("backup"), files.path());
+    INFO(proven.output << proven.error_output);
+    CHECK(proven.exit_code == 0);
+    std::uint64_t held_or_ready = 0;
+    for (const auto& [queue, count] : load.messages) {
+        held_or_ready += count;
+    }
+    CHECK(proven.line("summary").at("counts").at("messages") == held_or_ready);
 }
 
 }  // namespace lifetimes_cases

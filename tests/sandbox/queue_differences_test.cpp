@@ -75,6 +75,16 @@ ExpectedQueues of_node() {
 
 }  // namespace
 
+TEST_CASE("a recorded count may include the dead letters that wait in a quorum queue") {
+    auto expected = of_node();
+    expected.vhosts = {{"/", {stored("q", "quorum", counted(3, 0))}}};
+    std::vector queues{served("q", "quorum", 1)};
+    queues[0].dead_letters = 2;
+    CHECK(compare(expected, queues).differences.empty());
+    queues[0].dead_letters = 1;
+    CHECK(compare(expected, queues).differences.size() == 1);
+}
+
 TEST_CASE("another number of messages is a finding where the node had not written for a while") {
     auto expected = of_node();
     expected.vhosts = {

@@ -10,7 +10,7 @@
 
 -type numbers() :: #{state := binary(),
                      ready => non_neg_integer(), unacknowledged => non_neg_integer(),
-                     directory => binary(),
+                     dead_letters => non_neg_integer(), directory => binary(),
                      first_offset => non_neg_integer(), last_offset => non_neg_integer()}.
 %% `running` is a queue that serves; what it holds is there then. All other states say why it does
 %% not: `crashed`, `stopped`, `down`, `no_leader`, `minority` and what a later release may add.
@@ -129,9 +129,19 @@ settled_quorum(Queue, Timeout) ->
         andalso ra:process_command(amqqueue:get_pid(Queue), rabbit_fifo:make_garbage_collection(),
                                    Timeout) of
         false -> quorum(Queue, Timeout);
-        {ok, _, _} -> quorum(Queue, Timeout);
+        {ok, _, _} -> maps:merge(dead_letters(Queue, Timeout), quorum(Queue, Timeout));
         {timeout, _} -> #{state => <<"no_leader">>};
         {error, _} -> #{state => <<"down">>}
+    end.
+
+-spec dead_letters(term(), timeout()) -> #{dead_letters => non_neg_integer()}.
+%% At-least-once dead lettering exists from 3.10.
+dead_letters(Queue, Timeout) ->
+    case rabbit_hot_backup_compat:has(rabbit_fifo, query_stat_dlx, 1)
+        andalso ra:consistent_query(amqqueue:get_pid(Queue), {rabbit_fifo, query_stat_dlx, []},
+                                    Timeout) of
+        {ok, {Messages, _}, _} -> #{dead_letters => Messages};
+        _ -> #{}
     end.
 
 -spec count(term()) -> {Ready :: non_neg_integer(), Unacknowledged :: non_neg_integer()}.
