@@ -14,10 +14,10 @@ std::optional<WholeChunk> read_stream_chunk(DataDirectory& data, const DataFile&
                                             std::uint64_t place, std::uint64_t first_offset) {
     constexpr std::size_t header_size = StreamChunkHeader::size;
     constexpr std::size_t checksum_at = 32;
-    const std::string_view bytes = data.read(segment, place, header_size);
-    if (bytes.size() < header_size) {
+    if (place + header_size > segment.size) {
         return std::nullopt;
     }
+    const std::string_view bytes = data.read(segment, place, header_size);
     const StreamChunkHeader header(std::span<const char, header_size>(bytes.data(), header_size));
     const std::uint64_t checksum = load_big_endian<4>(&bytes[checksum_at]);
     const std::uint64_t start = place + header_size + header.filter_size;
