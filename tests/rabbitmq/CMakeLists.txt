@@ -2,3 +2,15 @@
 foreach(name IN ITEMS compressed_batches file_rules khepri_members stream_offsets)
     add_hot_backup_test(rabbitmq.${name} LABEL unit SOURCES ${name}_test.cpp LIBRARIES hot_backup_rabbitmq)
 endforeach()
+
+add_hot_backup_test(rabbitmq.queues LABEL unit SOURCES classic_queue_test.cpp stream_queue_test.cpp LIBRARIES hot_backup_queue_files)
+
+set(readers sidecar/rabbitmq/queue)
+add_fuzzer(fuzz_classic_queue ${readers}/classic_index.cpp ${readers}/classic_queue.cpp ${readers}/data_directory.cpp
+    ${readers}/zlib_checksums.cpp sidecar/rabbitmq/stored_messages.cpp)
+add_fuzzer(fuzz_stream_queue ${readers}/batch_codecs.cpp ${readers}/stream_chunk.cpp ${readers}/stream_queue.cpp
+    ${readers}/data_directory.cpp ${readers}/zlib_checksums.cpp sidecar/rabbitmq/stream_files.cpp)
+if(HOT_BACKUP_FUZZ)
+    target_link_libraries(fuzz_classic_queue PRIVATE erlang_port hot_backup_base ${ZLIB_LIBRARY})
+    target_link_libraries(fuzz_stream_queue PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
+endif()

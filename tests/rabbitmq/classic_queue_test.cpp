@@ -1,0 +1,195 @@
+#include "tests/rabbitmq/queue_file_builders.hpp"
+#include "tests/rabbitmq/queue_mutations.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace classic_queue_cases {
+
+using namespace queue_files;
+using Catch::Contains;
+using hot_backup::open_classic_queue;
+using hot_backup::UnsupportedQueue;
+
+namespace {
+
+Texts terms(Texts bodies) {
+    std::ranges::transform(bodies, bodies.begin(), binary_term);
+    return bodies;
+}
+
+std::string shared_message(char id, const std::string& body) {
+    const std::string term = binary_term(body);
+    return big_endian(16 + term.size(), 8) + std::string(16, id) + term + '\xFF';
+}
+
+// Without a body the message is in the shared store.
+std::string publication(char id, const std::string& body) {
+    const std::string term = body.empty() ? "" : binary_term(body);
+    return std::string(16, id) + std::string(12, '\0') + big_endian(term.size(), 4) + term;
+}
+
+std::string published(std::uint64_t slot, const std::string& body) {
+    return big_endian(0xC000 | slot, 2) + publication('i', body);
+}
+
+std::string marked(std::uint64_t slot) {
+    return big_endian(0x4000 | slot, 2);
+}
+
+std::string journaled(std::uint64_t kind, std::uint64_t sequence) {
+    return big_endian(kind << 62U | sequence, 8);
+}
+
+void write_version_1(MemoryDirectory& data) {
+    data.files[vhost_directory + ".config"] = "%% comment\n{segment_entry_count, 2048}.\n";
+    data.files[shared_store + "0.rdq"] = shared_message('i', "shared");
+    data.files[queue_directory + "0.idx"] = published(0, "acknowledged") + marked(0) + marked(0) +
+                                            published(2, "") + published(1, "delivered") +
+                                            marked(1) + big_endian(0x8003, 2) +
+                                            publication('t', "transient");
+    data.files[queue_directory + "1.idx"] =
+        published(0, "acknowledged in the journal") + published(1, "in both");
+    data.files[queue_directory + "journal.jif"] =
+        journaled(2, 2048) + journaled(3, 2048) + journaled(0, 2049) + publication('b', "in both") +
+        journaled(0, 2050) + publication('j', "journaled") + journaled(2, 2050) +
+        journaled(1, 2051) + publication('t', "transient") + journaled(0, 2052) +
+        publication('c', "cut off").substr(0, 36);
+}
+
+}  // namespace
+
+TEST_CASE("a classic queue has its persistent, unacknowledged messages in order") {
+    MemoryDirectory data;
+    ClassicSegment()
+        .add("acknowledged", 2)
+        .add("a")
+        .add("transient", 1, 0)
+        .add_slot(0, 0, 0, std::string(16, '\0'))
+        .add("b")
+        .write(data, queue_directory + "9");
+    ClassicSegment().add("c").write(data, queue_directory + "10");
+    data.files[queue_directory + "11.qi"] = "";
+    data.files[shared_store + "0.rdq"] = shared_message('x', "of another queue");
+
+    const auto queue = open_queue_q(data);
+    CHECK(read_all(*queue) == terms({"a", "b", "c"}));
+    CHECK(queue->read(0).bytes == binary_term("a"));
+    CHECK(queue->counts().incomplete == 0);
+    CHECK_FALSE(data.files_read.contains(shared_store + "0.rdq"));
+}
+
+TEST_CASE("a classic queue without a directory is empty only if its vhost has one") {
+    MemoryDirectory data;
+    CHECK_THROWS_AS(open_queue_q(data), UnsupportedQueue);
+    data.files[vhost_directory + ".vhost"] = "/";
+    CHECK(open_queue_q(data)->counts().messages == 0);
+}
+
+TEST_CASE("a priority queue is read from its highest priority down") {
+    MemoryDirectory data;
+    const std::string queues = vhost_directory + "queues/";
+    ClassicSegment().add("0").write(data, queues + "AWSWMJ64UWT5MEST7B5FFL5GZ/0");
+    ClassicSegment().add("1").write(data, queues + "ABXYJL938ULXDYFZOO7N96F2P/0");
+    ClassicSegment().add("255").write(data, queues + "BUJ51DV3PX67OOP5IFY5231VA/0");
+    for (const int max_priority : {0, 1, 254}) {
+        CHECK(read_all(*open_classic_queue(data, "/", "q", max_priority)) == terms({"1", "0"}));
+    }
+    CHECK(read_all(*open_classic_queue(data, "/", "q", 1000)) == terms({"255", "1", "0"}));
+}
+
+TEST_CASE("the shared store is scanned across holes until all messages are found") {
+    MemoryDirectory data;
+    ClassicSegment().add_shared('c').add("own").add_shared('a').add_shared('b').write(
+        data, queue_directory + "0");
+    data.files[shared_store + "2.rdq"] = std::string(50, '\0') + shared_message('x', "other") +
+                                         shared_message('a', "A") +
+                                         shared_message('b', "fragment").substr(0, 30);
+    data.files[shared_store + "10.rdq"] = shared_message('a', "A") + shared_message('b', "B") +
+                                          std::string(7, '\0') + shared_message('c', "C");
+    data.files[shared_store + "11.rdq"] = shared_message('y', "other");
+
+    CHECK(read_all(*open_queue_q(data)) == terms({"C", "own", "A", "B"}));
+    CHECK_FALSE(data.files_read.contains(shared_store + "11.rdq"));
+}
+
+TEST_CASE("index entries without a stored message are counted as incomplete") {
+    MemoryDirectory data;
+    ClassicSegment().add("no file").write(data, queue_directory + "0");
+    data.files.erase(queue_directory + "0.qs");
+    ClassicSegment segment;
+    segment.add("a").add_shared('x').add("wrong checksum");
+    segment.store.back() = '!';
+    segment.add_slot(1, 1, 2, std::string(16, '\xFF')).add("b").add("too short");
+    segment.store.pop_back();
+    segment.write(data, queue_directory + "1");
+
+    const auto queue = open_queue_q(data);
+    CHECK(read_all(*queue) == terms({"a", "b"}));
+    CHECK(queue->counts().incomplete == 5);
+}
+
+TEST_CASE("a bad record before the newest 16,384 is an error when it is read") {
+    MemoryDirectory data;
+    ClassicSegment oldest;
+    oldest.add("damaged").store.back() = '!';
+    oldest.write(data, queue_directory + "0");
+    ClassicSegment full;
+    for (int n = 0; n < 4096; ++n) {
+        full.add("m");
+    }
+    for (const char* number : {"1", "2", "3", "4"}) {
+        full.write(data, queue_directory + number);
+    }
+
+    const auto queue = open_queue_q(data);
+    CHECK(queue->counts().messages == 16385);
+    CHECK_FALSE(data.files_read.contains(queue_directory + "0.qs"));
+    CHECK_THROWS_WITH(queue->read(0), Contains("/0.qs is corrupt at offset 64"));
+    CHECK(queue->read(1).bytes == binary_term("m"));
+}
+
+TEST_CASE("an index of version 1 is its segments and its journal together") {
+    MemoryDirectory data;
+    write_version_1(data);
+    CHECK(read_all(*open_queue_q(data)) == terms({"delivered", "shared", "in both", "journaled"}));
+}
+
+TEST_CASE("a segment of version 1 has 16,384 entries unless the vhost says otherwise") {
+    MemoryDirectory data;
+    data.files[queue_directory + "1.idx"] = published(0, "a") + published(1, "b") + '\0' + '\0';
+    data.files[queue_directory + "journal.jif"] = journaled(3, 16384) + std::string(100, '\0');
+    CHECK(read_all(*open_queue_q(data)) == terms({"b"}));
+    data.files[vhost_directory + ".config"] = "{segment_entry_count, 0}.";
+    CHECK_THROWS_WITH(open_queue_q(data), Contains(".config is corrupt"));
+}
+
+TEST_CASE("a classic index that cannot be interpreted is refused") {
+    MemoryDirectory data;
+    ClassicSegment().add("a").write(data, queue_directory + "0");
+    SECTION("both versions") {
+        write_version_1(data);
+        CHECK_THROWS_AS(open_queue_q(data), UnsupportedQueue);
+    }
+    SECTION("an unknown version") {
+        data.files[queue_directory + "0.qi"][4] = 3;
+        CHECK_THROWS_AS(open_queue_q(data), UnsupportedQueue);
+    }
+    SECTION("a wrong header") {
+        data.files[queue_directory + "0.qi"][0] = 'X';
+        CHECK_THROWS_WITH(open_queue_q(data), Contains("/0.qi is corrupt"));
+    }
+}
+
+TEST_CASE("damaged files of a classic queue cause nothing but an Error") {
+    MemoryDirectory data;
+    SECTION("version 1") {
+        write_version_1(data);
+    }
+    SECTION("version 2") {
+        ClassicSegment().add("a").add_shared('s').add("b").write(data, queue_directory + "0");
+        data.files[shared_store + "0.rdq"] = shared_message('x', "X") + shared_message('s', "S");
+    }
+    check_mutations(data, open_queue_q);
+}
+
+}  // namespace classic_queue_cases

@@ -1,0 +1,25 @@
+// libFuzzer: whatever the files of a classic queue hold, it is read or refused with an Error.
+#include "tests/rabbitmq/queue_file_builders.hpp"
+
+using namespace queue_files;
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    // The input is the contents of the files, with a separator between them.
+    constexpr std::string_view separator = "||";
+    std::string_view rest(reinterpret_cast<const char*>(data), size);
+    MemoryDirectory directory;
+    ClassicSegment().write(directory, queue_directory + "0");
+    for (const std::string& path : {queue_directory + "0.qi", queue_directory + "0.qs",
+                                    shared_store + "0.rdq", queue_directory + "0.idx",
+                                    queue_directory + "journal.jif", vhost_directory + ".config"}) {
+        const std::string_view content = rest.substr(0, rest.find(separator));
+        directory.files[path] += content;
+        rest.remove_prefix(std::min(rest.size(), content.size() + separator.size()));
+    }
+    try {
+        read_all(*open_queue_q(directory));
+    } catch (const hot_backup::Error&) {
+        return 0;
+    }
+    return 0;
+}
