@@ -1,7 +1,9 @@
 #include "sidecar/transfer/delivery.hpp"
 
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/rabbitmq/message/stored_form.hpp"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -17,7 +19,8 @@ constexpr std::size_t batch_limit = 768 * 1024;
 // A longer body goes in parts.
 constexpr std::size_t part_size = batch_limit / 2;
 constexpr std::size_t messages_limit = 1000;
-constexpr std::size_t overhead = 64;  // of a message in a request
+constexpr std::size_t overhead = 96;  // of a message in a request
+constexpr std::size_t longest_in_parts = std::size_t{512} << 20U;
 // The plugin answers in seconds whatever the queue does.
 constexpr auto answer_time = 60s;
 // How long a queue may confirm nothing.
@@ -43,6 +46,9 @@ Delivery::Delivery(Broker& target, std::string transfer, QueueName queue, std::u
     first_ = next_ = confirmed_ = fields.count("position");
     remembered_ = fields.atom("known") == "true";
     uncertain_ = fields.count("uncertain");
+    if (fields.find("forms") != nullptr) {
+        forms_ = fields.texts("forms");
+    }
 }
 
 std::vector<std::pair<std::string_view, Term>> Delivery::arguments() const {
@@ -51,7 +57,35 @@ std::vector<std::pair<std::string_view, Term>> Delivery::arguments() const {
             {"queue", erlang::binary(queue_.name)}};
 }
 
+// Returns the third element of the message in a request, and leaves the fourth in its body. The
+// AMQP 0-9-1 view travels with a stored form, in case the target refuses that.
+Term Delivery::choose_form(Message& message) {
+    if (!message.stored) {
+        return erlang::Binary{message.properties};
+    }
+    auto& [encoding, bytes] = *message.stored;
+    const auto found = find_body(*message.stored, message.body);
+    const auto total = bytes.size() + message.properties.size() + (found ? 0 : message.body.size());
+    if (total > longest_in_parts ||
+        std::ranges::find(forms_, form_name(*message.stored)) == forms_.end()) {
+        ++converted_;
+        return erlang::Binary{message.properties};
+    }
+    auto layout = erlang::tuple(
+        {erlang::Atom{encoding == StoredForm::Encoding::term ? "container" : "record"},
+         erlang::integer(bytes.size()), erlang::integer(message.properties.size()),
+         erlang::integer(found.value_or(total - message.body.size())),
+         erlang::integer(message.body.size())});
+    bytes += std::exchange(message.properties, {});
+    if (!found) {
+        bytes += message.body;
+    }
+    message.body = std::move(bytes);
+    return layout;
+}
+
 void Delivery::add(Message message) {
+    auto form = choose_form(message);
     const auto size = message.size() + overhead;
     // Parts go ahead of the first message of a batch.
     if (!batch_.empty() && (batch_bytes_ + size > batch_limit || message.body.size() > part_size)) {
@@ -60,8 +94,7 @@ void Delivery::add(Message message) {
     send_parts(message.body);
     batch_bytes_ += message.size() + overhead;
     batch_.push_back(erlang::tuple({erlang::Binary{std::move(message.exchange)},
-                                    erlang::Binary{std::move(message.routing_key)},
-                                    erlang::Binary{std::move(message.properties)},
+                                    erlang::Binary{std::move(message.routing_key)}, std::move(form),
                                     erlang::Binary{std::move(message.body)}}));
     if (batch_.size() == messages_limit || batch_bytes_ >= batch_limit) {
         send_batch();
@@ -114,6 +147,8 @@ Delivery::Progress Delivery::deliver(const Term& messages) {
             progress.alarms.push_back(name->bytes);
         }
     }
+    const auto refused = fields.optional_count("converted").value_or(0);
+    converted_ += refused - std::exchange(refused_, refused);
     note(fields.count("confirmed"));
     return progress;
 }

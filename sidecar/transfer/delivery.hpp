@@ -48,6 +48,8 @@ public:
     bool remembered() const noexcept { return remembered_; }
     // So many messages from the position on the queue was given and has not confirmed.
     std::uint64_t uncertain() const noexcept { return uncertain_; }
+    // Messages whose stored form the target did not take: it got their AMQP 0-9-1 view.
+    std::uint64_t converted() const noexcept { return converted_; }
 
     // Adds the next message; sends a batch when it is full. Waits while the target blocks its
     // publishers. Throws Error failed: the queue was deleted, rejects messages, or confirms none
@@ -70,6 +72,7 @@ private:
     };
 
     std::vector<std::pair<std::string_view, erlang::Term>> arguments() const;
+    erlang::Term choose_form(Message& message);
     void send_batch();
     void send_parts(std::string& body);
     Progress deliver(const erlang::Term& messages);
@@ -87,6 +90,9 @@ private:
     std::uint64_t first_ = 0;
     bool remembered_ = false;
     std::uint64_t uncertain_ = 0;
+    std::vector<std::string> forms_;  // the stored forms that the target takes
+    std::uint64_t converted_ = 0;
+    std::uint64_t refused_ = 0;    // of those, by the target's count
     std::uint64_t next_ = 0;       // the position of the batch's first message
     std::uint64_t confirmed_ = 0;  // the queue has all before this
     Clock::time_point progressed_ = Clock::now();

@@ -13,7 +13,6 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::size_t longest_short_string = 255;
 constexpr std::size_t longest_body = std::size_t{512} << 20U;  // docs/protocol.md, "Delivering"
 
 // The properties in their order: the first one has the highest flag (amq0-9-1.xml, class basic).

@@ -8,6 +8,8 @@
 
 namespace hot_backup {
 
+inline constexpr std::size_t longest_short_string = 255;
+
 // Error failed: these bytes are no properties of a message.
 [[noreturn]] void refuse_properties();
 
@@ -21,6 +23,9 @@ public:
     std::string_view short_string() { return take(number(1)); }
     std::string_view long_string() { return take(number(4)); }
 
+    // A value of a table or an array, with its type code.
+    std::string_view field_value();
+
     bool at_end() const noexcept { return rest_.empty(); }
     std::string_view rest() const noexcept { return rest_; }
 
@@ -30,5 +35,12 @@ private:
 
 // With its length before it, which is a number of four bytes.
 void append_long_string(std::string& out, std::string_view bytes);
+
+// Values of a table or an array, with their type codes.
+std::string number_field(char code, std::uint64_t bits, std::size_t bytes);
+std::string sized_field(char code, std::string_view content);
+
+// `name` has at most longest_short_string bytes.
+void append_table_row(std::string& table, std::string_view name, std::string_view value);
 
 }  // namespace hot_backup

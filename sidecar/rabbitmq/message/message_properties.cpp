@@ -14,51 +14,13 @@ constexpr unsigned content_type_flag = 1U << 15U;
 constexpr unsigned content_encoding_flag = 1U << 14U;
 constexpr unsigned headers_flag = 1U << 13U;
 
-void skip_value(FieldReader& reader) {
-    switch (reader.take(1).front()) {
-        case 'V':
-            return;
-        case 't':
-        case 'b':
-        case 'B':
-            reader.take(1);
-            return;
-        case 's':
-        case 'u':
-            reader.take(2);
-            return;
-        case 'I':
-        case 'i':
-        case 'f':
-            reader.take(4);
-            return;
-        case 'D':
-            reader.take(5);
-            return;
-        case 'l':
-        case 'L':
-        case 'd':
-        case 'T':
-            reader.take(8);
-            return;
-        case 'S':
-        case 'x':
-        case 'A':
-        case 'F':
-            reader.long_string();
-            return;
-        default:
-            refuse_properties();
-    }
-}
-
 // The rows of a table but for those with these names.
 std::string filter_table(std::string_view table, const std::vector<std::string_view>& names) {
     std::string kept;
     for (FieldReader rows(table); !rows.at_end();) {
         const auto before = rows.rest();
         const auto name = rows.short_string();
-        skip_value(rows);
+        rows.field_value();
         if (std::find(names.begin(), names.end(), name) == names.end()) {
             kept += before.substr(0, before.size() - rows.rest().size());
         }

@@ -4,6 +4,8 @@
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
 
+#include <cstddef>
+#include <optional>
 #include <string_view>
 
 namespace hot_backup {
@@ -15,5 +17,11 @@ Message message_of_term(std::string_view term, RabbitmqVersion version);
 // `record` is one message of the stream `queue`. Bytes that are no AMQP 1.0 message become the
 // body.
 Message message_of_record(std::string_view record, std::string_view queue, RabbitmqVersion version);
+
+// "record", or the module that a container names; empty if the term is no container.
+std::string_view form_name(const StoredForm& stored);
+
+// Where the stored form has `body` in one piece.
+std::optional<std::size_t> find_body(const StoredForm& stored, std::string_view body);
 
 }  // namespace hot_backup
