@@ -20,7 +20,8 @@ main(Ebins) ->
 
 knows_releases(Module) ->
     lists:member(Module, [rabbit_hot_backup_compat, rabbit_hot_backup_declaration,
-                          rabbit_hot_backup_delivery_compat, rabbit_hot_backup_quick_boot,
+                          rabbit_hot_backup_delivery_compat, rabbit_hot_backup_stored_form,
+                          rabbit_hot_backup_quick_boot,
                           rabbit_hot_backup_khepri, rabbit_hot_backup_queue_type,
                           rabbit_hot_backup_queue_compat, rabbit_hot_backup_sandbox,
                           rabbit_hot_backup_revival, rabbit_hot_backup_last_member, rabbit_hot_backup_salvage,
@@ -34,7 +35,8 @@ is_rabbitmq(Module) ->
                           rabbit_prelaunch_conf, rabbit_feature_flags, rabbit_disk_monitor,
                           ra, ra_directory, ra_leaderboard, ra_system, rabbit_fifo, rabbit_quorum_queue, osiris_counters, rabbit_definitions, rabbit_alarm, rabbit_json,
                           rabbit_queue_type, rabbit_queue_location, rabbit_registry, rabbit_amqqueue, amqqueue, rabbit_misc, rabbit_basic, rabbit_runtime_parameters,
-                          rabbit_binary_parser, credit_flow, mc_amqpl, prometheus_model_helpers,
+                          rabbit_binary_parser, credit_flow, mc, mc_amqpl, amqp10_framing,
+                          rabbit_framing_amqp_0_9_1, prometheus_model_helpers,
                           rabbit_mgmt_util, rabbit_mgmt_headers]).
 
 is_handler(Module) ->

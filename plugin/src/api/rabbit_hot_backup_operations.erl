@@ -316,6 +316,11 @@ key(_) ->
     error.
 
 -spec is_message(term()) -> boolean().
+is_message({Exchange, RoutingKey, {Encoding, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes}) ->
+    (Encoding =:= container orelse Encoding =:= record)
+        andalso lists:all(fun(Number) -> is_integer(Number) andalso Number >= 0 end,
+                          [FormSize, PropertiesSize, BodyAt, BodySize])
+        andalso lists:all(fun is_binary/1, [Exchange, RoutingKey, Bytes]);
 is_message({Exchange, RoutingKey, Properties, Body}) ->
     is_binary(Exchange) andalso is_binary(RoutingKey) andalso is_binary(Properties)
         andalso is_binary(Body);

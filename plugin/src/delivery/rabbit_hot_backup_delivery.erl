@@ -25,8 +25,10 @@
 -type position() :: non_neg_integer().
 %% A message's place in the transfer, from 0.
 
--type progress() :: #{taken := non_neg_integer(), confirmed := position(), alarms := [binary()]}.
-%% `confirmed`: the queue has all messages before this position.
+-type progress() :: #{taken := non_neg_integer(), confirmed := position(), alarms := [binary()],
+                      converted := non_neg_integer()}.
+%% `confirmed`: the queue has all messages before this position. `converted`: so many stored forms
+%% were refused since the delivery was opened.
 
 -type memory() :: #{confirmed := position(), beyond := #{position() => true},
                     uncertain := non_neg_integer()}.
@@ -86,7 +88,8 @@ start_link(Key, Session, Memory) ->
 
 -spec open(key(), Session :: pid(), position()) ->
           {ok, #{type := binary(), identity := binary(), position := position(),
-                 known := boolean(), deleted := boolean(), uncertain := non_neg_integer()}}
+                 known := boolean(), deleted := boolean(), uncertain := non_neg_integer(),
+                 forms := [binary()]}}
         | {error, rabbit_hot_backup_protocol:error()}.
 %% The position counts if no earlier engine has begun this delivery. If one has (`known`) the answer
 %% has the true one, exact but for the messages that are uncertain. If the queue of that one was
@@ -120,9 +123,9 @@ begin_with(#{confirmed := Confirmed, uncertain := Uncertain} = Memory, Earlier, 
               restart => temporary, shutdown => 5000},
     case rabbit_hot_backup_child_sup:start_child(?SUPERVISOR, Child) of
         {ok, Pid} ->
-            {Type, Identity} = call(Pid, queue),
+            {Type, Identity, Forms} = call(Pid, queue),
             {ok, Earlier#{type => Type, identity => Identity, position => Confirmed,
-                          uncertain => Uncertain}};
+                          uncertain => Uncertain, forms => Forms}};
         {error, Error} ->
             {error, Error}
     end.
@@ -192,7 +195,8 @@ init({{_, VHost, Queue} = Key, Session,
           {reply, term(), #state{}} | {noreply, #state{}} | {stop, normal, ok, #state{}}.
 handle_call(queue, _, #state{target = Target} = State) ->
     {reply, {rabbit_hot_backup_delivery_compat:type(Target),
-             rabbit_hot_backup_delivery_compat:identity(Target)}, State};
+             rabbit_hot_backup_delivery_compat:identity(Target),
+             rabbit_hot_backup_delivery_compat:forms(Target)}, State};
 handle_call(leave, From, #state{session = undefined, waiting = undefined} = State) ->
     {noreply, attempt(wait(From, leave, ?SETTLE, State))};
 handle_call({part, Session, Position, Bytes}, _, #state{session = {Session, _}} = State) ->
@@ -284,8 +288,9 @@ answer(Answer, #state{waiting = #waiting{from = From, timer = Timer}} = State) -
     State#state{waiting = undefined}.
 
 -spec progress(non_neg_integer(), [binary()], #state{}) -> progress().
-progress(Taken, Alarms, #state{confirmed = Confirmed}) ->
-    #{taken => Taken, confirmed => Confirmed, alarms => Alarms}.
+progress(Taken, Alarms, #state{confirmed = Confirmed, target = Target}) ->
+    #{taken => Taken, confirmed => Confirmed, alarms => Alarms,
+      converted => rabbit_hot_backup_delivery_compat:converted(Target)}.
 
 -spec memory(#state{}) -> memory().
 memory(#state{confirmed = Confirmed, beyond = Beyond, unconfirmed = Unconfirmed,
@@ -335,9 +340,12 @@ hand_over(_, #state{next = Next, beyond = Beyond} = State) when is_map_key(Next,
     advance(State#state{next = Next + 1});
 hand_over({Exchange, RoutingKey, Properties, Body}, #state{next = Next, target = Target} = State) ->
     %% A queue that keeps a body must not keep the whole request that it came in.
-    Own = {binary:copy(Exchange), binary:copy(RoutingKey), binary:copy(Properties),
-           binary:copy(Body)},
-    Size = byte_size(Body) + byte_size(Properties),
+    {OwnProperties, Size} =
+        case is_binary(Properties) of
+            true -> {binary:copy(Properties), byte_size(Body) + byte_size(Properties)};
+            false -> {Properties, byte_size(Body)}
+        end,
+    Own = {binary:copy(Exchange), binary:copy(RoutingKey), OwnProperties, binary:copy(Body)},
     Handed = State#state{next = Next + 1,
                          unconfirmed = (State#state.unconfirmed)#{Next => Size},
                          bytes = State#state.bytes + Size},

@@ -11,14 +11,16 @@
 -module(rabbit_hot_backup_delivery_compat).
 
 -export([open/2, type/1, identity/1, is_deleted/1, deliver/3, is_blocked/1, event/2, blocking_alarms/0]).
--export([kept/3]).
+-export([forms/1, converted/1, kept/3]).
 
 -export_type([target/0, message/0, outcome/0]).
 
 -record(target, {name :: {resource, VHost :: binary(), queue, Name :: binary()},
                  queue :: term(),  % delayed: the exchanges of the vhost that delay messages
                  state :: term(),
-                 release :: release()}).
+                 release :: release(),
+                 forms = [] :: [rabbit_hot_backup_stored_form:form()],
+                 converted = 0 :: non_neg_integer()}).
 
 -type release() :: #{queue_type := module(), containers := boolean(), options := boolean(),
                      tags := boolean()}.
@@ -30,8 +32,15 @@
 %% A queue, and what its type keeps for a process that delivers to it.
 
 -type message() :: {Exchange :: binary(), RoutingKey :: binary(), Properties :: binary(),
-                    Body :: binary()}.
+                    Body :: binary()}
+                 | {Exchange :: binary(), RoutingKey :: binary(), layout(), Bytes :: binary()}.
 %% The properties are those of AMQP 0-9-1's content header, encoded, flags first.
+
+-type layout() :: {container | record, FormSize :: non_neg_integer(),
+                   PropertiesSize :: non_neg_integer(), BodyAt :: non_neg_integer(),
+                   BodySize :: non_neg_integer()}.
+%% The bytes begin with a stored form. The properties that follow it, and the body, are delivered if
+%% the form is refused.
 
 -type outcome() :: {settled | rejected, [Sequence :: non_neg_integer()]}.
 
@@ -61,7 +70,8 @@ open(VHost, Name) ->
     case rabbit_amqqueue:lookup(Resource) of
         {ok, Queue} ->
             #{queue_type := Type} = Release = release(),
-            {ok, #target{name = Resource, queue = Queue, state = Type:init(), release = Release}};
+            {ok, #target{name = Resource, queue = Queue, state = Type:init(), release = Release,
+                         forms = rabbit_hot_backup_stored_form:accepted()}};
         {error, _} ->
             {error, not_found}
     end.
@@ -82,6 +92,15 @@ type(#target{queue = delayed}) ->
     <<"x-delayed-message">>;
 type(#target{queue = Queue}) ->
     rabbit_hot_backup_queue_compat:type(Queue).
+
+-spec forms(target()) -> [binary()].
+forms(#target{forms = Forms}) ->
+    [atom_to_binary(Form) || Form <- Forms].
+
+-spec converted(target()) -> non_neg_integer().
+%% How many stored forms were refused.
+converted(#target{converted = Converted}) ->
+    Converted.
 
 -spec identity(target()) -> binary().
 %% Tells a queue from another one that has its name later; empty where nothing does. It outlives
@@ -135,6 +154,20 @@ is_deleted(#target{name = Name, queue = Queue} = Target) ->
           {ok, target(), [outcome()]} | {error, term()}.
 %% What the queue will say of the message names the sequence number. An exchange that delays it has
 %% it when this returns.
+deliver({_, _, {_, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes}, _, _)
+  when FormSize + PropertiesSize > byte_size(Bytes); BodyAt + BodySize > byte_size(Bytes) ->
+    {error, <<"a message is shorter than its layout says">>};
+deliver({Exchange, RoutingKey, {Encoding, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes},
+        Sequence, #target{queue = Queue, state = State, release = Release} = Target) ->
+    <<Form:FormSize/binary, Properties:PropertiesSize/binary, _/binary>> = Bytes,
+    case rabbit_hot_backup_stored_form:message(Encoding, Form, {Exchange, RoutingKey},
+                                               Target#target.forms) of
+        {ok, Message} ->
+            told(hand_over(Release, Queue, Message, Sequence, State), Target);
+        refused ->
+            deliver({Exchange, RoutingKey, Properties, binary:part(Bytes, BodyAt, BodySize)},
+                    Sequence, Target#target{converted = Target#target.converted + 1})
+    end;
 deliver(Kept, Sequence, #target{queue = delayed} = Target) ->
     case delay(Kept, Target) of
         ok -> {ok, Target, [{settled, [Sequence]}]};
