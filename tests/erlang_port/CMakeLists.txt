@@ -13,6 +13,7 @@ function(add_erlang_port_test name)
 endfunction()
 
 add_erlang_port_test(term)
+add_erlang_port_test(term_view)
 add_erlang_port_test(external_term)
 add_erlang_port_test(mutation OPTIMIZED)
 add_erlang_port_test(frame)

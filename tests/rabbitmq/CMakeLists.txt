@@ -1,5 +1,5 @@
 # Tests of sidecar/rabbitmq.
-foreach(name IN ITEMS compressed_batches file_rules khepri_members stream_offsets)
+foreach(name IN ITEMS compressed_batches file_rules khepri_members stored_form stream_offsets)
     add_hot_backup_test(rabbitmq.${name} LABEL unit SOURCES ${name}_test.cpp LIBRARIES hot_backup_rabbitmq)
 endforeach()
 
@@ -14,3 +14,8 @@ if(HOT_BACKUP_FUZZ)
     target_link_libraries(fuzz_classic_queue PRIVATE erlang_port hot_backup_base ${ZLIB_LIBRARY})
     target_link_libraries(fuzz_stream_queue PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
 endif()
+
+file(GLOB stored_form_sources RELATIVE ${PROJECT_SOURCE_DIR}
+    ${PROJECT_SOURCE_DIR}/sidecar/rabbitmq/message/*.cpp
+    ${PROJECT_SOURCE_DIR}/erlang_port/external*.cpp ${PROJECT_SOURCE_DIR}/erlang_port/term*.cpp)
+add_fuzzer(fuzz_stored_form ${stored_form_sources} sidecar/base/text.cpp)
