@@ -1,8 +1,11 @@
 #include "sidecar/transfer/message_json.hpp"
 
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/message/field_bytes.hpp"
+#include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/transfer/field_json.hpp"
 
 #include <algorithm>
@@ -153,6 +156,65 @@ std::string body_of(const OrderedJson& json, const BodyDirectory* bodies) {
     return bodies->read(name.get<std::string>());
 }
 
+const char* message_state_name(MessageState state) {
+    constexpr std::array names{"ready", "unacknowledged", "dead_letter", "delayed"};
+    return names.at(static_cast<std::size_t>(state));
+}
+
+// Covers what a user can edit. The unordered JSON type sorts the keys at every level.
+std::string view_checksum(const Message& message) {
+    std::string fields;
+    append_long_string(fields, message.exchange);
+    append_long_string(fields, message.routing_key);
+    append_long_string(fields, nlohmann::json(properties_json(message.properties)).dump());
+    Checksum sum;
+    sum.update(fields);
+    sum.update(message.body);
+    return sum.digest().hex();
+}
+
+OrderedJson stored_form_json(const Message& message) {
+    const auto& [encoding, bytes] = *message.stored;
+    OrderedJson json{{"encoding", encoding == StoredForm::Encoding::term ? "term" : "record"}};
+    const auto at = message.body.empty() ? std::nullopt : find_body(*message.stored, message.body);
+    if (at) {
+        json["data"] = to_base64(bytes.substr(0, *at) + bytes.substr(*at + message.body.size()));
+        json["body_at"] = *at;
+    } else {
+        json["data"] = to_base64(bytes);
+    }
+    json["checksum"] = view_checksum(message);
+    return json;
+}
+
+// Nothing if `message` is no longer what the stored form was printed with.
+std::optional<StoredForm> stored_form_of(const OrderedJson& json, const Message& message) {
+    const auto text = [&](const char* key) -> const std::string& {
+        const auto found = json.find(key);
+        if (found == json.end() || !found->is_string()) {
+            refuse_message(std::string("\"stored\" has no string \"") + key + '"');
+        }
+        return found->get_ref<const std::string&>();
+    };
+    if (text("checksum") != view_checksum(message)) {
+        return std::nullopt;
+    }
+    const auto& encoding = text("encoding");
+    if (encoding != "term" && encoding != "record") {
+        refuse_message(R"(the encoding of "stored" must be "term" or "record")");
+    }
+    auto bytes = from_base64(text("data"));
+    if (!bytes) {
+        refuse_message(R"(the data of "stored" is not base64)");
+    }
+    if (const auto at = json.find("body_at"); at != json.end()) {
+        bytes->insert(whole_number_of(*at, bytes->size()), message.body);
+    }
+    return StoredForm{
+        encoding == "term" ? StoredForm::Encoding::term : StoredForm::Encoding::record,
+        std::move(*bytes)};
+}
+
 }  // namespace
 
 OrderedJson properties_json(std::string_view properties) {
@@ -198,11 +260,17 @@ OrderedJson message_json(std::uint64_t number, const Message& message,
         bodies->write(name, message.body);
         json["body"]["$file"] = name;
     }
+    if (message.state != MessageState::ready) {
+        json["state"] = message_state_name(message.state);
+    }
+    if (message.stored) {
+        json["stored"] = stored_form_json(message);
+    }
     return json;
 }
 
 std::optional<Message> read_message(const std::string& line, const std::string& queue,
-                                    const BodyDirectory* bodies) {
+                                    const BodyDirectory* bodies, std::uint64_t* edited) {
     if (line.find_first_not_of(" \t\r") == std::string::npos) {
         return std::nullopt;
     }
@@ -225,12 +293,18 @@ std::optional<Message> read_message(const std::string& line, const std::string& 
             message.properties = properties_of(value);
         } else if (key == "body") {
             message.body = body_of(value, bodies);
-        } else if (key != "number" && key != "message_type") {
+        } else if (key != "number" && key != "message_type" && key != "state" && key != "stored") {
             refuse_message("a message has no " + key);
         }
     }
     if (!json.contains("body")) {
         refuse_message("the message has no body");
+    }
+    if (const auto stored = json.find("stored"); stored != json.end()) {
+        message.stored = stored_form_of(*stored, message);
+        if (!message.stored && edited != nullptr) {
+            ++*edited;
+        }
     }
     return message;
 }

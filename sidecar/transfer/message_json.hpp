@@ -22,8 +22,9 @@ OrderedJson message_json(std::uint64_t number, const Message& message, const Bod
 // What the line says, and for what it leaves out: the default exchange, the name of `queue` for a
 // routing key, and properties that let it outlive a restart. Nothing of an empty line, and of those
 // that `messages --json` prints besides. Error failed: that is no message, or one that RabbitMQ
-// takes from nobody; or the line says what has ended the messages.
+// takes from nobody; or the line says what has ended the messages. A line that was edited loses its
+// stored form, and is counted in `edited`.
 std::optional<Message> read_message(const std::string& line, const std::string& queue,
-                                    const BodyDirectory* bodies);
+                                    const BodyDirectory* bodies, std::uint64_t* edited = nullptr);
 
 }  // namespace hot_backup

@@ -1,5 +1,8 @@
 // `messages` and `import` as an operator runs them: queues of a backup as lines, and back into a
 // live broker.
+#include "erlang_port/external_term.hpp"
+#include "sidecar/rabbitmq/message/field_bytes.hpp"
+#include "sidecar/transfer/message_json.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
@@ -245,6 +248,65 @@ TEST_CASE("a large queue takes little memory, and a reader may leave it") {
     CHECK(head.error_output.empty());
     // Nothing of the sandbox is left.
     CHECK(std::distance(std::filesystem::directory_iterator(scene.directory.path()), {}) == 2);
+}
+
+std::string stored_line(hot_backup::StoredForm::Encoding encoding, const std::string& bytes,
+                        const std::string& body) {
+    const hot_backup::Message message{"", "key", std::string("\x10\0\2", 3), body,
+                                      hot_backup::StoredForm{encoding, bytes}};
+    return hot_backup::to_line(hot_backup::message_json(1, message, nullptr)) + "\n";
+}
+
+// Only the stored form has the routing key "stored".
+std::string container_line(const char* module, const std::string& body) {
+    using erlang::Atom;
+    const auto content =
+        erlang::tuple({Atom{"content"}, erlang::integer(60), Atom{"none"},
+                       erlang::binary(std::string("\x10\0\2", 3)),
+                       Atom{"rabbit_framing_amqp_0_9_1"}, erlang::list({erlang::binary(body)})});
+    const erlang::Map annotations{
+        {{Atom{"x"}, erlang::binary("")}, {Atom{"rk"}, erlang::list({erlang::binary("stored")})}}};
+    std::string bytes;
+    erlang::encode_message(erlang::tuple({Atom{"mc"}, Atom{module}, content, annotations}), bytes);
+    return stored_line(hot_backup::StoredForm::Encoding::term, bytes, body);
+}
+
+TEST_CASE("import delivers stored forms, and counts those that were edited or refused") {
+    const Scene scene;
+    const bool accepted = scene.broker.version().major >= 4;
+    const std::string large(2'000'000, 'x');
+    auto edited = json::parse(container_line("mc_amqpl", "original"));
+    edited["body"] = "edited";
+    const auto record = std::string("\0\x53\x75", 3) + hot_backup::sized_field('\xb0', "record");
+    const auto lines = container_line("mc_amqpl", large) + container_line("lists", "refused") +
+                       edited.dump() + "\n" +
+                       stored_line(hot_backup::StoredForm::Encoding::record, record, "view");
+    for (const auto& type : harness::queue_types()) {
+        const auto queue = "stored." + type;
+        AmqpClient client(scene.broker.amqp_port());
+        client.declare_queue(queue, of_type(type));
+        const auto imported = scene.import("//" + queue, lines);
+        INFO(type << ": " << imported.error_output);
+        REQUIRE(imported.exit_code == 0);
+        CHECK_THAT(imported.error_output,
+                   Catch::Contains("1 message was edited") &&
+                       Catch::Contains(accepted ? "1 message was delivered as"
+                                                : "3 messages were delivered as"));
+
+        harness::ConsumeOptions options;
+        if (type == "stream") {
+            options.arguments = {{"x-stream-offset", {std::string("first")}}};
+        }
+        client.consume(queue, 10, options);
+        const auto first = client.next_delivery(60s).value();
+        CHECK(first.routing_key == (accepted ? "stored" : "key"));
+        CHECK((first.body == large));
+        for (const auto* body : {"refused", "edited", accepted ? "record" : "view"}) {
+            const auto next = client.next_delivery(60s).value();
+            CHECK(next.routing_key == "key");
+            CHECK(next.body == body);
+        }
+    }
 }
 
 TEST_CASE("a queue that the backup does not have is named with one that it has") {

@@ -346,4 +346,38 @@ TEST_CASE("whatever a line holds is a message or an error") {
 
 }  // namespace
 
+TEST_CASE("the stored form comes back unless the line was edited") {
+    using hot_backup::StoredForm;
+    const auto bytes = GENERATE("before body after"s, "dy in pieces bo"s);
+    Message message{"orders", "key", "\x20\0"s, "body"};
+    append_long_string(message.properties, row("z", sized('S', "1")) + row("a", "V"));
+    CHECK(hot_backup::message_json(1, message, nullptr).size() == 5);
+    message.stored = StoredForm{StoredForm::Encoding::record, bytes};
+    message.state = hot_backup::MessageState::dead_letter;
+    const auto json = hot_backup::message_json(1, message, nullptr);
+    CHECK(json["state"] == "dead_letter");
+    CHECK(json["stored"].contains("body_at") == bytes.starts_with("before"));
+
+    std::uint64_t edited = 0;
+    const auto read_with = [&](const char* path, const OrderedJson& value) {
+        auto changed = json;
+        changed[OrderedJson::json_pointer(path)] = value;
+        const auto sorted = nlohmann::json(changed).dump();
+        return hot_backup::read_message(sorted, "queue", nullptr, &edited).value();
+    };
+    const auto same = read_with("/number", 7);
+    REQUIRE(same.stored);
+    CHECK(same.stored->bytes == bytes);
+    CHECK(same.stored->encoding == StoredForm::Encoding::record);
+    CHECK(edited == 0);
+    for (const char* path : {"/exchange", "/routing_key", "/properties/headers/z", "/body"}) {
+        CHECK_FALSE(read_with(path, "edited").stored);
+    }
+    CHECK(edited == 4);
+    CHECK_THROWS_AS(read_with("/stored", 1), Error);
+    CHECK_THROWS_AS(read_with("/stored/encoding", "other"), Error);
+    CHECK_THROWS_AS(read_with("/stored/data", "?"), Error);
+    CHECK_THROWS_AS(read_with("/stored/body_at", 1000), Error);
+}
+
 }  // namespace message_json_cases

@@ -8,6 +8,8 @@
 #include "sidecar/transfer/message_json.hpp"
 
 #include <deque>
+#include <new>
+#include <stdexcept>
 #include <string>
 
 namespace hot_backup {
@@ -39,8 +41,10 @@ public:
         try {
             deliver_all();
         } catch (const Error& error) {
+            warn_of_conversions();
             throw_with_progress(error);
         }
+        warn_of_conversions();
         output_.line(plural(confirmed_, "message", "messages") + " into " +
                      printable(describe(queue_)));
         output_.summary({{"node", target_.identity().node},
@@ -59,9 +63,20 @@ private:
     }
 
     void deliver_all() {
+        const auto* hint = "Put large bodies into files of their own: see --body-dir.";
+        try {
+            deliver_lines();
+        } catch (const std::length_error&) {
+            refuse_line(Error(ErrorCode::failed, "it is longer than any message", hint));
+        } catch (const std::bad_alloc&) {
+            refuse_line(Error(ErrorCode::failed, "it is too long for the available memory", hint));
+        }
+        delivery_.finish();
+    }
+
+    void deliver_lines() {
         LineReader lines(wanted_.file, [this] { idle(); });
-        while (const auto line = lines.next()) {
-            ++line_;
+        for (; const auto line = lines.next(); ++line_) {
             if (auto message = read(*line)) {
                 bytes_ += message->size();
                 lines_.push_back(line_);
@@ -69,7 +84,6 @@ private:
                 output_.progress("deliver to " + printable(queue_.name), bytes_, 0);
             }
         }
-        delivery_.finish();
     }
 
     // Nobody waits for a message until others have come.
@@ -78,14 +92,30 @@ private:
         delivery_.flush();
     }
 
-    // What is wrong with a line is told when the queue has all before it.
     std::optional<Message> read(const std::string& line) {
         try {
-            return read_message(line, queue_.name, bodies_ ? &*bodies_ : nullptr);
+            return read_message(line, queue_.name, bodies_ ? &*bodies_ : nullptr, &edited_);
         } catch (const Error& error) {
-            delivery_.finish();
-            throw Error(error.code(), "line " + std::to_string(line_) + ": " + error.what(),
-                        error.hint());
+            refuse_line(error);
+        }
+    }
+
+    // What is wrong with a line is told when the queue has all before it.
+    [[noreturn]] void refuse_line(const Error& error) {
+        delivery_.finish();
+        throw Error(error.code(), "line " + std::to_string(line_) + ": " + error.what(),
+                    error.hint());
+    }
+
+    void warn_of_conversions() {
+        if (edited_ > 0) {
+            output_.warning(plural(edited_, "message was", "messages were") +
+                            " edited, and delivered as AMQP 0-9-1 without the stored form");
+        }
+        if (delivery_.converted() > 0) {
+            output_.warning(plural(delivery_.converted(), "message was", "messages were") +
+                            " delivered as AMQP 0-9-1, because the node does not accept the "
+                            "stored form: what only AMQP 1.0 or MQTT can express is left out");
         }
     }
 
@@ -121,7 +151,8 @@ private:
     Broker target_;
     QueueName queue_;
     std::optional<BodyDirectory> bodies_;
-    std::uint64_t line_ = 0;
+    std::uint64_t line_ = 1;  // that is being read
+    std::uint64_t edited_ = 0;
     std::uint64_t bytes_ = 0;
     std::uint64_t sent_ = 0;            // messages that were handed over
     std::uint64_t confirmed_ = 0;       // messages that the queue has

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <stdexcept>
 #include <system_error>
 #include <utility>
 
@@ -63,8 +64,7 @@ bool LineReader::read_more() {
     buffer_.erase(0, begin_);
     searched_ -= std::exchange(begin_, 0);
     if (buffer_.size() > longest_line) {
-        throw Error(ErrorCode::failed, "a line is longer than any message",
-                    "Bodies may be in files of their own: see --body-dir.");
+        throw std::length_error("longer than any message");
     }
     pollfd input{fd_, POLLIN, 0};
     while (::poll(&input, 1, wait_ms) <= 0) {

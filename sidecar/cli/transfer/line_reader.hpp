@@ -19,7 +19,7 @@ public:
     LineReader& operator=(const LineReader&) = delete;
 
     // Without its line feed, which the last one need not have; nothing at the end. Error failed: it
-    // cannot be read, or has a line that is longer than any message.
+    // cannot be read. std::length_error: the line is longer than any message.
     std::optional<std::string> next();
 
 private:
