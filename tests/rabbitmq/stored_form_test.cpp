@@ -79,7 +79,7 @@ std::string section(char descriptor, char code, const std::vector<std::string>& 
     for (const auto& item : items) {
         bytes += item;
     }
-    return "\0\x53"s + descriptor + sized(code, bytes);
+    return std::string{0, 0x53, descriptor} + sized(code, bytes);
 }
 
 const std::string null_value(1, '\x40');
@@ -247,7 +247,7 @@ TEST_CASE("a record that is no AMQP 1.0 message becomes the body") {
 
 TEST_CASE("deep nesting and huge arrays of empty elements are bounded") {
     const auto compound = [](char code, char count, const std::string& items) {
-        return sized_field(code, "\0\0\0"s + count + items);
+        return sized_field(code, std::string{0, 0, 0, count} + items);
     };
     auto deep = null_value;
     for (int level = 0; level < 5000; ++level) {
