@@ -1,0 +1,332 @@
+#include "sidecar/rabbitmq/queue/fifo_dispatch.hpp"
+
+#include "sidecar/rabbitmq/queue/fifo_terms.hpp"
+#include "sidecar/rabbitmq/queue/queue_contents.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace hot_backup::fifo {
+namespace {
+
+// Where the next message is; null if there is none. In versions 4 to 7, every third turn goes to
+// the older of the two priorities' first messages.
+Entries* next_lane(State& state) {
+    if (!state.returned.empty() || state.ready.empty()) {
+        return state.returned.empty() ? nullptr : &state.returned;
+    }
+    auto& high = state.ready.begin()->second;
+    auto& low = state.ready.rbegin()->second;
+    const bool by_age = state.version < 8 && state.turn == 2;
+    return by_age && low.front().index < high.front().index ? &low : &high;
+}
+
+Entry take_from(State& state, Entries& lane) {
+    const auto entry = lane.front();
+    lane.pop_front();
+    state.ready_bytes -= entry.size;
+    if (&lane != &state.returned) {
+        state.turn = (state.turn + 1) % 3;
+    }
+    return entry;
+}
+
+void drop_empty_lanes(State& state) {
+    std::erase_if(state.ready, [](const auto& lane) { return lane.second.empty(); });
+}
+
+bool has_expired_front(const State& state, const Entries* lane) {
+    return lane != nullptr && !lane->empty() && lane->front().expiry <= state.now;
+}
+
+void expire(State& state) {
+    while (has_expired_front(state, next_lane(state))) {
+        if (state.version >= 8) {
+            expire_all_fronts(state);
+            return;
+        }
+        dead_letter(state, take_ready(state));
+    }
+}
+
+bool is_over_limit(const State& state) {
+    const auto& settings = state.settings;
+    if (settings.max_bytes && !state.exact_sizes) {
+        throw UnsupportedQueue("the size of a message, which counts against its limit, is unknown");
+    }
+    return (settings.max_length &&
+            ready_count(state) + std::ssize(state.delayed) > *settings.max_length) ||
+           (settings.max_bytes && state.ready_bytes > *settings.max_bytes);
+}
+
+std::optional<std::int64_t> retry_time(const State& state, const Entry& entry,
+                                       const ReturnTerms& terms) {
+    const auto& policy = state.settings.retry;
+    if (state.version >= 8 && terms.delivery_time > state.now) {
+        return terms.delivery_time;
+    }
+    if (!(terms.failed ? policy.of_failed : policy.of_returned)) {
+        return std::nullopt;
+    }
+    const auto step = std::clamp<std::int64_t>(policy.shortest, 0, never / highest_count);
+    return state.now + std::min(step * std::max<std::int64_t>(entry.failures, 1), policy.longest);
+}
+
+void make_ready_again(State& state, const Entry& entry, const ReturnTerms& terms) {
+    state.ready_bytes += entry.size;
+    const auto time = retry_time(state, entry, terms);
+    if (!time) {
+        state.returned.push_back(entry);
+        return;
+    }
+    state.delayed[{*time, entry.index}] = entry;
+    if (!state.next_retry || *time < state.next_retry->first) {
+        state.next_retry = {*time, entry.index};
+    }
+}
+
+// Up to version 3 by arrival; then by priority, credit and key.
+auto next_waiting(State& state) {
+    auto best = state.waiting.end();
+    for (auto one = state.waiting.begin(); one != state.waiting.end(); ++one) {
+        const auto is_better = [&] {
+            return std::tie(one->second.subscription.priority, one->second.credit, best->first) >
+                   std::tie(best->second.subscription.priority, best->second.credit, one->first);
+        };
+        if (one->second.is_up() &&
+            (best == state.waiting.end() || (state.version >= 4 && is_better()))) {
+            best = one;
+        }
+    }
+    return best;
+}
+
+}  // namespace
+
+std::int64_t ready_count(const State& state) {
+    auto count = std::ssize(state.returned);
+    for (const auto& [priority, lane] : state.ready) {
+        count += std::ssize(lane);
+    }
+    return count;
+}
+
+void append_ready(State& state, const Entry& entry, int priority) {
+    state.ready[priority].push_back(entry);
+    state.ready_bytes += entry.size;
+}
+
+Entry take_ready(State& state) {
+    const auto entry = take_from(state, *next_lane(state));
+    drop_empty_lanes(state);
+    return entry;
+}
+
+void dead_letter(State& state, const Entry& entry) {
+    if (state.settings.at_least_once) {
+        state.dead_letters.waiting.push_back(entry);
+    }
+}
+
+void expire_all_fronts(State& state) {
+    const auto clear_front = [&](Entries& lane) {
+        while (has_expired_front(state, &lane)) {
+            dead_letter(state, take_from(state, lane));
+        }
+    };
+    clear_front(state.returned);
+    for (auto& [priority, lane] : state.ready) {
+        clear_front(lane);
+    }
+    drop_empty_lanes(state);
+}
+
+void enforce_limits(State& state) {
+    while (state.settings.drop_head && ready_count(state) > 0 && is_over_limit(state)) {
+        if (state.settings.at_least_once) {
+            throw UnsupportedQueue("it combines drop-head with at-least-once dead lettering");
+        }
+        take_ready(state);
+    }
+}
+
+void retry(State& state, RetryKey key) {
+    const auto found = state.delayed.find(key);
+    if (found == state.delayed.end()) {
+        throw UnsupportedQueue("its next retry is not among its delayed messages");
+    }
+    state.returned.push_back(found->second);
+    state.delayed.erase(found);
+    state.next_retry =
+        state.delayed.empty() ? std::nullopt : std::optional(state.delayed.begin()->first);
+}
+
+// A consumer that cannot take a message keeps its place until there is one for it.
+std::optional<std::int64_t> deliver_one(State& state) {
+    for (expire(state); !state.service_queue.empty(); expire(state)) {
+        const auto found = state.consumers.find(state.service_queue.front().second);
+        if (found != state.consumers.end() && next_lane(state) == nullptr) {
+            break;
+        }
+        const auto key = std::move(state.service_queue.front().second);
+        state.service_queue.pop_front();
+        if (found == state.consumers.end() || found->second.credit == 0 || !found->second.is_up()) {
+            continue;
+        }
+        auto& consumer = found->second;
+        const auto id = consumer.next_id++;
+        consumer.deliveries[id] = {take_ready(state), state.now + consumer.subscription.timeout};
+        --consumer.credit;
+        ++consumer.delivery_count;
+        update_consumer(state, key);
+        return id;
+    }
+    return std::nullopt;
+}
+
+void deliver_all(State& state) {
+    while (deliver_one(state)) {
+    }
+    auto& letters = state.dead_letters;
+    while (!letters.waiting.empty() && std::ssize(letters.forwarded) < letters.prefetch) {
+        letters.forwarded[letters.next_id++] = letters.waiting.front();
+        letters.waiting.pop_front();
+    }
+    enforce_limits(state);
+}
+
+void add_credit(const State& state, Consumer& consumer, std::int64_t amount) {
+    const auto& prefetch = consumer.subscription.prefetch;
+    if (consumer.subscription.lasting && prefetch) {
+        consumer.credit += amount;
+        if (state.version >= 3 && *prefetch > 0) {
+            consumer.credit = std::min(consumer.credit, *prefetch);
+        }
+    }
+}
+
+void enter_service_queue(State& state, const ConsumerKey& key) {
+    const auto& consumer = state.consumers.at(key);
+    auto& line = state.service_queue;
+    if (consumer.credit > 0 && consumer.is_up() &&
+        std::ranges::none_of(line, [&](const auto& place) { return place.second == key; })) {
+        const auto priority = consumer.subscription.priority;
+        line.emplace(
+            std::ranges::find_if(line, [&](const auto& place) { return place.first < priority; }),
+            priority, key);
+    }
+}
+
+void update_consumer(State& state, const ConsumerKey& key) {
+    const auto found = state.consumers.find(key);
+    if (found == state.consumers.end()) {
+        return;
+    }
+    auto& consumer = found->second;
+    if (consumer.deliveries.empty() && !consumer.subscription.lasting && consumer.credit == 0) {
+        state.consumers.erase(found);
+    } else if (consumer.deliveries.empty() && consumer.status == Consumer::Status::quiescing &&
+               consumer.hold == Consumer::Hold::none) {
+        consumer.status = Consumer::Status::up;
+        add_waiting(state, key, std::move(consumer));
+        state.consumers.erase(found);
+    } else {
+        enter_service_queue(state, key);
+    }
+}
+
+// In version 8 a disconnected consumer stays active until its grace period is over.
+std::optional<ConsumerKey> active_consumer(const State& state) {
+    for (const auto& [key, consumer] : state.consumers) {
+        if (consumer.status != Consumer::Status::cancelled &&
+            (consumer.hold == Consumer::Hold::none ||
+             (consumer.hold == Consumer::Hold::disconnected && state.version >= 8))) {
+            return key;
+        }
+    }
+    return std::nullopt;
+}
+
+void activate_next_consumer(State& state) {
+    const auto best = next_waiting(state);
+    if (!state.settings.single_active || best == state.waiting.end()) {
+        return;
+    }
+    const auto active = active_consumer(state);
+    if (active) {
+        auto& current = state.consumers.at(*active);
+        if (state.version < 4 ||
+            best->second.subscription.priority <= current.subscription.priority) {
+            return;
+        }
+        if (!current.deliveries.empty()) {
+            current.status = Consumer::Status::quiescing;
+            current.hold = Consumer::Hold::none;
+            return;
+        }
+    }
+    auto [key, consumer] = std::move(*best);
+    state.waiting.erase(best);
+    if (state.consumers.contains(key)) {
+        throw UnsupportedQueue("a consumer is both waiting and cancelled");
+    }
+    if (active) {
+        add_waiting(state, *active, std::move(state.consumers.extract(*active).mapped()));
+    }
+    state.consumers.emplace(key, std::move(consumer));
+    enter_service_queue(state, key);
+}
+
+void add_waiting(State& state, const ConsumerKey& key, Consumer consumer) {
+    if (std::erase_if(state.waiting, [&](const auto& one) { return one.first == key; }) > 0 &&
+        state.version < 4) {
+        throw UnsupportedQueue("a consumer waits twice");
+    }
+    state.waiting.emplace_back(key, std::move(consumer));
+}
+
+void return_messages(State& state, const ConsumerKey& key, const std::vector<std::int64_t>& ids,
+                     const ReturnTerms& terms) {
+    for (const auto id : ids) {
+        const auto found = state.consumers.find(key);
+        if (found == state.consumers.end() || !found->second.deliveries.contains(id)) {
+            continue;
+        }
+        auto entry = found->second.deliveries.extract(id).mapped().entry;
+        entry.returns = capped_count(entry.returns + 1);
+        entry.failures = capped_count(entry.failures + (terms.failed || state.version < 4 ? 1 : 0));
+        for (const auto& [name, value] : terms.annotations) {
+            state.annotations[entry.index][name] = value;
+        }
+        // Version 8 counts only failed deliveries.
+        const auto& limit = state.settings.delivery_limit;
+        const bool spent = limit && (state.version >= 8 ? entry.failures : entry.returns) > *limit;
+        if (spent || state.version >= 3) {
+            add_credit(state, found->second, 1);
+        }
+        if (spent) {
+            dead_letter(state, entry);
+        } else {
+            make_ready_again(state, entry, terms);
+        }
+        if (spent || state.version >= 8) {
+            update_consumer(state, key);
+        }
+    }
+}
+
+void return_all(State& state, const ConsumerKey& key, bool failed) {
+    std::vector<std::int64_t> ids;
+    for (const auto& [id, delivery] : state.consumers.at(key).deliveries) {
+        ids.push_back(id);
+    }
+    return_messages(state, key, ids, {.failed = failed});
+}
+
+void require_ordered_map(const State& state, std::size_t keys) {
+    if (state.version < 6 && keys > 32) {
+        throw UnsupportedQueue("its order depends on a hash function of Erlang");
+    }
+}
+
+}  // namespace hot_backup::fifo

@@ -1,0 +1,149 @@
+#include "sidecar/rabbitmq/queue/quorum_queue.hpp"
+
+#include "erlang_port/external_term.hpp"
+#include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/queue/fifo_commands.hpp"
+#include "sidecar/rabbitmq/queue/fifo_dispatch.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// Bytes that were read intact and have an unknown shape are no damage.
+template <class Decode>
+auto decode_or_decline(const Decode& decode) {
+    try {
+        return decode();
+    } catch (const Error& error) {
+        throw UnsupportedQueue(error.what());
+    }
+}
+
+fifo::State first_state(const RaLog& log) {
+    if (const auto& snapshot = log.snapshot()) {
+        const auto bytes = log.read_snapshot();
+        return decode_or_decline([&] {
+            return fifo::decode_state(erlang::TermView::of_message(bytes),
+                                      snapshot->machine_version, snapshot->index);
+        });
+    }
+    return decode_or_decline([&] {
+        const auto config = erlang::TermView::of_message(log.config());
+        fifo::State state;
+        state.version = fifo::optional_integer(config.find("initial_machine_version")).value_or(0);
+        // Whichever version made the queue wrote only settings that it knew.
+        state.settings = fifo::decode_settings((*config.find("machine"))[2], fifo::newest_version);
+        if (state.version > fifo::newest_version) {
+            throw UnsupportedQueue("it has machine version " + std::to_string(state.version));
+        }
+        return state;
+    });
+}
+
+// Every entry counts: a member that is elected commits all that it has.
+fifo::State replay_log(const RaLog& log) {
+    auto state = first_state(log);
+    for (const auto last = log.last().second; state.index < last;) {
+        const auto bytes = log.read(state.index + 1);
+        decode_or_decline([&] {
+            fifo::apply_entry(state, state.index + 1, erlang::TermView::of_message(bytes));
+        });
+    }
+    return state;
+}
+
+// The annotations are the last element of a message container.
+void append_annotated(erlang::TermView message, fifo::Annotations added, std::string& out) {
+    const auto own = message[3];
+    added.merge(fifo::decode_annotations(own));
+    out.append(message.bytes().data(), own.bytes().data() + 1);
+    append_big_endian(out, added.size(), 4);
+    for (const auto& [key, value] : added) {
+        out.append(key).append(value);
+    }
+}
+
+class QuorumContents final : public QueueContents {
+public:
+    explicit QuorumContents(RaLog log) : log_(std::move(log)) {
+        auto state = replay_log(log_);
+        for (const auto& [key, consumer] : state.consumers) {
+            for (const auto& [id, delivery] : consumer.deliveries) {
+                add(delivery.entry);
+            }
+        }
+        std::ranges::sort(indexes_);
+        ready_begin_ = indexes_.size();
+        for (auto left = fifo::ready_count(state); left > 0; --left) {
+            add(fifo::take_ready(state));
+        }
+        delayed_begin_ = indexes_.size();
+        for (const auto& [key, entry] : state.delayed) {
+            add(entry);
+        }
+        dead_letters_begin_ = indexes_.size();
+        for (const auto& [id, entry] : state.dead_letters.forwarded) {
+            add(entry);
+        }
+        for (const auto& entry : state.dead_letters.waiting) {
+            add(entry);
+        }
+        annotations_ = std::move(state.annotations);
+    }
+
+    QueueCounts counts() const override {
+        return {.messages = indexes_.size(), .dead_letters = indexes_.size() - dead_letters_begin_};
+    }
+
+    StoredMessage read(std::uint64_t position) override {
+        const auto index = indexes_.at(position);
+        const auto message = fifo::message_in(erlang::TermView::of_message(log_.read(index)));
+        term_.assign(1, erlang::version_byte);
+        if (const auto added = annotations_.find(index);
+            added != annotations_.end() && message.is_record("mc")) {
+            append_annotated(message, added->second, term_);
+        } else {
+            term_ += message.bytes();
+        }
+        return {term_, position < ready_begin_          ? MessageState::unacknowledged
+                       : position < delayed_begin_      ? MessageState::ready
+                       : position < dead_letters_begin_ ? MessageState::delayed
+                                                        : MessageState::dead_letter};
+    }
+
+private:
+    void add(const fifo::Entry& entry) {
+        if (!log_.has(entry.index)) {
+            throw UnsupportedQueue("its log lacks message " + std::to_string(entry.index));
+        }
+        indexes_.push_back(entry.index);
+    }
+
+    RaLog log_;
+    std::deque<std::uint64_t> indexes_;  // in the order of delivery
+    std::uint64_t ready_begin_ = 0;
+    std::uint64_t delayed_begin_ = 0;
+    std::uint64_t dead_letters_begin_ = 0;
+    std::map<std::uint64_t, fifo::Annotations> annotations_;
+    std::string term_;
+};
+
+}  // namespace
+
+std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> nodes,
+                                                 const std::string& vhost,
+                                                 const std::string& name) {
+    std::optional<RaLog> best;
+    for (auto* node : nodes) {
+        if (auto log = node->open(vhost, name); log && (!best || log->last() > best->last())) {
+            best = std::move(log);
+        }
+    }
+    if (!best) {
+        throw UnsupportedQueue("the backup has no log of it");
+    }
+    return std::make_unique<QuorumContents>(std::move(*best));
+}
+
+}  // namespace hot_backup

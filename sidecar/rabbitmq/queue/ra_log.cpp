@@ -1,0 +1,269 @@
+#include "sidecar/rabbitmq/queue/ra_log.hpp"
+
+#include "erlang_port/term_view.hpp"
+#include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/queue/ra_config.hpp"
+#include "sidecar/rabbitmq/queue/zlib_checksums.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::uint64_t ra_snapshot_header = 13;
+constexpr std::uint64_t longest_ra_config = std::uint64_t{1} << 20;
+
+std::uint64_t ra_number(std::string_view bytes, std::size_t offset, std::size_t size) {
+    return from_big_endian(bytes.substr(offset, size));
+}
+
+RaEntry ra_entry(std::uint64_t index, std::size_t file, std::uint64_t offset, std::uint64_t size,
+                 std::uint64_t checksum) {
+    return {index, offset & 0xFF'FFFF'FFFF, file & 0xFF'FFFF, static_cast<std::uint32_t>(size),
+            static_cast<std::uint32_t>(checksum)};
+}
+
+[[noreturn]] void unknown_ra_format(const DataFile& file) {
+    throw UnsupportedQueue(file.path + " has an unknown format");
+}
+
+bool is_whole_snapshot(std::string_view content) {
+    return content.size() > ra_snapshot_header &&
+           ra_number(content, 5, 4) == crc32_of(content.substr(9)) &&
+           ra_number(content, 9, 4) < content.size() - ra_snapshot_header;
+}
+
+}  // namespace
+
+// An index that comes again with the same term is a copy, from a log that was being moved into
+// segments or from a compaction. With another term, a new leader has replaced all from there on.
+void RaEntries::add(const RaEntry& entry, std::uint64_t term) {
+    if (!entries_.empty() && entry.index <= entries_.back().index) {
+        const auto place = std::ranges::lower_bound(entries_, entry.index, {}, &RaEntry::index);
+        if (place->index == entry.index && term_of(entry.index) == term) {
+            *place = entry;
+            return;
+        }
+        if (place->index != entry.index && term <= term_of(place->index)) {
+            // Fills a gap that a compaction has left.
+            terms_.insert_or_assign(place->index, term_of(place->index));
+            terms_.insert_or_assign(entry.index, term);
+            entries_.insert(place, entry);
+            return;
+        }
+        entries_.erase(place, entries_.end());
+        terms_.erase(terms_.lower_bound(entry.index), terms_.end());
+    }
+    if (terms_.empty() || terms_.rbegin()->second != term) {
+        terms_.insert_or_assign(entry.index, term);
+    }
+    entries_.push_back(entry);
+}
+
+const RaEntry* RaEntries::find(std::uint64_t index) const {
+    const auto place = std::ranges::lower_bound(entries_, index, {}, &RaEntry::index);
+    return place != entries_.end() && place->index == index ? &*place : nullptr;
+}
+
+std::uint64_t RaEntries::term_of(std::uint64_t index) const {
+    return std::prev(terms_.upper_bound(index))->second;
+}
+
+std::pair<std::uint64_t, std::uint64_t> RaLog::last() const {
+    const auto& entries = entries_.all();
+    if (!entries.empty() && (!snapshot_ || entries.back().index > snapshot_->index)) {
+        return {entries_.term_of(entries.back().index), entries.back().index};
+    }
+    return {snapshot_ ? snapshot_->term : 0, snapshot_ ? snapshot_->index : 0};
+}
+
+std::string_view RaLog::read_snapshot() const {
+    const auto content = data_->read(snapshot_->file, 0, snapshot_->file.size);
+    return content.substr(ra_snapshot_header + ra_number(content, 9, 4));
+}
+
+std::string_view RaLog::read(std::uint64_t index) const {
+    const auto* entry = entries_.find(index);
+    if (entry == nullptr) {
+        throw UnsupportedQueue("its log lacks entry " + std::to_string(index));
+    }
+    const auto& file = files_[entry->file];
+    const auto bytes = data_->read(file, entry->offset, entry->size);
+    if (entry->crc32 != 0 && entry->crc32 != crc32_of(bytes)) {
+        throw corrupt_file(file, entry->offset, "an entry does not match its checksum");
+    }
+    return bytes;
+}
+
+// An entry that is not whole was being written: the write-ahead log still has it.
+void RaLog::add_segment(const DataFile& file) {
+    constexpr std::uint64_t header_size = 8;
+    const auto header = data_->read(file, 0, header_size);
+    if (header.size() < header_size) {
+        return;
+    }
+    const auto version = ra_number(header, 4, 2);
+    if (!header.starts_with("RASG") || version < 1 || version > 2) {
+        unknown_ra_format(file);
+    }
+    const std::size_t offset_size = version == 1 ? 4 : 8;
+    const std::size_t slot_size = 24 + offset_size;
+    auto slots = data_->read(file, header_size, ra_number(header, 6, 2) * slot_size);
+    for (; slots.size() >= slot_size; slots.remove_prefix(slot_size)) {
+        const auto offset = ra_number(slots, 16, offset_size);
+        const auto size = ra_number(slots, 16 + offset_size, 4);
+        if (offset == 0 || offset > file.size || size > file.size - offset) {
+            break;
+        }
+        entries_.add(ra_entry(ra_number(slots, 0, 8), files_.size(), offset, size,
+                              ra_number(slots, 20 + offset_size, 4)),
+                     ra_number(slots, 8, 8));
+    }
+    files_.push_back(file);
+}
+
+// Their directories are named TERM_INDEX, with 16 hexadecimal digits each. One that is not whole
+// was being written, and the log before it is still there.
+void RaLog::find_snapshot(const std::string& directory) {
+    constexpr std::string_view name = "/snapshot.dat";
+    auto files = data_->list(directory);
+    std::erase_if(files, [&](const DataFile& file) { return !file.path.ends_with(name); });
+    std::ranges::sort(files, std::greater(), [](const DataFile& file) {
+        return std::string_view(file.path).substr(file.path.rfind('_') + 1);
+    });
+    for (const auto& file : files) {
+        const auto content = data_->read(file, 0, file.size);
+        if (!is_whole_snapshot(content)) {
+            continue;
+        }
+        if (!content.starts_with("RASN\1")) {
+            unknown_ra_format(file);
+        }
+        const auto metadata = erlang::TermView::of_message(content.substr(ra_snapshot_header));
+        const auto field = [&](const char* key) {
+            const auto value = metadata.find(key);
+            return value ? value->integer() : 0;
+        };
+        snapshot_ = {static_cast<std::uint64_t>(field("index")),
+                     static_cast<std::uint64_t>(field("term")), field("machine_version"), file};
+        return;
+    }
+}
+
+RaSystem::RaSystem(DataDirectory& data, std::string_view node)
+    : data_(data), directory_("quorum/" + std::string(node)) {}
+
+std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string& queue) {
+    if (!members_) {
+        find_members();
+    }
+    const auto [member, end] = members_->equal_range({vhost, queue});
+    if (member == end) {
+        if (unreadable_member_) {
+            std::rethrow_exception(unreadable_member_);
+        }
+        return std::nullopt;
+    }
+    if (std::next(member) != end) {
+        throw UnsupportedQueue("a deleted queue of the same name has left its files");
+    }
+    if (!scanned_) {
+        scan_write_ahead_logs();
+    }
+    const auto& directory = member->second.directory;
+    RaLog log(data_);
+    log.config_ = member->second.config;
+    log.find_snapshot(directory);
+    log.files_ = write_ahead_logs_;
+    for (const auto& segment : numbered_files(data_, directory, ".segment")) {
+        log.add_segment(segment.file);
+    }
+    const auto& newest = written_ahead_[directory.substr(directory.rfind('/') + 1)];
+    for (const auto& entry : newest.all()) {
+        log.entries_.add(entry, newest.term_of(entry.index));
+    }
+    return log;
+}
+
+void RaSystem::find_members() {
+    constexpr std::string_view name = "/config";
+    decltype(members_)::value_type members;
+    for (const auto& file : data_.list(directory_)) {
+        if (!file.path.ends_with(name)) {
+            continue;
+        }
+        try {
+            auto config = parse_ra_config(data_.read(file, 0, longest_ra_config));
+            const auto machine = erlang::TermView::of_message(config).find("machine");
+            const auto resource = machine ? (*machine)[2].find("queue_resource") : std::nullopt;
+            if (resource) {
+                std::pair<std::string, std::string> key((*resource)[1].binary(),
+                                                        (*resource)[3].binary());
+                members.emplace(
+                    std::move(key),
+                    Member{file.path.substr(0, file.path.size() - name.size()), std::move(config)});
+            }
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
+            }
+            unreadable_member_ = std::current_exception();
+        }
+    }
+    members_ = std::move(members);
+}
+
+void RaSystem::scan_write_ahead_logs() {
+    write_ahead_logs_.clear();
+    written_ahead_.clear();
+    // A node may keep them on a disk of their own.
+    const std::string apart = "quorum_wal" + directory_.substr(directory_.find('/'));
+    for (const auto& directory : {directory_, std::string("quorum_wal"), apart}) {
+        for (const auto& log : numbered_files(data_, directory, ".wal")) {
+            write_ahead_logs_.push_back(log.file);
+            scan_write_ahead_log(write_ahead_logs_.size() - 1);
+        }
+    }
+    scanned_ = true;
+}
+
+// It ends at zeros, or at a last record that is not whole.
+void RaSystem::scan_write_ahead_log(std::size_t number) {
+    constexpr std::uint64_t known_writer = 0x400000;
+    constexpr std::uint64_t record_header = 24;
+    const auto& file = write_ahead_logs_[number];
+    if (const auto magic = data_.read(file, 0, 5); magic.size() == 5 && magic != "RAWA\1") {
+        unknown_ra_format(file);
+    }
+    std::map<std::uint64_t, RaEntries*> writers;
+    for (std::uint64_t at = 5; at + 3 + record_header <= file.size;) {
+        const auto start = data_.read(file, at, 5);
+        const auto head = ra_number(start, 0, 3);
+        const auto uid_size = ra_number(start, 3, 2);
+        auto*& writer = writers[head % known_writer];
+        at += 3;
+        if ((head & known_writer) == 0) {
+            writer = &written_ahead_[std::string(data_.read(file, at + 2, uid_size))];
+            at += 2 + uid_size;
+        }
+        const auto header = data_.read(file, at, record_header);
+        const auto size = header.size() < record_header ? 0 : ra_number(header, 4, 4);
+        const auto end = at + record_header + size;
+        if (size == 0 || end > file.size) {
+            return;
+        }
+        const auto record = data_.read(file, at, record_header + size);
+        if (const auto checksum = ra_number(record, 0, 4);
+            writer == nullptr || (checksum != 0 && checksum != adler32_of(record.substr(8)))) {
+            if (data_.read(file, end, record_header).find_first_not_of('\0') != std::string::npos) {
+                throw corrupt_file(file, at, "a record does not match its checksum");
+            }
+            return;
+        }
+        writer->add(ra_entry(ra_number(record, 8, 8), number, at + record_header, size, 0),
+                    ra_number(record, 16, 8));
+        at = end;
+    }
+}
+
+}  // namespace hot_backup

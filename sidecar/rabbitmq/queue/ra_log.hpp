@@ -1,0 +1,111 @@
+// Ra's files: the Raft logs of a node's quorum queues. Integers are big-endian.
+//
+//     N.wal          "RAWA" 1:8, then Truncate:1 Known:1 Writer:22 [Length:16 Uid]
+//                    Adler32:32 Size:32 Index:64 Term:64 Entry; shared by all queues
+//     UID/N.segment  "RASG" Version:16 Slots:16, then Index:64 Term:64 Offset:64 Size:32 Crc32:32
+//                    for each slot (version 1: Offset:32), then the entries
+//     UID/*/*/snapshot.dat  "RASN" 1:8 Crc32:32 Size:32 Metadata State
+#pragma once
+
+#include "sidecar/rabbitmq/queue/queue_contents.hpp"
+
+#include <deque>
+#include <exception>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace hot_backup {
+
+// Where an entry is. Small, since a log has millions.
+struct RaEntry {
+    std::uint64_t index = 0;
+    std::uint64_t offset : 40 = 0;
+    std::uint64_t file : 24 = 0;
+    std::uint32_t size = 0;
+    std::uint32_t crc32 = 0;  // 0: none
+};
+
+// Entries by ascending index, as they remain after overwrites by later leaders.
+class RaEntries {
+public:
+    // Takes entries in the order in which they were written.
+    void add(const RaEntry& entry, std::uint64_t term);
+    const RaEntry* find(std::uint64_t index) const;
+    // Of an entry that is there.
+    std::uint64_t term_of(std::uint64_t index) const;
+    const std::deque<RaEntry>& all() const noexcept { return entries_; }
+
+private:
+    std::deque<RaEntry> entries_;
+    std::map<std::uint64_t, std::uint64_t> terms_;  // by the first index that has each
+};
+
+// A snapshot or a checkpoint.
+struct RaSnapshot {
+    std::uint64_t index = 0;
+    std::uint64_t term = 0;
+    std::int64_t machine_version = 0;
+    DataFile file;
+};
+
+// The log of one member of a queue.
+class RaLog {
+public:
+    // The member's `config`, in the external term format.
+    const std::string& config() const noexcept { return config_; }
+    // The one with the highest index.
+    const std::optional<RaSnapshot>& snapshot() const noexcept { return snapshot_; }
+    // The term and index of the last entry: the member with the highest could win an election.
+    std::pair<std::uint64_t, std::uint64_t> last() const;
+    bool has(std::uint64_t index) const { return entries_.find(index) != nullptr; }
+
+    // Both are external terms, valid until the DataDirectory is read again. Error damaged; and
+    // UnsupportedQueue if the log lacks the entry.
+    std::string_view read_snapshot() const;
+    std::string_view read(std::uint64_t index) const;
+
+private:
+    friend class RaSystem;
+    explicit RaLog(DataDirectory& data) : data_(&data) {}
+
+    void add_segment(const DataFile& file);
+    void find_snapshot(const std::string& directory);
+
+    DataDirectory* data_;
+    std::string config_;
+    std::optional<RaSnapshot> snapshot_;
+    std::vector<DataFile> files_;
+    RaEntries entries_;
+};
+
+// The quorum queues of one node. The write-ahead logs are scanned once, for all of them.
+class RaSystem {
+public:
+    RaSystem(DataDirectory& data, std::string_view node);
+
+    // Nothing if the node has no member of the queue. Throws UnsupportedQueue, and Error damaged.
+    std::optional<RaLog> open(const std::string& vhost, const std::string& queue);
+
+private:
+    struct Member {
+        std::string directory;
+        std::string config;
+    };
+
+    void find_members();
+    void scan_write_ahead_logs();
+    void scan_write_ahead_log(std::size_t number);
+
+    DataDirectory& data_;
+    std::string directory_;
+    std::optional<std::multimap<std::pair<std::string, std::string>, Member>> members_;
+    std::exception_ptr unreadable_member_;  // may be any queue that is not among them
+    bool scanned_ = false;
+    std::vector<DataFile> write_ahead_logs_;
+    std::map<std::string, RaEntries> written_ahead_;  // by UID
+};
+
+}  // namespace hot_backup
