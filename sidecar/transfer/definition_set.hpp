@@ -4,7 +4,7 @@
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/transfer/queue_name.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <cstdint>
 #include <map>

@@ -8,7 +8,7 @@
 #include "erlang_port/term.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
-#include "sidecar/transfer/queue_name.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <chrono>
 #include <cstddef>

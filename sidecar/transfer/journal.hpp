@@ -7,7 +7,7 @@
 // the last one, and ignored.
 #pragma once
 
-#include "sidecar/transfer/queue_name.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <compare>
 #include <cstdint>

@@ -2,7 +2,7 @@
 // them.
 #pragma once
 
-#include "sidecar/transfer/queue_name.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <string>
 #include <vector>

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "sidecar/rabbitmq/message/message.hpp"
-#include "sidecar/transfer/queue_name.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <chrono>
 #include <cstdint>

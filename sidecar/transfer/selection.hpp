@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/transfer/queue_name.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <string>
 #include <vector>
