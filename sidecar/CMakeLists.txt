@@ -43,6 +43,7 @@ add_layer(queue_files rabbitmq/queue)
 add_layer(definitions definitions)
 add_layer(repository repository/format repository/encryption repository
     repository/maintenance repository/write repository/copy)
+add_layer(contents contents)
 add_layer(capture capture)
 add_layer(broker broker)
 add_layer(restore restore)

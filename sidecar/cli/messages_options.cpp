@@ -45,9 +45,11 @@ void add_messages(Parser& parser) {
                 wanted.serve = true;
                 queue->required(false);
             },
-            "For programs: answer questions on standard input, all from one sandbox.")
+            "For programs: answer questions on standard input.")
         ->needs("--json")
         ->excludes("--queue", "--from", "--count", "--grep", "--body-dir");
+    messages->add_flag("--boot", parser.arguments.boot,
+                       "Read from a broker booted from the backup, not from the queue's files.");
     parser.add_sandbox(*messages);
 }
 

@@ -116,6 +116,11 @@ void add_restore_into(Parser& parser, CLI::App& restore) {
         restore,
         "With --into: bytes of messages a second at the most, such as 50MB; 0: no "
         "limit.");
+    restore
+        .add_flag(
+            "--boot", parser.arguments.boot,
+            "With --into: read from a broker booted from the backup, not from the queues' files.")
+        ->needs("--into");
     parser.add_connection(restore);
     parser.add_sandbox(restore);
 }

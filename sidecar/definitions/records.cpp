@@ -322,6 +322,15 @@ Placement placement_of(const Term& record) {
     } else if (const auto* nodes = property(fields.term(type_state), "nodes")) {
         add_nodes(placement.members, *nodes);
     }
+    const auto* name =
+        type_of(fields) == "stream" ? property(fields.term(type_state), "name") : nullptr;
+    if (const auto* characters = name == nullptr ? nullptr : name->as<List>()) {
+        for (const auto& character : characters->elements) {
+            placement.directory += static_cast<char>(character.as_unsigned().value_or('?'));
+        }
+    } else if (const auto* binary = name == nullptr ? nullptr : name->as<Binary>()) {
+        placement.directory = binary->bytes;
+    }
     return placement;
 }
 

@@ -121,6 +121,7 @@ struct Queue {
 struct Placement {
     std::string leader;  // the node of a classic queue, too; empty where the record does not say
     std::vector<std::string> members;  // nodes, each once: the leader's, mirrors', replicas'
+    std::string directory;             // of a stream's replicas, below the stream directory
 };
 
 struct Exchange {

@@ -5,16 +5,21 @@
 namespace hot_backup {
 
 FileReader::FileReader(const Repository& repository, FileEntry entry, std::string backup_id)
-    : repository_(repository), entry_(std::move(entry)), backup_id_(std::move(backup_id)) {}
+    : extents_(repository, std::move(backup_id)), entry_(std::move(entry)) {}
 
 std::optional<std::string_view> FileReader::next() {
     if (next_extent_ == entry_.extents.size()) {
         return std::nullopt;
     }
-    const Extent& extent = entry_.extents[next_extent_];
+    const std::string_view bytes = extents_.read(entry_.path, entry_.extents[next_extent_]);
+    ++next_extent_;
+    return bytes;
+}
+
+std::string_view ExtentReader::read(const std::string& path, const Extent& extent) {
     if (extent.encoding && extent.encoding->codec != zstd_codec) {
         throw Error(ErrorCode::failed,
-                    entry_.path + " is stored with codec \"" + extent.encoding->codec +
+                    path + " is stored with codec \"" + extent.encoding->codec +
                         "\", which this program does not know",
                     "Upgrade rabbitmq-hot-backup: a newer one wrote this.");
     }
@@ -23,9 +28,7 @@ std::optional<std::string_view> FileReader::next() {
             pack_.reset();
             pack_.emplace(repository_.open_pack(extent.pack.text()));
         }
-        const std::string_view bytes = pack_->read_content(extent);
-        ++next_extent_;
-        return bytes;
+        return pack_->read_content(extent);
     } catch (const Error& error) {
         const bool gone =
             error.code() == ErrorCode::damaged || error.code() == ErrorCode::not_found;
@@ -34,7 +37,7 @@ std::optional<std::string_view> FileReader::next() {
             throw repository_.deleted_error(backup_id_, "read");
         }
         if (gone) {
-            throw Error(ErrorCode::damaged, entry_.path + " is damaged: " + error.what(),
+            throw Error(ErrorCode::damaged, path + " is damaged: " + error.what(),
                         "Run `verify` to see all that is damaged, and use another backup.");
         }
         throw;

@@ -5,6 +5,23 @@
 
 namespace hot_backup {
 
+// Reads extents of a backup in any order, and keeps the last pack open.
+class ExtentReader {
+public:
+    // As for FileReader.
+    ExtentReader(const Repository& repository, std::string backup_id)
+        : repository_(repository), backup_id_(std::move(backup_id)) {}
+
+    // The content of an extent of the file `path`, valid until the next call. Errors as of
+    // FileReader::next().
+    std::string_view read(const std::string& path, const Extent& extent);
+
+private:
+    const Repository& repository_;
+    std::string backup_id_;
+    std::optional<PackReader> pack_;
+};
+
 class FileReader {
 public:
     // The repository outlives the reader. `backup_id` is the backup whose entry it is; empty:
@@ -20,11 +37,9 @@ public:
     std::optional<std::string_view> next();
 
 private:
-    const Repository& repository_;
+    ExtentReader extents_;
     FileEntry entry_;
-    std::string backup_id_;
     std::size_t next_extent_ = 0;
-    std::optional<PackReader> pack_;
 };
 
 }  // namespace hot_backup

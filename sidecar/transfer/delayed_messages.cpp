@@ -112,7 +112,7 @@ void copy_delayed_messages(TransferPlan& plan, const TransferSource& source) {
             wanted.push_back(&delayed);
         }
     }
-    if (wanted.empty()) {
+    if (wanted.empty() || source.empty()) {
         return;
     }
     // No policy applies to the queues of a vhost that nobody knows.

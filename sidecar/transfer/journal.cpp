@@ -70,7 +70,8 @@ OrderedJson to_json(const QueueName& queue, const QueueJournal& entry, Destinati
             {"done", entry.done},
             {"doubtful_begin", entry.doubtful_begin},
             {"doubtful_end", entry.doubtful_end},
-            {"identity", entry.identity}};
+            {"identity", entry.identity},
+            {"from_files", entry.from_files}};
 }
 
 QueueJournal new_entry() {
@@ -146,10 +147,15 @@ void Journal::read(const RestoreIdentity& identity) {
             const bool is_queue = line.contains("queue");
             entries_[{is_queue ? Destination::queue : Destination::exchange,
                       {line.at("vhost"), line.at(is_queue ? "queue" : "exchange")}}] = {
-                line.at("transfer"),     line.at("sent"),
-                line.at("confirmed"),    {line.at("sum_high"), line.at("sum_low")},
-                line.at("done"),         line.at("doubtful_begin"),
-                line.at("doubtful_end"), line.at("identity")};
+                line.at("transfer"),
+                line.at("sent"),
+                line.at("confirmed"),
+                {line.at("sum_high"), line.at("sum_low")},
+                line.at("done"),
+                line.at("doubtful_begin"),
+                line.at("doubtful_end"),
+                line.at("identity"),
+                line.value("from_files", false)};
         }
     } catch (const OrderedJson::exception&) {
         damaged(path_);

@@ -39,6 +39,8 @@ struct QueueJournal {
     std::uint64_t doubtful_begin = 0;
     std::uint64_t doubtful_end = 0;
     std::string identity = {};  // of the queue that has them, where it has one
+    // The queue readers and a booted broker may number the same messages differently.
+    bool from_files = false;
 };
 
 // Of what the journal is. Another restore needs another journal.

@@ -87,7 +87,7 @@ bool has_text(const Message& message, const std::string& text) {
                                [&](const auto& value) { return is_in(value, text); });
 }
 
-ChosenMessages::ChosenMessages(QueueReader& reader, const MessageChoice& choice,
+ChosenMessages::ChosenMessages(MessageSource& reader, const MessageChoice& choice,
                                std::function<void()> poll)
     : reader_(reader), choice_(choice), poll_(std::move(poll)) {}
 
@@ -99,6 +99,9 @@ std::optional<Message> ChosenMessages::next() {
         }
         if (!numbers.empty() && range_ == numbers.size()) {
             return std::nullopt;
+        }
+        if (!numbers.empty() && number_ + 1 < numbers[range_].first) {
+            number_ += reader_.skip(numbers[range_].first - number_ - 1);
         }
         auto message = reader_.next();
         if (!message) {

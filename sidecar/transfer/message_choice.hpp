@@ -1,8 +1,7 @@
 // Which messages of a queue are meant: by their place in it, and by what is in them.
 #pragma once
 
-#include "sidecar/rabbitmq/message/message.hpp"
-#include "sidecar/transfer/queue_reader.hpp"
+#include "sidecar/rabbitmq/message/message_source.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -37,15 +36,15 @@ bool has_text(const Message& message, const std::string& text);
 class ChosenMessages {
 public:
     // `poll` is called now and then while messages are passed over. All outlive the object.
-    ChosenMessages(QueueReader& reader, const MessageChoice& choice, std::function<void()> poll);
+    ChosenMessages(MessageSource& reader, const MessageChoice& choice, std::function<void()> poll);
 
-    // The next one; nothing when there are no more. Errors as of QueueReader::next().
+    // The next one; nothing when there are no more. Errors as of MessageSource::next().
     std::optional<Message> next();
     // Of the one that next() gave. Behind the end, of the last one of the queue that was read.
     std::uint64_t number() const noexcept { return number_; }
 
 private:
-    QueueReader& reader_;
+    MessageSource& reader_;
     const MessageChoice& choice_;
     std::function<void()> poll_;
     std::uint64_t number_ = 0;

@@ -230,7 +230,9 @@ void throw_if_incomplete(const Failures& failures) {
     if (failures.size() > named) {
         message += "; and " + std::to_string(failures.size() - named) + " more";
     }
-    throw Error(ErrorCode::failed, message,
+    const bool damaged =
+        std::ranges::find(failures, ErrorCode::damaged, &Error::code) != failures.end();
+    throw Error(damaged ? ErrorCode::damaged : ErrorCode::failed, message,
                 failures.front().hint() + " All other queues are complete.");
 }
 

@@ -1,12 +1,8 @@
-// Pages of a queue in a sandbox, in any order and any number of times.
-//
-// Reading a queue empties it. So each message goes into a file on its way, and what was read before
-// comes from there. The queue is read no further than somebody has looked.
+// Queue pages: the messages of a backup's queue for the management UI, some at a time.
 #pragma once
 
 #include "sidecar/base/json.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
-#include "sidecar/storage/file_system.hpp"
 
 #include <functional>
 
@@ -18,30 +14,12 @@ struct PageWish {
     std::string text = {};  // as in MessageChoice
 };
 
-class QueuePages {
-public:
-    using Source = std::function<std::optional<Message>()>;
+// Returns the message at a position, counted from 0; nothing behind the last one.
+using MessageAt = std::function<std::optional<Message>(std::uint64_t position)>;
 
-    // `file` is empty, and open for reading and writing.
-    QueuePages(Source source, std::unique_ptr<OpenFile> file)
-        : source_(std::move(source)), file_(std::move(file)) {}
-
-    // `messages`, with the beginnings of their bodies, and `next`: where to go on, or null behind
-    // the last one. A search ends early when `goes_on`, which is asked after each message, says no.
-    OrderedJson page(const PageWish& wish, const std::function<bool()>& goes_on);
-
-private:
-    // Reads the queue up to the message. False: it has fewer.
-    bool reach(std::uint64_t number, const std::function<bool()>& goes_on);
-    // Moves the offset behind it.
-    Message read(std::uint64_t& offset);
-
-    Source source_;
-    std::unique_ptr<OpenFile> file_;
-    std::uint64_t size_ = 0;
-    std::uint64_t messages_ = 0;
-    std::vector<std::uint64_t> offsets_;  // of the first message of each hundred
-    bool ended_ = false;
-};
+// `messages`, with the beginnings of their bodies, and `next`: where to go on, or null behind the
+// last one. A search ends early when `goes_on`, which is asked after each message, says no.
+OrderedJson read_page(const MessageAt& message_at, const PageWish& wish,
+                      const std::function<bool()>& goes_on);
 
 }  // namespace hot_backup

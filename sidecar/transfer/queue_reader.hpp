@@ -6,7 +6,7 @@
 // that is where it ends.
 #pragma once
 
-#include "sidecar/rabbitmq/message/message.hpp"
+#include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <chrono>
@@ -26,7 +26,7 @@ struct AmqpAddress {
     std::string password;
 };
 
-class QueueReader {
+class QueueReader final : public MessageSource {
 public:
     // `type` is "classic", "quorum" or "stream"; `count`: how many messages there are, which a
     // stream does not say. `while_waiting` is called often while the broker is waited for, and
@@ -34,13 +34,11 @@ public:
     // the broker refuses, with its own words, or does not answer.
     QueueReader(const AmqpAddress& address, const QueueName& queue, const std::string& type,
                 std::optional<std::uint64_t> count, std::function<void()> while_waiting);
-    ~QueueReader();
-    QueueReader(const QueueReader&) = delete;
-    QueueReader& operator=(const QueueReader&) = delete;
+    ~QueueReader() override;
 
     // The next message, in the queue's order; nothing when there are no more. Error failed: the
     // queue gives fewer than it counted, or nothing comes for a minute.
-    std::optional<Message> next();
+    std::optional<Message> next() override;
 
 private:
     struct Connection;

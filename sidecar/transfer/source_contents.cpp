@@ -82,7 +82,9 @@ private:
 std::vector<QueueName> queues_to_read(const TransferPlan& plan) {
     std::vector<QueueName> queues;
     for (const auto& queue : plan.queues) {
-        queues.push_back(queue.move.from);
+        if (!queue.from_files) {
+            queues.push_back(queue.move.from);
+        }
     }
     for (const auto& delayed : plan.delayed) {
         if (!delayed.copy.name.empty()) {
@@ -95,7 +97,7 @@ std::vector<QueueName> queues_to_read(const TransferPlan& plan) {
 }  // namespace
 
 AllContents list_contents(const TransferPlan& plan, const TransferSource& source) {
-    return list_contents(queues_to_read(plan), source);
+    return source.empty() ? AllContents() : list_contents(queues_to_read(plan), source);
 }
 
 AllContents list_contents(const std::vector<QueueName>& queues, const TransferSource& source) {

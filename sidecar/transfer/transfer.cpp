@@ -27,7 +27,9 @@ constexpr std::chrono::seconds withdrawing_time{30};
 std::set<std::string> vhosts_to_read(const TransferPlan& plan) {
     std::set<std::string> vhosts;
     for (const auto& queue : plan.queues) {
-        vhosts.insert(queue.move.from.vhost);
+        if (!queue.from_files) {
+            vhosts.insert(queue.move.from.vhost);
+        }
     }
     for (const auto& delayed : plan.delayed) {
         if (delayed.wanted) {
@@ -68,7 +70,9 @@ public:
              Journal& journal, const TransferOptions& options, const TransferCallbacks& callbacks)
         : source_(source),
           contents_(list_contents(plan, source)),
-          address_(admit(source.front().broker, vhosts_to_read(plan))),
+          address_(source.empty() ? AmqpAddress()
+                                  : admit(source.front().broker, vhosts_to_read(plan))),
+          files_(options.files),
           target_(target),
           journal_(journal),
           keeper_(target, plan),
@@ -78,7 +82,9 @@ public:
 
     void run(const PlannedQueue& queue) {
         const auto& to = queue.move.to;
-        if (const auto count = contents_.at(queue.move.from).messages) {
+        entry_ = {};
+        if (const auto count = queue.from_files ? files_->open(queue.move.from)->counts().messages
+                                                : contents_.at(queue.move.from).messages) {
             check_numbers(queue.move.from, *count);
         }
         kind_ = queue.type == delaying_type ? Destination::exchange : Destination::queue;
@@ -142,16 +148,23 @@ private:
         return !identity.empty() && !entry_.identity.empty() && identity != entry_.identity;
     }
 
+    std::unique_ptr<MessageSource> open_source(const PlannedQueue& queue) {
+        if (queue.from_files) {
+            return files_->open(queue.move.from);
+        }
+        const auto& contents = contents_.at(queue.move.from);
+        address_.port = contents.node->amqp_port;
+        return std::make_unique<QueueReader>(address_, queue.move.from,
+                                             kind_ == Destination::queue ? queue.type : "classic",
+                                             contents.messages, [this] { poll(); });
+    }
+
     void move_messages(const PlannedQueue& queue, Delivery& delivery) {
         const auto& to = queue.move.to;
         note_doubt(to, delivery);
-        const auto& contents = contents_.at(queue.move.from);
-        address_.port = contents.node->amqp_port;
-        QueueReader reader(address_, queue.move.from,
-                           kind_ == Destination::queue ? queue.type : "classic", contents.messages,
-                           [this] { poll(); });
-
-        ChosenMessages messages(reader, choice_, [this] { poll(); });
+        entry_.from_files = queue.from_files;
+        const auto source = open_source(queue);
+        ChosenMessages messages(*source, choice_, [this] { poll(); });
         here_ = before_ = {};
         sent_.clear();
         skip(messages, kind_ == Destination::queue ? queue.move.from : to, delivery.position());
@@ -160,6 +173,7 @@ private:
             here_.sum.add(summer_.of(*message));
             ++here_.position;
             const auto size = message->size();
+            outcome_.dead_letters += message->state == MessageState::dead_letter ? 1U : 0U;
             throttle(size);
             delivery.add(std::move(*message));
             keeper_.keep();
@@ -168,6 +182,7 @@ private:
             callbacks_.progress(queue, messages_, bytes_);
         }
         delivery.finish();
+        outcome_.converted = delivery.converted();
         entry_.done = true;
         entry_.sent = entry_.confirmed = outcome_.messages = here_.position;
         entry_.sum = here_.sum;
@@ -211,7 +226,7 @@ private:
         journal_.write(queue, entry_, kind_);
     }
 
-    // What the target has already. The backup is booted anew: that it gives the same messages first
+    // What the target has already. The backup is read anew: that it gives the same messages first
     // is seen by their sum.
     void skip(ChosenMessages& messages, const QueueName& queue, std::uint64_t count) {
         while (here_.position < count) {
@@ -277,6 +292,7 @@ private:
     const TransferSource& source_;
     AllContents contents_;
     AmqpAddress address_;
+    BackupQueues* files_;
     Broker& target_;
     Journal& journal_;
     QueueKeeper keeper_;
@@ -323,7 +339,8 @@ std::vector<UnreadableQueue> find_unreadable(const TransferPlan& plan,
     const auto contents = list_contents(plan, source);
     std::vector<UnreadableQueue> unreadable;
     for (const auto& queue : plan.queues) {
-        if (const auto obstacle = find_obstacle(contents.at(queue.move.from))) {
+        if (const auto obstacle =
+                queue.from_files ? std::nullopt : find_obstacle(contents.at(queue.move.from))) {
             unreadable.push_back({queue.move.from,
                                   {ErrorCode::failed,
                                    describe(queue.move.from) +
@@ -348,7 +365,7 @@ Failures transfer_messages(const TransferPlan& plan, const TransferSource& sourc
             try {
                 transfer.run(queue);
             } catch (const Error& error) {
-                if (error.code() != ErrorCode::failed) {
+                if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
                     throw;
                 }
                 transfer.give_up(queue);

@@ -1,10 +1,11 @@
 // Queues of a backup into a live broker: `restore ID --into NODE`.
 //
 //     plan_transfer()      what the broker lacks, what differs, which queues
-//     find_unreadable()    queues whose messages cannot be brought: plan again without them
+//     survey_queues()      which can be read from the backup's files (queue_survey.hpp)
+//     find_unreadable()    of the others, those that a booted broker cannot give either
 //     declare_missing()    vhosts, policies, exchanges, queues and bindings that are not there
 //     copy_delayed_messages()
-//     transfer_messages()  each queue's messages, from a broker booted from the backup
+//     transfer_messages()  each queue's messages
 //     throw_if_incomplete()
 //
 // What goes wrong with one queue concerns no other: it is kept, and told at the end.
@@ -19,6 +20,7 @@
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
+#include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/storage/file_system.hpp"
 #include "sidecar/transfer/journal.hpp"
 #include "sidecar/transfer/live_definitions.hpp"
@@ -58,6 +60,7 @@ struct PlannedQueue {
     bool may_be_quorum = false;
     std::optional<Occupancy> there;                    // of the target's queue, where there is one
     std::optional<std::chrono::milliseconds> expires;  // when nobody uses the target's queue
+    bool from_files = false;  // it is read by the queue readers, not from a booted broker
 };
 
 // What waits in an exchange of a type that delays messages.
@@ -101,8 +104,8 @@ struct SourceNode {
     Path streams;  // the directory that has those of its streams
 };
 
-// All that were: one, or those of a cluster. They are thrown away afterwards: a user is added to
-// them, their messages are taken off their queues.
+// All that were: none, one, or those of a cluster. They are thrown away afterwards: a user is added
+// to them, their messages are taken off their queues.
 using TransferSource = std::vector<SourceNode>;
 
 // Queues of the plan, by their names in the backup, that cannot be read there: they cannot run for
@@ -118,8 +121,9 @@ std::vector<UnreadableQueue> find_unreadable(const TransferPlan& plan,
 void copy_delayed_messages(TransferPlan& plan, const TransferSource& source);
 
 struct TransferOptions {
-    std::uint64_t rate_limit = 0;  // bytes of messages a second; 0: none
-    MessageChoice messages = {};   // of the one queue
+    std::uint64_t rate_limit = 0;   // bytes of messages a second; 0: none
+    MessageChoice messages = {};    // of the one queue
+    BackupQueues* files = nullptr;  // for the queues that are read from them
 };
 
 // What happened to one queue, in this run and in earlier ones of the same journal.
@@ -132,7 +136,9 @@ struct QueueOutcome {
     // an earlier run was cut off and the target has forgotten. Empty otherwise.
     std::uint64_t doubtful_begin = 0;
     std::uint64_t doubtful_end = 0;
-    bool chosen = false;  // positions are those among the chosen messages
+    bool chosen = false;             // positions are those among the chosen messages
+    std::uint64_t dead_letters = 0;  // of this run: they had left the queue for another one
+    std::uint64_t converted = 0;     // of this run: the target got their AMQP 0-9-1 form only
 };
 
 struct TransferCallbacks {

@@ -1,4 +1,5 @@
 #include "sidecar/transfer/queue_pages.hpp"
+#include "sidecar/transfer/message_spool.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>
@@ -9,20 +10,29 @@ namespace queue_pages_cases {
 
 using namespace hot_backup;
 
+struct Bodies : MessageSource {
+    const std::vector<std::string>& bodies;
+    std::size_t& read;
+
+    Bodies(const std::vector<std::string>& all, std::size_t& count) : bodies(all), read(count) {}
+    std::optional<Message> next() override {
+        if (read == bodies.size()) {
+            return std::nullopt;
+        }
+        return Message{"", "key", std::string(2, '\0'), bodies[read++]};
+    }
+};
+
 struct Queue {
     std::vector<std::string> bodies;
     std::size_t read = 0;
     harness::TempDir files;
-    QueuePages pages{[this]() -> std::optional<Message> {
-                         if (read == bodies.size()) {
-                             return std::nullopt;
-                         }
-                         return Message{"", "key", std::string(2, '\0'), bodies[read++]};
-                     },
-                     posix_file_system().open_or_create(files / "read")};
+    MessageSpool spool{std::make_unique<Bodies>(bodies, read),
+                       posix_file_system().open_or_create(files / "read")};
 
     OrderedJson page(const PageWish& wish, bool has_time = true) {
-        return pages.page(wish, [=] { return has_time; });
+        return read_page([&](std::uint64_t position) { return spool.read(position); }, wish,
+                         [=] { return has_time; });
     }
 };
 

@@ -5,6 +5,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/line_reader.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/transfer/message_spool.hpp"
 #include "sidecar/transfer/queue_pages.hpp"
 #include "sidecar/transfer/source_contents.hpp"
 
@@ -36,50 +37,73 @@ PageQuestion read_question(const BackupSet& backup, const std::string& line) try
 
 class MessageServer {
 public:
-    MessageServer(const BackupSet& backup, const SandboxOptions& options,
-                  const BootCallbacks& callbacks)
-        : booted_(backup, options, callbacks) {}
+    MessageServer(const BackupSet& backup, const Arguments& arguments, Output& output)
+        : backup_(backup),
+          arguments_(arguments),
+          output_(output),
+          files_(backup, [](std::uint64_t) { throw_if_interrupted(); }) {}
 
     OrderedJson answer(const PageQuestion& question) {
+        const auto& queue = question.queue;
+        const auto from_files = arguments_.boot || spools_.contains(queue)
+                                    ? nullptr
+                                    : open_from_files(files_, queue, output_);
         OrderedJson json{{"message_type", "page"},
-                         {"vhost", question.queue.vhost},
-                         {"queue", question.queue.name}};
-        booted_.keep_log_of([&] {
-            QueuePages& pages = pages_of(question.queue);
+                         {"vhost", queue.vhost},
+                         {"queue", queue.name},
+                         {"booted", !from_files}};
+        const auto add_page = [&](auto& messages) {
             const auto deadline = std::chrono::steady_clock::now() + search_time;
-            json.update(pages.page(question.wish, [&] {
-                throw_if_interrupted();
-                return std::chrono::steady_clock::now() < deadline;
-            }));
-        });
+            json.update(read_page([&](std::uint64_t position) { return messages.read(position); },
+                                  question.wish,
+                                  [&] {
+                                      throw_if_interrupted();
+                                      return std::chrono::steady_clock::now() < deadline;
+                                  }));
+        };
+        if (from_files) {
+            add_page(*from_files);
+        } else {
+            booted().keep_log_of([&] { add_page(spool_of(queue)); });
+        }
         return json;
     }
 
 private:
-    QueuePages& pages_of(const QueueName& queue) {
-        if (!queues_.contains(queue)) {
-            // A session that is kept would have to answer the node's ticks all the while.
-            SandboxBrokers brokers(booted_.sandbox(), throw_if_interrupted);
-            const std::shared_ptr<QueueReader> reader =
-                open_queue(source_of(booted_, brokers), queue, throw_if_interrupted);
-            const auto file = booted_.directory() / ("read." + std::to_string(queues_.size()));
-            queues_.try_emplace(
-                queue, [reader] { return reader->next(); },
-                posix_file_system().open_or_create(file));
+    // The sandbox stays for further questions: its queues can be consumed only once.
+    BootedBackup& booted() {
+        if (!booted_) {
+            auto callbacks = boot_callbacks(backup_, output_);
+            callbacks.interrupt = throw_if_interrupted;
+            booted_.emplace(backup_, sandbox_options(arguments_, backup_), callbacks);
         }
-        return queues_.at(queue);
+        return *booted_;
     }
 
-    BootedBackup booted_;
-    std::map<QueueName, QueuePages> queues_;
+    MessageSpool& spool_of(const QueueName& queue) {
+        if (!spools_.contains(queue)) {
+            // A session that is kept would have to answer the node's ticks all the while.
+            SandboxBrokers brokers(booted_->sandbox(), throw_if_interrupted);
+            const auto file = booted_->directory() / ("read." + std::to_string(spools_.size()));
+            spools_.try_emplace(
+                queue, open_queue(source_of(*booted_, brokers), queue, throw_if_interrupted),
+                posix_file_system().open_or_create(file));
+        }
+        return spools_.at(queue);
+    }
+
+    const BackupSet& backup_;
+    const Arguments& arguments_;
+    Output& output_;
+    BackupQueues files_;
+    std::optional<BootedBackup> booted_;
+    std::map<QueueName, MessageSpool> spools_;
 };
 
 }  // namespace
 
-void serve_messages(const BackupSet& backup, const SandboxOptions& options, Output& output) {
-    auto callbacks = boot_callbacks(backup, output);
-    callbacks.interrupt = throw_if_interrupted;
-    std::optional<MessageServer> server;
+void serve_messages(const BackupSet& backup, const Arguments& arguments, Output& output) {
+    MessageServer server(backup, arguments, output);
     LineReader lines("", throw_if_interrupted);
     for (; const auto line = lines.next(); output.finish()) {
         PageQuestion question;
@@ -91,10 +115,7 @@ void serve_messages(const BackupSet& backup, const SandboxOptions& options, Outp
             output.message(refusal);
             continue;
         }
-        if (!server) {
-            server.emplace(backup, options, callbacks);
-        }
-        output.message(server->answer(question));
+        output.message(server.answer(question));
     }
 }
 

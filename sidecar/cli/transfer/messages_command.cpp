@@ -32,7 +32,7 @@ bool print_message(const OrderedJson& message, Output& output) {
 }
 
 // Returns how many were printed.
-std::uint64_t print_messages(QueueReader& reader, const QueueName& queue,
+std::uint64_t print_messages(MessageSource& reader, const QueueName& queue,
                              const MessagesArguments& wanted, const BodyDirectory* bodies,
                              Output& output) {
     const MessageChoice choice{{{wanted.from, std::numeric_limits<std::uint64_t>::max()}},
@@ -56,6 +56,18 @@ std::uint64_t print_messages(QueueReader& reader, const QueueName& queue,
     return printed;
 }
 
+// Boots the backup, and lets `use` consume the queue.
+void read_booted(const BackupSet& backup, const QueueName& queue, const Arguments& arguments,
+                 Output& output, const std::function<void(MessageSource&)>& use) {
+    auto callbacks = boot_callbacks(backup, output);
+    callbacks.interrupt = throw_if_interrupted;
+    BootedBackup booted(backup, sandbox_options(arguments, backup), callbacks);
+    booted.keep_log_of([&] {
+        SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
+        use(*open_queue(source_of(booted, brokers), queue, callbacks.interrupt));
+    });
+}
+
 }  // namespace
 
 ExitCode messages_command(const Arguments& arguments, Output& output) {
@@ -63,29 +75,32 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
     const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
     const auto backup = find_backup_set(repositories, id);
     if (arguments.messages.serve) {
-        serve_messages(backup, sandbox_options(arguments, backup), output);
+        serve_messages(backup, arguments, output);
         return exit_done;
     }
     const auto queue = find_queue(backup, arguments.messages.queue);
-    const auto options = sandbox_options(arguments, backup);
     std::optional<BodyDirectory> bodies;
     if (const auto& directory = arguments.messages.body_directory) {
         bodies.emplace(*directory);
         bodies->make();
     }
-    auto callbacks = boot_callbacks(backup, output);
-    callbacks.interrupt = throw_if_interrupted;
-    BootedBackup booted(backup, options, callbacks);
     std::uint64_t printed = 0;
-    booted.keep_log_of([&] {
-        SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
-        const auto source = source_of(booted, brokers);
-        const auto reader = open_queue(source, queue, callbacks.interrupt);
+    const auto print = [&](MessageSource& source) {
         printed =
-            print_messages(*reader, queue, arguments.messages, bodies ? &*bodies : nullptr, output);
-    });
-    output.summary(
-        {{"backup", id}, {"vhost", queue.vhost}, {"queue", queue.name}, {"messages", printed}});
+            print_messages(source, queue, arguments.messages, bodies ? &*bodies : nullptr, output);
+    };
+    BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
+    const auto from_files = arguments.boot ? nullptr : open_from_files(files, queue, output);
+    if (from_files) {
+        print(*from_files);
+    } else {
+        read_booted(backup, queue, arguments, output, print);
+    }
+    output.summary({{"backup", id},
+                    {"vhost", queue.vhost},
+                    {"queue", queue.name},
+                    {"messages", printed},
+                    {"booted", !from_files}});
     return exit_done;
 }
 

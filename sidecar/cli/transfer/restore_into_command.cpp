@@ -12,6 +12,7 @@
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
+#include "sidecar/transfer/queue_survey.hpp"
 #include "sidecar/transfer/transfer.hpp"
 
 #include <algorithm>
@@ -42,7 +43,9 @@ public:
               repositories_.front(), arguments, [&] { return running_destination(arguments); },
               output)),
           backup_(find_backup_set(repositories_, origin_.id)),
-          target_(connect_to_target(arguments, arguments.transfer.into)) {}
+          target_(connect_to_target(arguments, arguments.transfer.into)),
+          // The target drops a connection that leaves its ticks unanswered.
+          files_(backup_, [this](std::uint64_t) { target_.poll(); }) {}
 
     void run() {
         output_.line(printable(describe_origin(origin_)));
@@ -52,6 +55,7 @@ public:
         print_plan(plan_, output_);
         note(plan_.uninterpretable);
         if (wanted_.dry_run) {
+            survey(nullptr);
             print_expected_messages(plan_, expected_messages(), wanted_.messages, output_);
             output_.line("nothing was changed");
         } else if (wanted_.definitions_only) {
@@ -90,7 +94,11 @@ private:
         const auto& metadata = backup_.with_metadata();
         StoredSnapshot stored(*metadata.repository, metadata.backup);
         Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-        return plan_transfer(snapshot, backup_.rabbitmq_version, target_, request());
+        auto plan = plan_transfer(snapshot, backup_.rabbitmq_version, target_, request());
+        for (auto& queue : plan.queues) {
+            queue.from_files = readable_.contains(queue.move.from);
+        }
+        return plan;
     }
 
     // A place says nothing without its queue.
@@ -120,19 +128,21 @@ private:
                               "that vhost are restored too");
     }
 
-    // By the statistics of the backup, which are some seconds off: to know more it would have to be
-    // booted.
-    std::map<QueueName, std::uint64_t> expected_messages() const {
-        std::map<QueueName, std::uint64_t> messages;
+    // Of a queue that only a booted broker can read, the statistics give an estimate.
+    std::map<QueueName, ExpectedCount> expected_messages() const {
+        std::map<QueueName, ExpectedCount> messages;
         for (const auto& node : backup_.nodes) {
             read_statistics(*node.repository, node.backup, [&](const QueueStatistics& queue) {
-                auto& count = messages[{queue.vhost, queue.name}];
+                auto& count = messages[{queue.vhost, queue.name}].messages;
                 // Of a stream each node has a replica.
                 count = std::max(count,
                                  queue.last_offset
                                      ? *queue.last_offset - queue.first_offset.value_or(0) + 1
                                      : queue.ready.value_or(0) + queue.unacknowledged.value_or(0));
             });
+        }
+        for (const auto& [queue, counts] : readable_) {
+            messages[queue] = {counts.messages, false};
         }
         return messages;
     }
@@ -168,7 +178,6 @@ private:
     }
 
     void restore_messages() {
-        const auto options = sandbox_options(arguments_, backup_);
         Journal journal(journal_path(), restore_identity());
         if (journal.resumed()) {
             output_.line("going on with the restore of the journal " + printable(journal.path()));
@@ -178,7 +187,7 @@ private:
                 ask_about_occupied(find_occupied(plan_, journal), output_,
                                    [this] { target_.poll(); });
             }
-            bring_messages(options, journal);
+            bring_messages(journal);
         } catch (...) {
             if (!journal.has_entries()) {
                 journal.remove();
@@ -192,23 +201,52 @@ private:
         print_lifetimes(plan_, output_);
     }
 
-    void bring_messages(const SandboxOptions& options, Journal& journal) {
+    void bring_messages(Journal& journal) {
         check_empty(journal);
+        survey(&journal);
+        if (!needs_boot(plan_)) {
+            deliver({}, journal);
+            return;
+        }
         auto callbacks = boot_callbacks(backup_, output_);
-        // The target drops a connection that leaves its ticks unanswered.
         callbacks.interrupt = [this] { target_.poll(); };
-        BootedBackup booted(backup_, options, callbacks);
+        BootedBackup booted(backup_, sandbox_options(arguments_, backup_), callbacks);
         booted.keep_log_of([&] {
             SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
             const auto source = source_of(booted, brokers);
-            plan_without_unreadable(source);
-            check_empty(journal);
-            declare(&journal);
-            copy_delayed_messages(plan_, source);
-            note(transfer_messages(plan_, source, target_, journal,
-                                   {arguments_.rate_limit.value_or(0), wanted_.messages},
-                                   transfer_callbacks()));
+            // The boot took a while: somebody may have declared something meanwhile.
+            plan_ = make_plan();
+            leave_out(find_unreadable(plan_, source));
+            deliver(source, journal);
         });
+    }
+
+    void survey(const Journal* journal) {
+        if (arguments_.boot) {
+            if (journal != nullptr) {
+                require_none_from_files(plan_, *journal);
+            }
+            return;
+        }
+        auto found = survey_queues(plan_, files_, journal);
+        for (const auto& [queue, counts] : found.readable) {
+            print_incomplete(queue, counts, output_);
+        }
+        for (const auto& [queue, reason] : found.to_boot) {
+            print_fallback(queue, reason, output_);
+        }
+        readable_ = std::move(found.readable);
+        plan_ = make_plan();
+        leave_out(found.unreadable);
+    }
+
+    void deliver(const TransferSource& source, Journal& journal) {
+        check_empty(journal);
+        declare(&journal);
+        copy_delayed_messages(plan_, source);
+        note(transfer_messages(plan_, source, target_, journal,
+                               {arguments_.rate_limit.value_or(0), wanted_.messages, &files_},
+                               transfer_callbacks()));
     }
 
     void check_empty(const Journal& journal) const {
@@ -217,12 +255,10 @@ private:
         }
     }
 
-    // The boot took a while: somebody may have declared something meanwhile. What cannot be read is
-    // not declared either.
-    void plan_without_unreadable(const TransferSource& source) {
-        plan_ = make_plan();
+    // What cannot be read is not declared either.
+    void leave_out(const std::vector<UnreadableQueue>& queues) {
         Failures failures;
-        for (const auto& [queue, reason] : find_unreadable(plan_, source)) {
+        for (const auto& [queue, reason] : queues) {
             unreadable_.insert(queue);
             failures.push_back(reason);
         }
@@ -302,6 +338,8 @@ private:
     BackupOrigin origin_;
     BackupSet backup_;
     Broker target_;
+    BackupQueues files_;
+    std::map<QueueName, QueueCounts> readable_;  // from their files
     TransferPlan plan_;
     std::set<QueueName> unreadable_;
     Failures failures_;

@@ -3,6 +3,7 @@
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/node_access.hpp"
+#include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 
 #include <memory>
@@ -19,6 +20,22 @@ QueueName find_queue(const BackupSet& backup, const std::string& name) {
     StoredSnapshot stored(*metadata.repository, metadata.backup);
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
     return choose_queue(snapshot, name, QueueHome::backup);
+}
+
+std::unique_ptr<BackupQueue> open_from_files(BackupQueues& files, const QueueName& queue,
+                                             Output& output) {
+    try {
+        auto opened = files.open(queue);
+        print_incomplete(queue, opened->counts(), output);
+        return opened;
+    } catch (const UnsupportedQueue& unsupported) {
+        print_fallback(queue, unsupported.what(), output);
+        return nullptr;
+    } catch (const Error& error) {
+        throw Error(error.code(),
+                    describe(queue) + " of the backup cannot be read: " + error.what(),
+                    error.hint());
+    }
 }
 
 TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers) {

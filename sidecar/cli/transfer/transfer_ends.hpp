@@ -3,6 +3,7 @@
 
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/output/output.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
 #include "sidecar/transfer/transfer.hpp"
 
@@ -15,6 +16,10 @@ Broker connect_to_target(const Arguments& arguments, const std::string& node);
 
 // The one queue that VHOST/NAME means. Errors as of choose_queue().
 QueueName find_queue(const BackupSet& backup, const std::string& name);
+
+// Null, with a warning, if only a booted broker can read the queue. Errors name the queue.
+std::unique_ptr<BackupQueue> open_from_files(BackupQueues& files, const QueueName& queue,
+                                             Output& output);
 
 // Both outlive the result.
 TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers);

@@ -106,20 +106,22 @@ void print_plan(const TransferPlan& plan, Output& output) {
 }
 
 void print_expected_messages(const TransferPlan& plan,
-                             const std::map<QueueName, std::uint64_t>& messages,
+                             const std::map<QueueName, ExpectedCount>& messages,
                              const MessageChoice& choice, Output& output) {
     for (const auto& queue : plan.queues) {
         const auto found = messages.find(queue.move.from);
         const auto text = (choice.is_all() ? "" : "what was chosen of ") +
                           (found == messages.end() ? std::string("an unknown number of")
-                                                   : "about " + std::to_string(found->second));
+                                                   : (found->second.estimated ? "about " : "") +
+                                                         std::to_string(found->second.messages));
         std::string there;
         OrderedJson json{{"message_type", "queue"},
                          {"vhost", queue.move.to.vhost},
                          {"queue", queue.move.to.name},
                          {"type", queue.type}};
         if (found != messages.end()) {
-            json["expected_messages"] = found->second;
+            json["expected_messages"] = found->second.messages;
+            json["estimated"] = found->second.estimated;
         }
         if (queue.there) {
             there = ", which has " + plural(queue.there->messages, "message", "messages") +
@@ -130,6 +132,21 @@ void print_expected_messages(const TransferPlan& plan,
         output.line("  to deliver: " + text + " messages into " +
                     printable(describe(queue.move.to)) + there);
         output.message(json);
+    }
+}
+
+void print_fallback(const QueueName& queue, const std::string& reason, Output& output) {
+    output.warning(printable(describe(queue)) +
+                   " cannot be read from its files: " + printable(reason) +
+                   ". It is read from a booted broker, which converts messages to AMQP 0-9-1");
+}
+
+void print_incomplete(const QueueName& queue, const QueueCounts& counts, Output& output) {
+    if (counts.incomplete > 0) {
+        output.warning(printable(describe(queue)) + ": " +
+                       plural(counts.incomplete, "index entry has", "index entries have") +
+                       " no stored message, as for one that was not confirmed yet or was just "
+                       "acknowledged; RabbitMQ's recovery skips these too");
     }
 }
 
@@ -148,6 +165,18 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
                        " may be twice in " + queue +
                        ": they were under way when an earlier run was cut off");
     }
+    if (outcome.dead_letters > 0) {
+        output.warning(queue + " also got " +
+                       plural(outcome.dead_letters, "dead letter", "dead letters") +
+                       " that it had not yet handed to the dead letter exchange; consumers receive "
+                       "them last");
+    }
+    if (outcome.converted > 0) {
+        output.warning(plural(outcome.converted, "message was", "messages were") +
+                       " converted to AMQP 0-9-1 for " + queue +
+                       ", which cannot take their stored form: fields that only AMQP 1.0 or MQTT "
+                       "has are lost");
+    }
     output.message({{"message_type", is_exchange ? "exchange" : "queue"},
                     {"vhost", outcome.move.to.vhost},
                     {is_exchange ? "exchange" : "queue", outcome.move.to.name},
@@ -155,7 +184,9 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
                     {"messages", outcome.messages},
                     {"earlier", outcome.earlier},
                     {"doubtful_begin", outcome.doubtful_begin},
-                    {"doubtful_end", outcome.doubtful_end}});
+                    {"doubtful_end", outcome.doubtful_end},
+                    {"dead_letters", outcome.dead_letters},
+                    {"converted", outcome.converted}});
 }
 
 void print_blocked(const std::string& node, const std::vector<std::string>& alarms,

@@ -15,11 +15,20 @@ namespace hot_backup {
 // others.
 void print_plan(const TransferPlan& plan, Output& output);
 
-// What will be delivered to each queue, by the numbers of messages that the backup's queues had as
-// far as they are known, and what is there already.
+struct ExpectedCount {
+    std::uint64_t messages = 0;
+    bool estimated = true;  // from the broker's statistics
+};
+
+// What will be delivered to each queue, and what is there already.
 void print_expected_messages(const TransferPlan& plan,
-                             const std::map<QueueName, std::uint64_t>& messages,
+                             const std::map<QueueName, ExpectedCount>& messages,
                              const MessageChoice& choice, Output& output);
+
+// The queue readers cannot read the queue, for this reason.
+void print_fallback(const QueueName& queue, const std::string& reason, Output& output);
+// Names index entries without a message, if there are any.
+void print_incomplete(const QueueName& queue, const QueueCounts& counts, Output& output);
 
 void print_outcome(const QueueOutcome& outcome, Output& output);
 

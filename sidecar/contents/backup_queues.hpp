@@ -1,0 +1,75 @@
+// Backup queues: opens the queues of a backup, of a node or a cluster, with the queue readers.
+#pragma once
+
+#include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/contents/backup_directory.hpp"
+#include "sidecar/definitions/records.hpp"
+#include "sidecar/rabbitmq/message/message_source.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/rabbitmq/queue/ra_log.hpp"
+#include "sidecar/repository/maintenance/backup_set.hpp"
+
+#include <map>
+#include <memory>
+
+namespace hot_backup {
+
+// Its BackupQueues outlives it.
+class BackupQueue final : public MessageSource {
+public:
+    // `stream`: the queue's name if it is a stream.
+    BackupQueue(std::shared_ptr<QueueContents> contents, std::optional<std::string> stream,
+                RabbitmqVersion version)
+        : contents_(std::move(contents)),
+          counts_(contents_->counts()),
+          stream_(std::move(stream)),
+          version_(version) {}
+
+    const QueueCounts& counts() const noexcept { return counts_; }
+    // `position` counts from 0. Nothing behind the end. Error damaged: names the file.
+    std::optional<Message> read(std::uint64_t position);
+
+    std::optional<Message> next() override { return read(position_++); }
+    std::uint64_t skip(std::uint64_t count) override;
+
+private:
+    std::shared_ptr<QueueContents> contents_;
+    QueueCounts counts_;
+    std::optional<std::string> stream_;
+    RabbitmqVersion version_;
+    std::uint64_t position_ = 0;
+};
+
+class BackupQueues {
+public:
+    // Reads the metadata. The backup outlives it.
+    BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read);
+
+    // Opening the last queue again costs nothing. Throws UnsupportedQueue: only a booted broker can
+    // read it. Error failed: too few of its nodes are in the backup. Error damaged: names the file.
+    std::unique_ptr<BackupQueue> open(const QueueName& queue);
+
+private:
+    struct Definition {
+        std::string type;
+        Placement placement;
+        std::optional<std::int64_t> max_priority;
+    };
+    struct Node {
+        BackupDirectory directory;
+        RaSystem quorum_queues;
+        Node(const BackedUpNode& node, const BackupDirectory::BeforeRead& before_read);
+    };
+
+    std::vector<Node*> members_of(const Placement& placement);
+    std::unique_ptr<QueueContents> open_contents(const QueueName& queue,
+                                                 const Definition& definition);
+
+    const BackupSet& backup_;
+    BackupDirectory::BeforeRead before_read_;
+    std::map<QueueName, Definition> definitions_;
+    std::map<std::string, Node> nodes_;  // those that were needed so far
+    std::pair<QueueName, std::shared_ptr<QueueContents>> last_;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,24 @@
+// Message source: the messages of one queue, in order, from its files or from a booted broker.
+#pragma once
+
+#include "sidecar/rabbitmq/message/message.hpp"
+
+#include <cstdint>
+#include <optional>
+
+namespace hot_backup {
+
+class MessageSource {
+public:
+    MessageSource() = default;
+    MessageSource(const MessageSource&) = delete;
+    MessageSource& operator=(const MessageSource&) = delete;
+    virtual ~MessageSource() = default;
+
+    // Nothing when there are no more.
+    virtual std::optional<Message> next() = 0;
+    // Passes over up to `count` messages if that is cheaper than reading them. Returns how many.
+    virtual std::uint64_t skip(std::uint64_t /*count*/) { return 0; }
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,60 @@
+#include "sidecar/transfer/queue_survey.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// Whether the journal has a part of the queue, read in this way.
+bool was_begun(const Journal& journal, const PlannedQueue& queue, bool from_files) {
+    const auto entry = journal.find(queue.move.to);
+    return !queue.to_declare && entry.sent > 0 && !entry.done && entry.from_files == from_files;
+}
+
+}  // namespace
+
+QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const Journal* journal) {
+    QueueSurvey survey;
+    for (const auto& queue : plan.queues) {
+        const auto& name = queue.move.from;
+        if (journal != nullptr && was_begun(*journal, queue, false)) {
+            survey.to_boot[name] = "its interrupted restore read it from a booted broker";
+            continue;
+        }
+        try {
+            survey.readable[name] = files.open(name)->counts();
+        } catch (const UnsupportedQueue& unsupported) {
+            survey.to_boot[name] = unsupported.what();
+        } catch (const Error& error) {
+            if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
+                throw;
+            }
+            survey.unreadable.push_back(
+                {name,
+                 {error.code(), describe(name) + " of the backup was not restored: " + error.what(),
+                  error.hint()}});
+        }
+    }
+    return survey;
+}
+
+void require_none_from_files(const TransferPlan& plan, const Journal& journal) {
+    for (const auto& queue : plan.queues) {
+        if (was_begun(journal, queue, true)) {
+            throw Error(ErrorCode::usage,
+                        "the restore of " + describe(queue.move.to) +
+                            " was begun without --boot, which may give another order",
+                        "Resume it without --boot. Or empty the queue, remove the journal " +
+                            journal.path() + ", and start again.");
+        }
+    }
+}
+
+bool needs_boot(const TransferPlan& plan) {
+    return !std::ranges::all_of(plan.queues, &PlannedQueue::from_files) ||
+           std::ranges::any_of(plan.delayed, [](const DelayedMessages& delayed) {
+               return delayed.wanted && delayed.messages != 0;
+           });
+}
+
+}  // namespace hot_backup
