@@ -35,6 +35,49 @@ constexpr auto small_integers = [] {
     return forms;
 }();
 
+// The length of a term that of_message() has checked. The common types are not checked again.
+std::size_t checked_length(std::string_view bytes, std::size_t start) {
+    using hot_backup::load_big_endian;
+    auto at = start;
+    for (std::size_t pending = 1; pending > 0; --pending) {
+        const char* const after_tag = bytes.data() + at + 1;
+        switch (static_cast<Tag>(bytes[at])) {
+            case Tag::nil:
+                at += 1;
+                break;
+            case Tag::small_integer:
+                at += 2;
+                break;
+            case Tag::integer:
+                at += 5;
+                break;
+            case Tag::small_big:
+                at += 3 + load_big_endian<1>(after_tag);
+                break;
+            case Tag::small_atom_utf8:
+                at += 2 + load_big_endian<1>(after_tag);
+                break;
+            case Tag::atom:
+                at += 3 + load_big_endian<2>(after_tag);
+                break;
+            case Tag::binary:
+                at += 5 + load_big_endian<4>(after_tag);
+                break;
+            case Tag::small_tuple:
+                pending += load_big_endian<1>(after_tag);
+                at += 2;
+                break;
+            case Tag::list:
+                pending += load_big_endian<4>(after_tag) + 1;
+                at += 5;
+                break;
+            default:
+                at += check_term(bytes, at).length;
+        }
+    }
+    return at - start;
+}
+
 }  // namespace
 
 TermView TermView::of_message(std::string_view bytes) {
@@ -81,7 +124,7 @@ void TermView::expect(Type wanted, const char* name) const {
 }
 
 TermView TermView::take(std::size_t& position) const {
-    const TermView term(bytes_.substr(position, check_term(bytes_, position).length));
+    const TermView term(bytes_.substr(position, checked_length(bytes_, position)));
     position += term.bytes_.size();
     return term;
 }
