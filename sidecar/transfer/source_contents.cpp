@@ -136,10 +136,20 @@ std::optional<Obstacle> find_obstacle(const Contents& contents) {
     if (!found) {
         return {};
     }
-    return Obstacle{std::to_string(found->messages) + " of its messages, from offset " +
-                        std::to_string(found->first_offset) + " on, are in compressed batches",
-                    "RabbitMQ gives these to clients of the stream protocol only. Restore the node "
-                    "with --target-dir and copy the stream with such a client."};
+    return Obstacle{
+        std::to_string(found->messages) + " of its messages, from offset " +
+            std::to_string(found->first_offset) + " on, are in compressed batches",
+        "RabbitMQ gives these to clients of the stream protocol only. Leave out --boot."};
+}
+
+void throw_if_dead_letters_stay(const QueueName& queue, const Contents& contents) {
+    if (contents.dead_letters > 0) {
+        throw Error(ErrorCode::failed,
+                    describe(queue) + " of the backup also has dead letters (" +
+                        std::to_string(contents.dead_letters) +
+                        ") that wait for their target, and a booted broker does not give them",
+                    "Leave out --boot, or restore the node with --target-dir.");
+    }
 }
 
 AmqpAddress admit(Broker& source, const std::set<std::string>& vhosts) {

@@ -47,6 +47,9 @@ struct Obstacle {
 };
 std::optional<Obstacle> find_obstacle(const Contents& contents);
 
+// Error failed: the queue has dead letters, which no consumer of a booted broker can get.
+void throw_if_dead_letters_stay(const QueueName& queue, const Contents& contents);
+
 // A user of the source's for us, on whichever port: nobody knows the passwords of those that it
 // has.
 AmqpAddress admit(Broker& source, const std::set<std::string>& vhosts);

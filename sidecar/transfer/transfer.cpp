@@ -110,6 +110,9 @@ public:
         outcome_.doubtful_begin = entry_.doubtful_begin;
         outcome_.doubtful_end = entry_.doubtful_end;
         callbacks_.finished(outcome_);
+        if (!queue.from_files && choice_.numbers.empty()) {
+            throw_if_dead_letters_stay(queue.move.from, contents_.at(queue.move.from));
+        }
     }
 
     // What happened is over for this queue: whether it concerns the others, too, is seen now.

@@ -64,7 +64,12 @@ void read_booted(const BackupSet& backup, const QueueName& queue, const Argument
     BootedBackup booted(backup, sandbox_options(arguments, backup), callbacks);
     booted.keep_log_of([&] {
         SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
-        use(*open_queue(source_of(booted, brokers), queue, callbacks.interrupt));
+        const auto source = source_of(booted, brokers);
+        const auto contents = list_contents({queue}, source).at(queue);
+        use(*open_queue(source, queue, callbacks.interrupt));
+        if (!arguments.messages.count) {
+            throw_if_dead_letters_stay(queue, contents);
+        }
     });
 }
 
