@@ -36,6 +36,7 @@ tests_of() {
         sidecar/storage/object/*) echo storage ;;
         sidecar/storage/node_file.* | sidecar/rabbitmq/file_rules.* | sidecar/rabbitmq/raft_log.*) echo rabbitmq capture exactness ;;
         sidecar/storage/*) echo repository 'storage[.]objects' 'restore[.]restore' ;;
+        sidecar/rabbitmq/queue/* | sidecar/rabbitmq/message/* | sidecar/contents/*) echo rabbitmq 'cli[.]released_messages' 'transfer[.](parts|lines|differential)' ;;
         sidecar/rabbitmq/*) echo rabbitmq 'restore[.]restore' ;;
         sidecar/definitions/*) echo definitions 'cli[.]show' ;;
         sidecar/repository/*) echo repository 'storage[.]objects' safety backup cli ;;

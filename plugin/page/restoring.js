@@ -134,7 +134,7 @@ function planned_text(queue, selection) {
     }
     if (selection.grep) return 'all messages with "' + selection.grep + '"';
     return is_number(queue.expected_messages) ?
-        'about ' + fmt_plural(queue.expected_messages, 'message', 'messages') :
+        (queue.estimated ? 'about ' : '') + fmt_plural(queue.expected_messages, 'message', 'messages') :
         'an unknown number of messages';
 }
 

@@ -1,50 +1,48 @@
-// The messages in repositories of a released version, read by a sandbox broker: the output is the
-// same as that version's.
+// The messages in repositories of a released version: the queue readers print what that version
+// printed from a booted broker, and need no RabbitMQ for it.
 #include "tests/cli/released.hpp"
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/skip.hpp"
 
 #include <catch2/catch.hpp>
 
+#include <sstream>
+
 namespace released_messages_cases {
 
 using namespace cli_test;
-using hot_backup::RabbitmqVersion;
 
 namespace {
 
-void check_messages(const std::string& name) {
-    const ReleasedB058567 repository(name);
-    for (const std::string queue : {"classic", "quorum", "stream"}) {
-        CAPTURE(name, queue);
-        const auto printed = harness::run_cli(
-            repository.with_key({"messages", "latest", "--queue", "//" + queue, "--repository",
-                                 repository.path(), "--any-version", "--scratch", repository / ""}),
-            {}, std::chrono::minutes(5));
-        INFO(printed.error_output);
-        REQUIRE(printed.exit_code == 0);
-        REQUIRE_FALSE(printed.output.empty());
-        CHECK(printed.output == repository.expected(queue + ".jsonl"));
+// Without the keys that later versions added.
+std::string released_keys(const std::string& output) {
+    std::istringstream lines(output);
+    std::string text;
+    for (std::string line; std::getline(lines, line);) {
+        auto message = nlohmann::ordered_json::parse(line);
+        message.erase("state");
+        message.erase("stored");
+        text += message.dump() + "\n";
     }
+    return text;
 }
 
 }  // namespace
 
-TEST_CASE("released backups of RabbitMQ 4.2.5 have their messages") {
-    if (harness::tested_version() < RabbitmqVersion{4, 2, 5}) {
-        harness::skip("an earlier RabbitMQ cannot boot a backup of 4.2.5");
+TEST_CASE("released backups have their messages") {
+    for (const std::string name : {"chain", "cluster", "encrypted", "3.13.7"}) {
+        const ReleasedB058567 repository(name);
+        for (const std::string queue : {"classic", "quorum", "stream"}) {
+            CAPTURE(name, queue);
+            const auto printed = harness::run_cli(
+                repository.with_key({"messages", "latest", "--queue", "//" + queue, "--repository",
+                                     repository.path(), "--rabbitmq-home", repository / "absent"}));
+            INFO(printed.error_output);
+            REQUIRE(printed.exit_code == 0);
+            REQUIRE_FALSE(printed.output.empty());
+            CHECK(released_keys(printed.output) == repository.expected(queue + ".jsonl"));
+        }
     }
-    for (const char* name : {"chain", "cluster", "encrypted"}) {
-        check_messages(name);
-    }
-}
-
-TEST_CASE("a released backup of RabbitMQ 3.13.7 has its messages") {
-    const auto version = harness::tested_version();
-    if (version < RabbitmqVersion{3, 13, 7} || version >= RabbitmqVersion{4, 3, 0}) {
-        harness::skip("only RabbitMQ 3.13.7 to 4.2 can boot a backup of 3.13.7");
-    }
-    check_messages("3.13.7");
 }
 
 }  // namespace released_messages_cases

@@ -92,7 +92,7 @@ TEST_CASE("a restore into another cluster that is cut off goes on, and brings no
         // Three queues and a part of the fourth.
         Process slow(cli_path(),
                      arguments(filled.shared(), filled.backup, target, scratch.path(),
-                               {"--rate-limit", "200"}),
+                               {"--boot", "--rate-limit", "200"}),
                      {target.client_environment()});
         wait_for("some queues", 3min, [&] {
             REQUIRE(slow.running());

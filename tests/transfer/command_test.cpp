@@ -110,6 +110,7 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
     if (harness::has_streams()) {
         const auto& stream = planned.lines.at(planned.lines.size() - 2);
         CHECK(stream["expected_messages"] == many);
+        CHECK(stream["estimated"] == false);
     }
 
     const auto restored = scene.run({"--queue", "//shop.*", "--queue", "//expiring"});
@@ -133,15 +134,12 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
                           [&] { return slow.output().find("deliver to") != std::string::npos; });
         harness::wait_for("some messages", 1min,
                           [&] { return count(scene.broker, "/", "shop.quorum") > many / 10; });
-        const auto sandbox = harness::descendants(slow.pid());
+        CHECK(harness::descendants(slow.pid()).empty());
         slow.signal(SIGKILL);
         slow.wait(10s);
-        // Its directory is locked until they have ended.
-        harness::wait_for("the end of its sandbox", 30s, [&] {
-            return std::ranges::all_of(
-                sandbox, [](pid_t process) { return harness::program_name(process).empty(); });
-        });
     }
+    // A booted broker may give another order.
+    CHECK(scene.run({"--queue", "//shop.quorum", "--boot"}).exit_code == 2);
     const auto resumed = scene.run({"--queue", "//shop.quorum"});
     INFO(resumed.output << resumed.error_output);
     REQUIRE(resumed.exit_code == 0);

@@ -55,8 +55,7 @@ test('whatever a message holds is shown as text', async () => {
     assert_no_complaints(admin);
 });
 
-test('one sandbox serves further looks, outlives a typo, and keeps no backup waiting', async t => {
-    const [sandbox] = sandboxes();
+test('a look boots no sandbox, outlives a typo, and keeps no backup waiting', async t => {
     await assert.rejects(look(backup, {queue: '//ordres'}), /400.*ordres/);
     await assert.rejects(look(backup, {queue: '//orders', count: 101}), /400.*1 to 100/);
     await broker.backUp();
@@ -65,7 +64,8 @@ test('one sandbox serves further looks, outlives a typo, and keeps no backup wai
     t.diagnostic(`a look into another queue took ${Date.now() - begin} ms`);
     assert.deepEqual(last.messages.map(message => message.body), ['message 43', 'message 44']);
     assert.equal(last.next, null);
-    assert.deepEqual(sandboxes(), [sandbox]);
+    assert.equal(last.booted, false);
+    assert.deepEqual(sandboxes(), []);
 });
 
 test('messages that are ticked on several pages come back, and those that a text finds', async () => {
@@ -97,14 +97,22 @@ test('messages that are ticked on several pages come back, and those that a text
     assert_no_complaints(admin);
 });
 
-test('looks into two backups take turns, and the sandbox ends by itself', async () => {
+test('looks into two backups take turns, and the reader ends by itself', async () => {
     const pages = await Promise.all([backup, 'latest'].map(id => look(id, {queue: '//orders'})));
     assert.deepEqual(pages.map(page => page.messages.length), [20, 0]);
-    assert.equal(sandboxes().length, 1);
+    const readers = () => fs.readdirSync('/proc').filter(pid => {
+        try {
+            const command = fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8');
+            return command.includes('--serve') && command.includes(broker.directory);
+        } catch {
+            return false;
+        }
+    });
+    await until('one reader', patience, () => readers().length > 0);
     // Its minutes are over.
     await broker.eval('Timer = element(5, element(2, ' +
                       'sys:get_state(rabbit_hot_backup_message_browser))), ' +
                       'true = erlang:cancel_timer(Timer) =< 300000, ' +
                       'rabbit_hot_backup_message_browser ! {timeout, Timer, idle}.');
-    await until('the end of the sandbox', patience, () => sandboxes().length === 0);
+    await until('the end of the reader', patience, () => readers().length === 0);
 });

@@ -277,7 +277,7 @@ test('names are shown as they are and never become markup', async () => {
         assert.deepEqual(await chosen.evaluateAll(names => names.map(each => each.textContent)),
                          [name]);
         await admin.button('plan').click();
-        await admin.see(/about 2 messages/);
+        await admin.see(/(?<!about )\b2 messages\s+into/);
         await admin.page.goBack();
         await names.first().waitFor();
     }
@@ -296,7 +296,7 @@ test('a restore of one queue leads through a dry run', async () => {
     await admin.page.locator('.form-popup-warn').getByText(/not much/).waitFor();
     await admin.page.fill('#hb-rate', '50');
     await admin.button('plan').click();
-    await admin.see(/about 12 messages/);
+    await admin.see(/(?<!about )\b12 messages\s+into/);
     await admin.see(/queue orders\.rescue in virtual host \//);
     const queues = async () => (await broker.api('GET', '/queues/%2F')).map(queue => queue.name);
     assert.ok(!(await queues()).includes('orders.rescue'));
@@ -346,7 +346,7 @@ test('several queues are restored from beside their backup', async () => {
     await admin.page.waitForSelector('.hb-plan');
     const lines = await planned();
     assert.equal(lines.length, 2);
-    assert.ok(lines.some(line => /about 7 messages\s+into quorum queue orders\.quorum/.test(line)));
+    assert.ok(lines.some(line => /(?<!about )\b7 messages\s+into quorum queue orders\.quorum/.test(line)));
     // What was planned does not stand beside another choice.
     await admin.button('choose_none').click();
     await admin.button('restore').waitFor({state: 'detached'});

@@ -49,7 +49,7 @@ test('a queue as it was before it was purged is two clicks from its moment', asy
 
     await queue.locator('button').click();
     await admin.page.waitForURL(`**/#/hot-backup/backups/${old}/restore/%2F/orders`);
-    await admin.see(/about 12 messages/);
+    await admin.see(/(?<!about )\b12 messages\s+into/);
     await admin.button('restore').click();
     await admin.outcome('restore', 'done').getByText(/12 messages delivered/).waitFor();
     assert.equal(await broker.messagesIn('/', 'orders'), 12);

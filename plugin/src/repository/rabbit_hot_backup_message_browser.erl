@@ -1,8 +1,7 @@
 %% Message browser: reads the queues of backups through the program's `messages --serve`.
 %%
-%% The first request for a backup boots it in a sandbox, which then serves further requests. One
-%% sandbox runs at a time. It stops after some idle minutes or when another backup is requested. It
-%% is not a job and holds no lock, so no backup waits for it.
+%% One program runs at a time, and keeps the queue that it read last. It stops after some idle minutes
+%% or when another backup is requested. It is not a job and holds no lock, so no backup waits for it.
 -module(rabbit_hot_backup_message_browser).
 
 -behaviour(gen_server).
@@ -23,7 +22,7 @@
 -type place() :: {Repository :: binary(), Backup :: binary()}.
 -type wish() :: {place(), question()}.
 
-%% In milliseconds: how long a look waits, how long a sandbox stays without one, for how long after
+%% In milliseconds: how long a look waits, how long a reader stays without one, for how long after
 %% its last look it may finish an answer before another backup gets its turn, and how long it may
 %% clean up.
 -define(WAIT, 3000).
@@ -31,13 +30,13 @@
 -define(TURN, 10000).
 -define(CLEAN_UP, 10000).
 
--record(sandbox, {program :: rabbit_hot_backup_program:program(),
+-record(reader, {program :: rabbit_hot_backup_program:program(),
                   place :: place(),
                   asked = none :: question() | none,
                   %% Runs from the last look.
                   idle :: reference()}).
 
--record(state, {sandbox = none :: #sandbox{} | none,
+-record(state, {reader = none :: #reader{} | none,
                 waiting = [] :: [{Timer :: reference(), gen_server:from(), wish()}],
                 %% The last answer that came between two looks.
                 unclaimed = none :: {wish(), answer()} | none}).
@@ -52,7 +51,7 @@ look(Backup, Question) ->
     gen_server:call(?MODULE, {look, {Place, Question}}, infinity).
 
 -spec close() -> ok.
-%% Gives back the sandbox's memory and disk space now.
+%% Gives back the reader's memory now, and its sandbox if it needed one.
 close() ->
     gen_server:call(?MODULE, close, infinity).
 
@@ -67,9 +66,9 @@ init([]) ->
           {reply, answer() | ok, #state{}} | {noreply, #state{}}.
 handle_call({look, Wish}, _, #state{unclaimed = {Wish, Answer}} = State) ->
     {reply, Answer, State#state{unclaimed = none}};
-handle_call({look, {Place, _} = Wish}, From, #state{sandbox = Sandbox, waiting = Waiting} = State) ->
+handle_call({look, {Place, _} = Wish}, From, #state{reader = Reader, waiting = Waiting} = State) ->
     Timer = erlang:start_timer(?WAIT, self(), waited),
-    {noreply, advance(State#state{sandbox = used(Place, Sandbox),
+    {noreply, advance(State#state{reader = used(Place, Reader),
                                   waiting = Waiting ++ [{Timer, From, Wish}]})};
 handle_call(close, _, State) ->
     {reply, ok, stop(State)}.
@@ -82,9 +81,9 @@ handle_cast(_, State) ->
 handle_info({timeout, Timer, waited}, #state{waiting = Waiting} = State) ->
     _ = [gen_server:reply(From, later) || {Its, From, _} <- Waiting, Its =:= Timer],
     {noreply, State#state{waiting = lists:keydelete(Timer, 1, Waiting)}};
-handle_info({timeout, Timer, idle}, #state{sandbox = #sandbox{idle = Timer}} = State) ->
+handle_info({timeout, Timer, idle}, #state{reader = #reader{idle = Timer}} = State) ->
     {noreply, stop(State#state{unclaimed = none})};
-handle_info(Message, #state{sandbox = #sandbox{program = Program}} = State) ->
+handle_info(Message, #state{reader = #reader{program = Program}} = State) ->
     {noreply, advance(heard(rabbit_hot_backup_program:received(Message, Program), State))};
 handle_info(_, State) ->
     {noreply, State}.
@@ -95,27 +94,27 @@ terminate(_, State) ->
 
 %% ------------------------------------------------------------------
 
--spec used(place(), Sandbox) -> Sandbox when Sandbox :: #sandbox{} | none.
-used(Place, #sandbox{place = Place, idle = Idle} = Sandbox) ->
+-spec used(place(), Reader) -> Reader when Reader :: #reader{} | none.
+used(Place, #reader{place = Place, idle = Idle} = Reader) ->
     _ = erlang:cancel_timer(Idle),
-    Sandbox#sandbox{idle = erlang:start_timer(?IDLE, self(), idle)};
-used(_, Sandbox) ->
-    Sandbox.
+    Reader#reader{idle = erlang:start_timer(?IDLE, self(), idle)};
+used(_, Reader) ->
+    Reader.
 
 -spec advance(#state{}) -> #state{}.
 %% Takes the next step for the look that has waited longest.
 advance(#state{waiting = []} = State) ->
     State;
-advance(#state{sandbox = Sandbox, waiting = [{_, _, {Place, Question} = Wish} | _]} = State) ->
-    case Sandbox of
+advance(#state{reader = Reader, waiting = [{_, _, {Place, Question} = Wish} | _]} = State) ->
+    case Reader of
         none ->
             advance(start(Wish, State));
-        #sandbox{place = Place, asked = none, program = Program} ->
+        #reader{place = Place, asked = none, program = Program} ->
             ok = rabbit_hot_backup_program:tell(Program, Question),
-            State#state{sandbox = Sandbox#sandbox{asked = Question}};
-        #sandbox{place = Place} ->
+            State#state{reader = Reader#reader{asked = Question}};
+        #reader{place = Place} ->
             State;
-        #sandbox{asked = Asked, idle = Idle} ->
+        #reader{asked = Asked, idle = Idle} ->
             case erlang:read_timer(Idle) of
                 Left when Asked =/= none, is_integer(Left), ?IDLE - Left < ?TURN -> State;
                 _ -> advance(stop(State))
@@ -126,19 +125,19 @@ advance(#state{sandbox = Sandbox, waiting = [{_, _, {Place, Question} = Wish} | 
 start({{Repository, Backup} = Place, _} = Wish, State) ->
     case rabbit_hot_backup_program:start(["messages", Backup, "--serve", "--repository", Repository]) of
         {ok, Program} ->
-            State#state{sandbox = #sandbox{program = Program, place = Place,
+            State#state{reader = #reader{program = Program, place = Place,
                                            idle = erlang:start_timer(?IDLE, self(), idle)}};
         {error, Error} ->
             reply(Wish, {error, Error}, State)
     end.
 
 -spec stop(#state{}) -> #state{}.
-stop(#state{sandbox = none} = State) ->
+stop(#state{reader = none} = State) ->
     State;
-stop(#state{sandbox = #sandbox{program = Program}} = State) ->
+stop(#state{reader = #reader{program = Program}} = State) ->
     ok = rabbit_hot_backup_program:interrupt(Program),
     ok = rabbit_hot_backup_program:leave(Program, ?CLEAN_UP),
-    State#state{sandbox = none}.
+    State#state{reader = none}.
 
 -spec heard(tuple() | ignored, #state{}) -> #state{}.
 heard({printed, #{<<"message_type">> := Type} = Object, Program}, Before) ->
@@ -149,20 +148,20 @@ heard({printed, #{<<"message_type">> := Type} = Object, Program}, Before) ->
         <<"error">> -> heard({broken, rabbit_hot_backup_program:error_of(Object)}, State);
         _ -> State
     end;
-heard({more, Program}, #state{sandbox = Sandbox} = State) ->
-    State#state{sandbox = Sandbox#sandbox{program = Program}};
+heard({more, Program}, #state{reader = Reader} = State) ->
+    State#state{reader = Reader#reader{program = Program}};
 heard({broken, Error}, State) ->
     stop(answered({error, Error}, State));
 heard({exited, Code}, State) ->
-    (answered({error, rabbit_hot_backup_program:exited(Code)}, State))#state{sandbox = none};
+    (answered({error, rabbit_hot_backup_program:exited(Code)}, State))#state{reader = none};
 heard(ignored, State) ->
     State.
 
 -spec answered(answer(), #state{}) -> #state{}.
-answered(_, #state{sandbox = #sandbox{asked = none}} = State) ->
+answered(_, #state{reader = #reader{asked = none}} = State) ->
     State;
-answered(Answer, #state{sandbox = #sandbox{place = Place, asked = Question} = Sandbox} = State) ->
-    reply({Place, Question}, Answer, State#state{sandbox = Sandbox#sandbox{asked = none}}).
+answered(Answer, #state{reader = #reader{place = Place, asked = Question} = Reader} = State) ->
+    reply({Place, Question}, Answer, State#state{reader = Reader#reader{asked = none}}).
 
 -spec reply(wish(), answer(), #state{}) -> #state{}.
 reply(Wish, Answer, #state{waiting = Waiting} = State) ->

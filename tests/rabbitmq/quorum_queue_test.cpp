@@ -1,0 +1,179 @@
+// The quorum queue reader on logs that a test cannot make a broker write on demand. The suite
+// transfer.differential compares it with real brokers.
+#include "erlang_port/term_view.hpp"
+#include "tests/rabbitmq/ra_file_builders.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <random>
+
+namespace quorum_queue_cases {
+
+using namespace ra_files;
+using erlang::binary;
+using erlang::integer;
+using erlang::list;
+using hot_backup::Error;
+using hot_backup::UnsupportedQueue;
+
+void publish(Member& member, const std::string& bodies, std::uint64_t priority = 4) {
+    for (const char body : bodies) {
+        const auto content = tuple({atom("content"), integer(60), atom("none"), binary("00"),
+                                    atom("none"), list({binary({&body, 1})})});
+        member.apply({atom("enqueue"), atom("undefined"), atom("undefined"),
+                      tuple({atom("mc"), atom("mc_amqpl"), content,
+                             erlang::map({{"p", integer(priority)}})})});
+    }
+}
+
+// Returns the consumer's key.
+Term subscribe(Member& member, std::uint64_t client, std::uint64_t prefetch) {
+    member.apply({atom("checkout"), tuple({binary("tag"), pid(client)}),
+                  tuple({atom("auto"), tuple({atom("simple_prefetch"), integer(prefetch)})}),
+                  erlang::map({{"timeout", integer(500)}})});
+    return integer(member.index);
+}
+
+// Each body, followed by * if it is held, ~ if it is delayed and + if it is a dead letter.
+std::string contents_of(hot_backup::QueueContents& queue) {
+    constexpr std::array marks{"", "*", "+", "~"};
+    std::string text;
+    for (std::uint64_t position = 0; position < queue.counts().messages; ++position) {
+        const auto message = queue.read(position);
+        erlang::TermView::of_message(message.bytes)[2][5].for_each(
+            [&](erlang::TermView body) { text += body.binary(); });
+        text += marks.at(static_cast<std::size_t>(message.state));
+    }
+    return text;
+}
+
+std::string contents_of(Member& member) {
+    return contents_of(*member.open());
+}
+
+TEST_CASE("priorities follow the machine version") {
+    for (const auto& [version, order] :
+         {std::pair{3, "abXYZ9"}, std::pair{7, "XYaZ9b"}, std::pair{8, "9XYZab"}}) {
+        Member member(version);
+        publish(member, "ab");
+        publish(member, "XYZ", 5);
+        publish(member, "9", 9);
+        CHECK(contents_of(member) == order);
+    }
+}
+
+TEST_CASE("held messages come first, and dead letters last") {
+    Member member(7, ", delivery_limit => 0, dead_letter_handler => at_least_once");
+    publish(member, "abcde");
+    const auto consumer = subscribe(member, 1, 2);
+    member.apply({atom("settle"), consumer, list({integer(1)})});
+    CHECK(contents_of(member) == "a*c*de");
+    member.apply({atom("return"), consumer, list({integer(0)})});
+    CHECK(contents_of(member) == "c*d*ea+");
+    CHECK(member.open()->counts().dead_letters == 1);
+}
+
+TEST_CASE("a delayed retry waits for its timer") {
+    Member member(8, ", delayed_retry => {all,100,1000}");
+    publish(member, "abc");
+    const auto consumer = subscribe(member, 1, 1);
+    member.apply({atom("return"), consumer, list({integer(0)})});
+    member.now += 99;
+    member.apply({atom("timeout"), atom("expire_msgs")});
+    CHECK(contents_of(member) == "b*ca~");
+    member.now += 1;
+    member.apply({atom("timeout"), atom("expire_msgs")});
+    CHECK(contents_of(member) == "b*ac");
+}
+
+TEST_CASE("a consumer that timed out gets nothing until it answers") {
+    Member member(8);
+    publish(member, "ab");
+    const auto consumer = subscribe(member, 1, 1);
+    member.now += 500;
+    member.apply({atom("timeout"), atom("evaluate_consumer_timeout")});
+    CHECK(contents_of(member) == "ab");
+    member.apply({atom("settle"), consumer, list({integer(0)})});
+    CHECK(contents_of(member) == "a*b");
+}
+
+TEST_CASE("a disconnected consumer keeps its messages for a grace period from version 8 on") {
+    for (const int version : {7, 8}) {
+        Member member(version);
+        publish(member, "ab");
+        const auto consumer = subscribe(member, 1, 1);
+        member.apply({atom("down"), pid(1), atom("noconnection")});
+        if (version == 8) {
+            CHECK(contents_of(member) == "a*b");
+            member.apply(
+                {atom("timeout"), tuple({atom("consumer_disconnected_timeout"), consumer})});
+        }
+        CHECK(contents_of(member) == "ab");
+        member.apply({atom("nodeup"), atom("a")});
+        CHECK(contents_of(member) == "a*b");
+    }
+}
+
+TEST_CASE("a new leader's entries replace the old ones, and its member is the one that is read") {
+    Member stale(7);
+    Member current(7);
+    publish(stale, "abcd");
+    publish(current, "abc");
+    current.index -= 2;
+    current.term = 2;
+    publish(current, "x");
+    hot_backup::RaSystem first(stale.directory, "rabbit@a");
+    hot_backup::RaSystem second(current.directory, "rabbit@a");
+    CHECK(contents_of(*hot_backup::open_quorum_queue(std::array{&first, &second}, "/", "größe")) ==
+          "ax");
+}
+
+TEST_CASE("what the model does not know is declined") {
+    CHECK_THROWS_AS(Member(9).open(), UnsupportedQueue);
+    Member unknown(7);
+    unknown.apply({atom("shuffle")});
+    CHECK_THROWS_WITH(unknown.open(), Catch::Contains("unknown command shuffle"));
+    Member gap(7);
+    ++gap.index;
+    publish(gap, "a");
+    CHECK_THROWS_WITH(gap.open(), Catch::Contains("lacks entry 2"));
+    Member contradiction(7);
+    contradiction.apply({atom("settle"), subscribe(contradiction, 1, 1), list({integer(0)})});
+    CHECK_THROWS_AS(contradiction.open(), UnsupportedQueue);
+}
+
+TEST_CASE("a torn end of the write-ahead log is ignored, and damage before it is named") {
+    Member member(7);
+    publish(member, "abc");
+    auto& log = member.directory.files[wal_path];
+    log.pop_back();
+    CHECK(contents_of(member) == "ab");
+    log[log.size() / 3] ^= 1;
+    CHECK_THROWS_WITH(member.open(), Catch::Contains(wal_path + " is corrupt at offset"));
+}
+
+TEST_CASE("a log with changed entries is read or refused") {
+    std::mt19937 random(1);
+    int refused = 0;
+    for (int round = 0; round < 500; ++round) {
+        Member member(4 + round % 5);
+        publish(member, "abc");
+        const auto consumer = subscribe(member, 1, 2);
+        auto entry =
+            external(tuple({atom("$usr"), erlang::map({{"ts", integer(2000)}}),
+                            tuple({atom("modify"), consumer, list({integer(0)}), atom("true"),
+                                   atom("false"), erlang::map({{"a", binary("b")}})}),
+                            atom("noreply")}));
+        entry[random() % entry.size()] = static_cast<char>(random());
+        member.append(entry);
+        try {
+            contents_of(member);
+        } catch (const Error&) {
+            ++refused;
+        }
+    }
+    CHECK(refused > 0);
+    CHECK(refused < 500);
+}
+
+}  // namespace quorum_queue_cases
