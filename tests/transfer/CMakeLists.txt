@@ -42,6 +42,13 @@ add_hot_backup_test(transfer.delayed
     LIBRARIES transfer_support)
 # With Mnesia they are in the checkpoint.
 also_on_debian(transfer.delayed)
+add_hot_backup_test(transfer.differential
+    LABEL integration
+    TIMEOUT 900
+    SOURCES differential_test.cpp random_traffic.cpp
+    LIBRARIES transfer_support)
+# Its quorum queues have an older machine version, and it has classic queues of version 1.
+also_on_debian(transfer.differential)
 # From one RabbitMQ into another: tests/matrix/across.sh runs it, which knows where they are.
 add_executable(transfer.across across_test.cpp)
 target_link_libraries(transfer.across PRIVATE hot_backup_flags test_main transfer_support)

@@ -1,0 +1,208 @@
+#include "tests/transfer/random_traffic.hpp"
+
+#include "tests/harness/rabbitmq.hpp"
+
+#include <utility>
+
+namespace transfer_tests {
+namespace {
+
+using namespace std::chrono_literals;
+using namespace std::string_literals;
+using harness::AmqpField;
+using harness::AmqpTable;
+
+constexpr std::size_t most_consumers = 16;
+constexpr std::int32_t most_dead_letters = 300;
+
+// The first letter of a name is that of the queue's type.
+std::map<std::string, AmqpTable> traffic_queues() {
+    const auto target = [](const std::string& queue) {
+        return AmqpField{"x-dead-letter-routing-key", {queue}};
+    };
+    const AmqpField dead_letters{"x-dead-letter-exchange", {""s}};
+    const AmqpField at_least_once{"x-dead-letter-strategy", {"at-least-once"s}};
+    const AmqpField reject{"x-overflow", {"reject-publish"s}};
+    const AmqpField ttl{"x-message-ttl",
+                        {static_cast<std::int32_t>(RandomTraffic::longest_ttl.count())}};
+    const AmqpField bounded{"x-max-length", {most_dead_letters}};
+    const AmqpField small_segments{"x-stream-max-segment-size-bytes", {20'000}};
+    std::map<std::string, AmqpTable> queues{
+        {"q.plain", {}},
+        {"q.priority", {}},
+        {"q.limit", {{"x-delivery-limit", {2}}, dead_letters, target("q.limit.dead")}},
+        {"q.limit.dead", {bounded}},
+        {"q.safe",
+         {{"x-delivery-limit", {1}}, reject, at_least_once, dead_letters, target("q.safe.dead")}},
+        {"q.safe.dead", {bounded}},
+        {"q.stuck", {reject, at_least_once, dead_letters, target("missing")}},
+        {"q.single", {{"x-single-active-consumer", {true}}, {"x-delivery-limit", {30}}}},
+        {"q.ttl", {ttl}},
+        {"q.length", {{"x-max-length", {30}}}},
+        {"q.bytes", {{"x-max-length-bytes", {40'000}}}},
+        {"q.reject", {{"x-max-length", {40}}, reject}},
+        {"c.plain", {dead_letters, target("c.plain.dead")}},
+        {"c.plain.dead", {bounded}},
+        {"c.priority", {{"x-max-priority", {5}}}},
+        {"c.ttl", {ttl}},
+        {"c.length", {{"x-max-length", {30}}}},
+        {"s.plain", {small_segments}},
+        {"s.short", {small_segments, {"x-max-length-bytes", {60'000}}}}};
+    const bool has_version_1 = harness::tested_version() < hot_backup::RabbitmqVersion{4, 0, 0};
+    for (auto& [name, arguments] : queues) {
+        const auto type = name[0] == 'q' ? "quorum"s : name[0] == 'c' ? "classic"s : "stream"s;
+        arguments.push_back({"x-queue-type", {type}});
+        if (has_version_1 && type == "classic") {
+            arguments.push_back({"x-queue-version", {2}});
+        }
+    }
+    if (has_version_1) {
+        queues["c.v1"] = {{"x-queue-version", {1}}};
+        queues["c.v1.priority"] = {{"x-queue-version", {1}}, {"x-max-priority", {3}}};
+    }
+    return queues;
+}
+
+}  // namespace
+
+RandomTraffic::RandomTraffic(std::vector<std::uint16_t> ports, std::uint32_t seed)
+    : ports_(std::move(ports)), random_(seed), publisher_(connect()) {
+    declare_queues();
+}
+
+void RandomTraffic::declare_queues() {
+    for (const auto& [name, arguments] : traffic_queues()) {
+        connect()->declare_queue(name, {.arguments = arguments});
+        const bool is_target = name.ends_with(".dead");
+        upper_bounds_[name] = is_target ? most_dead_letters + 1 : 0;
+        if (!is_target) {
+            published_to_.push_back(name);
+        }
+        if (!is_target && name[0] != 's') {
+            consumed_from_.push_back(name);
+        }
+    }
+}
+
+void RandomTraffic::step() {
+    const auto action = below(100);
+    if (action < 70) {
+        const auto queue = one_of(published_to_);
+        publish(queue, 1 + below(30));
+        if (chance(60)) {
+            await_confirms();
+        }
+    } else if (action < 72) {
+        publisher_->abandon();
+        publisher_ = connect();
+        unconfirmed_ = 0;
+    } else if (action < 73) {
+        const auto queue = one_of(consumed_from_);
+        connect()->purge_queue(queue);
+    } else if (action < 78) {
+        drain(one_of(consumed_from_));
+    } else if (consumers_.size() < most_consumers) {
+        add_consumer(chance(15) ? "q.single" : one_of(consumed_from_));
+    }
+    for (auto& consumer : consumers_) {
+        work(consumer);
+    }
+    consumers_.remove_if([](const Consumer& consumer) { return !consumer.client; });
+}
+
+void RandomTraffic::settle() {
+    await_confirms();
+    auto& client = *consumers_.emplace_back(Consumer{connect()}).client;
+    // Above the priority of all others, so that it gets the next message.
+    client.consume("q.plain", 3, {.arguments = {{"x-priority", {10}}}});
+    publish("q.plain", 5);
+    await_confirms();
+    consumers_.back().held.push_back(client.next_delivery(2min).value().tag);
+}
+
+void RandomTraffic::publish(const std::string& queue, std::size_t count) {
+    for (std::size_t sent = 0; sent < count; ++sent) {
+        harness::PublishOptions options;
+        options.persistent = !chance(5);
+        options.headers = {{"n", {static_cast<std::int32_t>(below(100))}}};
+        if (queue.ends_with("priority")) {
+            options.priority = static_cast<std::uint8_t>(below(10));
+        }
+        if (queue.ends_with("ttl") && chance(40)) {
+            options.expiration = std::to_string(below(3000));
+        }
+        unconfirmed_ = publisher_->send("", queue, next_body(), options);
+    }
+    upper_bounds_[queue] += count;
+}
+
+void RandomTraffic::await_confirms() {
+    while (unconfirmed_ != 0) {
+        const auto event = publisher_->next_event(2min);
+        if (std::get<harness::Confirm>(event.value()).number == unconfirmed_) {
+            unconfirmed_ = 0;
+        }
+    }
+}
+
+// No consumer holds more than 32 messages: RabbitMQ 3 would return them in the order of a hash,
+// and the reader declines such a queue.
+void RandomTraffic::add_consumer(const std::string& queue) {
+    const auto prefetch = one_of<std::uint16_t>({1, 2, 5, 20});
+    const auto priority = one_of<std::int32_t>({0, 0, 0, 1, 5, -1});
+    consumers_.emplace_back(Consumer{connect()})
+        .client->consume(queue, prefetch, {.arguments = {{"x-priority", {priority}}}});
+}
+
+void RandomTraffic::work(Consumer& consumer) {
+    auto& [client, held, cancelled] = consumer;
+    while (const auto delivery = client->next_delivery(0ms)) {
+        held.push_back(delivery->tag);
+    }
+    const auto action = below(100);
+    if (action < 1) {
+        if (chance(50)) {
+            client->abandon();
+        }
+        client.reset();
+    } else if (action < 2 && !cancelled) {
+        client->cancel();
+        cancelled = true;
+    } else if (action < 60 && !held.empty()) {
+        const auto chosen = held.begin() + static_cast<std::ptrdiff_t>(below(held.size()));
+        const bool multiple = action >= 40 && chance(20);
+        if (action < 40) {
+            client->acknowledge(*chosen);
+        } else {
+            client->nack(*chosen, action < 55, multiple);
+        }
+        held.erase(multiple ? held.begin() : chosen, chosen + 1);
+    }
+}
+
+// Takes many messages at once, so that snapshots and compactions follow.
+void RandomTraffic::drain(const std::string& queue) {
+    const auto client = connect();
+    client->consume(queue, 20);
+    for (auto left = below(150); left > 0; --left) {
+        const auto delivery = client->next_delivery(50ms);
+        if (!delivery) {
+            break;
+        }
+        client->acknowledge(delivery->tag);
+    }
+}
+
+// Each is unique. From 4,096 bytes on a classic queue uses the shared message store.
+std::string RandomTraffic::next_body() {
+    std::string body = std::to_string(++bodies_) + ':';
+    const auto size = one_of<std::size_t>({0, 10, 10, 100, 100, 100, 700, 3900, 4100, 7000});
+    body.append(size, static_cast<char>('a' + below(26)));
+    return body;
+}
+
+std::unique_ptr<harness::AmqpClient> RandomTraffic::connect() {
+    return std::make_unique<harness::AmqpClient>(one_of(ports_));
+}
+
+}  // namespace transfer_tests
