@@ -115,7 +115,7 @@ TEST_CASE("a restore into another cluster that is cut off goes on, and brings no
         });
     }
     const auto resumed =
-        run_cli(arguments(filled.shared(), filled.backup, target, scratch.path(), {}),
+        run_cli(arguments(filled.shared(), filled.backup, target, scratch.path(), {"--boot"}),
                 {target.client_environment()}, 5min);
     INFO(resumed.output << resumed.error_output);
     REQUIRE(resumed.exit_code == 0);
