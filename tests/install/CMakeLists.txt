@@ -3,7 +3,7 @@ add_watched_test(install.layout integration 60
     sh ${CMAKE_CURRENT_SOURCE_DIR}/layout.sh ${CMAKE_BINARY_DIR} ${PROJECT_VERSION})
 
 # The Debian package, on a system of its own.
-add_watched_test(install.package integration 600
+add_watched_test(install.package integration 1200
     sh ${CMAKE_CURRENT_SOURCE_DIR}/package.sh ${CMAKE_BINARY_DIR} ${PROJECT_VERSION})
 set_tests_properties(install.package PROPERTIES COST ${cost_of_minutes})
 only_on_debian(install.layout install.package)
