@@ -41,7 +41,7 @@ private:
 std::string random_bytes(std::size_t size);
 std::string sha256(std::string_view bytes);
 std::string hmac_sha256(std::string_view key, std::string_view text);
-// Only for the header Content-MD5.
+// Not for security: for the header Content-MD5, and the names of queue directories.
 std::string md5(std::string_view bytes);
 
 // HKDF-SHA256 (RFC 5869).
