@@ -6,6 +6,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <fstream>
 #include <sstream>
 
 namespace released_messages_cases {
@@ -43,6 +44,24 @@ TEST_CASE("released backups have their messages") {
             CHECK(released_keys(printed.output) == repository.expected(queue + ".jsonl"));
         }
     }
+}
+
+TEST_CASE("a damaged file fails the queues that need it, and no others") {
+    const ReleasedB058567 repository("chain");
+    // This byte is in the write-ahead log of the quorum queues.
+    std::fstream pack(repository.path() / "packs/20261226T154323.847Z.0001.pack",
+                      std::ios::in | std::ios::out | std::ios::binary);
+    const auto byte = pack.seekg(13620).get();
+    REQUIRE(pack.seekp(13620).put(static_cast<char>(~byte)).flush());
+    const auto read = [&](const char* queue) {
+        return harness::run_cli(
+            {"messages", "latest", "--queue", queue, "--repository", repository.path()});
+    };
+    CHECK(read("//classic").exit_code == 0);
+    CHECK(read("//stream").exit_code == 0);
+    const auto damaged = read("//quorum");
+    CHECK(damaged.exit_code == 3);
+    CHECK_THAT(damaged.error_output, Catch::Contains("0001.wal is damaged"));
 }
 
 }  // namespace released_messages_cases
