@@ -56,9 +56,9 @@ std::uint64_t print_messages(MessageSource& reader, const QueueName& queue,
     return printed;
 }
 
-// Boots the backup, and lets `use` consume the queue.
+// Boots the backup, and lets `use` consume the queue. That returns whether it wanted more.
 void read_booted(const BackupSet& backup, const QueueName& queue, const Arguments& arguments,
-                 Output& output, const std::function<void(MessageSource&)>& use) {
+                 Output& output, const std::function<bool(MessageSource&)>& use) {
     auto callbacks = boot_callbacks(backup, output);
     callbacks.interrupt = throw_if_interrupted;
     BootedBackup booted(backup, sandbox_options(arguments, backup), callbacks);
@@ -66,8 +66,7 @@ void read_booted(const BackupSet& backup, const QueueName& queue, const Argument
         SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
         const auto source = source_of(booted, brokers);
         const auto contents = list_contents({queue}, source).at(queue);
-        use(*open_queue(source, queue, callbacks.interrupt));
-        if (!arguments.messages.count) {
+        if (use(*open_queue(source, queue, callbacks.interrupt))) {
             throw_if_dead_letters_stay(queue, contents);
         }
     });
@@ -93,6 +92,7 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
     const auto print = [&](MessageSource& source) {
         printed =
             print_messages(source, queue, arguments.messages, bodies ? &*bodies : nullptr, output);
+        return printed != arguments.messages.count;
     };
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
     const auto from_files = arguments.boot ? nullptr : open_from_files(files, queue, output);
