@@ -229,7 +229,7 @@ private:
         journal_.write(queue, entry_, kind_);
     }
 
-    // What the target has already. The backup is read anew: that it gives the same messages first
+    // What the target has already. The backup is read again: that it gives the same messages first
     // is seen by their sum.
     void skip(ChosenMessages& messages, const QueueName& queue, std::uint64_t count) {
         while (here_.position < count) {

@@ -209,7 +209,7 @@ void modify(State& state, TermView command) {
 }
 
 // `{requeue, Key, Id, OldIndex, Header, Message}`: without a delivery limit, a returned message is
-// written anew and goes to the back.
+// logged again and goes to the back.
 void requeue(State& state, TermView command) {
     const auto key = decode_consumer_key(command[1]);
     const auto found = state.consumers.find(key);
