@@ -3,6 +3,7 @@
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/rabbitmq/queue/queue_members.hpp"
 
 #include <unistd.h>
 
@@ -161,7 +162,7 @@ bool ServedQueue::can_run_on(const std::vector<std::string>& running_nodes) cons
     const auto here = std::ranges::count_if(nodes, [&](const std::string& node) {
         return std::ranges::find(running_nodes, node) != running_nodes.end();
     });
-    return nodes.empty() || 2 * here > std::ssize(nodes);
+    return nodes.empty() || is_majority(static_cast<std::size_t>(here), nodes.size());
 }
 
 Broker::Broker(std::unique_ptr<erlang::Channel> channel, std::function<void()> interrupt)

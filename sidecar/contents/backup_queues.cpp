@@ -1,12 +1,10 @@
 #include "sidecar/contents/backup_queues.hpp"
 
-#include "sidecar/base/text.hpp"
-#include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/rabbitmq/queue/classic_queue.hpp"
+#include "sidecar/rabbitmq/queue/queue_members.hpp"
 #include "sidecar/rabbitmq/queue/quorum_queue.hpp"
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
-#include "sidecar/repository/stored_snapshot.hpp"
 
 #include <algorithm>
 
@@ -23,12 +21,11 @@ std::optional<std::int64_t> max_priority_of(const Queue& queue) {
     return std::nullopt;
 }
 
-[[noreturn]] void throw_out_of_reach(const Placement& placement) {
-    auto nodes = placement.members;
-    std::ranges::sort(nodes);
-    throw Error(ErrorCode::failed,
-                "too few of its nodes are in the backup (" + joined(nodes, ", ") + ")",
-                "Use a backup that has them.");
+constexpr std::uint64_t most_kept_entries = std::uint64_t{1} << 20;
+
+// An empty queue takes memory too.
+std::uint64_t kept_entries_of(const QueueContents& contents) {
+    return contents.index_size() + 256;
 }
 
 }  // namespace
@@ -55,31 +52,51 @@ BackupQueues::Node::Node(const BackedUpNode& node, const BackupDirectory::Before
       quorum_queues(directory, node.summary.node) {}
 
 BackupQueues::BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read)
-    : backup_(backup), before_read_(std::move(before_read)) {
-    const auto& metadata = backup.with_metadata();
-    StoredSnapshot stored(*metadata.repository, metadata.backup);
-    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    snapshot.for_each(Category::queues, [&](const erlang::Term& record) {
-        const auto queue = queue_of(record);
-        definitions_.insert_or_assign(
-            QueueName{std::string(queue.resource.vhost), std::string(queue.resource.name)},
-            Definition{std::string(queue.type), placement_of(record), max_priority_of(queue)});
-    });
-}
+    : backup_(backup),
+      before_read_(std::move(before_read)),
+      stored_metadata_(*backup.with_metadata().repository, backup.with_metadata().backup),
+      metadata_index_(SnapshotIndex::scan(stored_metadata_)) {}
 
 std::unique_ptr<BackupQueue> BackupQueues::open(const QueueName& queue) {
-    const auto definition = definitions_.find(queue);
-    if (definition == definitions_.end()) {
-        throw UnsupportedQueue("its definition cannot be interpreted");
-    }
-    if (!last_.second || last_.first != queue) {
+    const auto& definition = definition_of(queue);
+    if (auto kept = kept_.extract(queue)) {
+        kept_entries_ -= kept_entries_of(*kept.mapped());
+        last_ = {queue, std::move(kept.mapped())};
+    } else if (!last_.second || last_.first != queue) {
         last_.second.reset();
-        last_ = {queue, open_contents(queue, definition->second)};
+        last_ = {queue, open_contents(queue, definition)};
     }
     return std::make_unique<BackupQueue>(
-        last_.second,
-        definition->second.type == "stream" ? std::optional(queue.name) : std::nullopt,
+        last_.second, definition.type == "stream" ? std::optional(queue.name) : std::nullopt,
         RabbitmqVersion::of(backup_.rabbitmq_version).value_or(RabbitmqVersion{}));
+}
+
+QueueCounts BackupQueues::open_ahead(const QueueName& queue) {
+    const auto counts = open(queue)->counts();
+    if (const auto total = kept_entries_ + kept_entries_of(*last_.second);
+        total <= most_kept_entries) {
+        kept_.insert(last_);
+        kept_entries_ = total;
+    }
+    return counts;
+}
+
+const BackupQueues::Definition& BackupQueues::definition_of(const QueueName& queue) {
+    if (!definitions_) {
+        std::map<QueueName, Definition> all;
+        metadata().for_each(Category::queues, [&](const erlang::Term& record) {
+            const auto found = queue_of(record);
+            all.insert_or_assign(
+                QueueName{std::string(found.resource.vhost), std::string(found.resource.name)},
+                Definition{std::string(found.type), placement_of(record), max_priority_of(found)});
+        });
+        definitions_ = std::move(all);
+    }
+    const auto definition = definitions_->find(queue);
+    if (definition == definitions_->end()) {
+        throw UnsupportedQueue("its definition cannot be interpreted");
+    }
+    return definition->second;
 }
 
 std::vector<BackupQueues::Node*> BackupQueues::members_of(const Placement& placement) {
@@ -93,7 +110,6 @@ std::vector<BackupQueues::Node*> BackupQueues::members_of(const Placement& place
     return members;
 }
 
-// Only a majority of the members is certain to have every confirmed message.
 std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queue,
                                                            const Definition& definition) {
     const auto& [type, placement, max_priority] = definition;
@@ -109,7 +125,7 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
         if (placement.members.size() > 1) {
             throw UnsupportedQueue("the backup may have a mirror of it, but not its leader");
         }
-        throw_out_of_reach(placement);
+        throw too_few_members(placement.members);
     }
     if (type != "quorum" && type != "stream") {
         throw UnsupportedQueue("its type " + type + " is unknown");
@@ -120,8 +136,8 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
         logs.push_back(&member->quorum_queues);
         replicas.push_back(&member->directory);
     }
-    if (2 * logs.size() <= placement.members.size()) {
-        throw_out_of_reach(placement);
+    if (!is_majority(logs.size(), placement.members.size())) {
+        throw too_few_members(placement.members);
     }
     return type == "quorum" ? open_quorum_queue(logs, queue.vhost, queue.name)
                             : open_stream(replicas, placement.directory);

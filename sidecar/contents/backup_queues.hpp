@@ -4,10 +4,12 @@
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/contents/backup_directory.hpp"
 #include "sidecar/definitions/records.hpp"
+#include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/rabbitmq/queue/ra_log.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
 
 #include <map>
 #include <memory>
@@ -42,12 +44,18 @@ private:
 
 class BackupQueues {
 public:
-    // Reads the metadata. The backup outlives it.
+    // Scans the metadata. The backup outlives it.
     BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read);
+
+    // The backup's metadata, without another scan. This object outlives the result.
+    Snapshot metadata() { return {stored_metadata_, metadata_index_}; }
 
     // Opening the last queue again costs nothing. Throws UnsupportedQueue: only a booted broker can
     // read it. Error failed: too few of its nodes are in the backup. Error damaged: names the file.
     std::unique_ptr<BackupQueue> open(const QueueName& queue);
+    // Opens a queue that will be read later, and keeps it for that open() while all kept queues
+    // fit into about 32 MiB. Throws like open().
+    QueueCounts open_ahead(const QueueName& queue);
 
 private:
     struct Definition {
@@ -61,15 +69,20 @@ private:
         Node(const BackedUpNode& node, const BackupDirectory::BeforeRead& before_read);
     };
 
+    const Definition& definition_of(const QueueName& queue);
     std::vector<Node*> members_of(const Placement& placement);
     std::unique_ptr<QueueContents> open_contents(const QueueName& queue,
                                                  const Definition& definition);
 
     const BackupSet& backup_;
     BackupDirectory::BeforeRead before_read_;
-    std::map<QueueName, Definition> definitions_;
-    std::map<std::string, Node> nodes_;  // those that were needed so far
+    StoredSnapshot stored_metadata_;
+    SnapshotIndex metadata_index_;
+    std::optional<std::map<QueueName, Definition>> definitions_;  // from the first open() on
+    std::map<std::string, Node> nodes_;                           // those that were needed so far
     std::pair<QueueName, std::shared_ptr<QueueContents>> last_;
+    std::map<QueueName, std::shared_ptr<QueueContents>> kept_;
+    std::uint64_t kept_entries_ = 0;
 };
 
 }  // namespace hot_backup

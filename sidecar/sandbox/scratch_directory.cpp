@@ -46,18 +46,6 @@ void try_to_remove(const Path& path) noexcept {
     }
 }
 
-void remove_leftovers(const Path& parent) {
-    std::error_code error;
-    for (std::filesystem::directory_iterator entry(parent, error), end; !error && entry != end;
-         entry.increment(error)) {
-        if (entry->path().filename().string().starts_with(prefix)) {
-            if (const auto lock = try_lock(entry->path())) {
-                try_to_remove(entry->path());
-            }
-        }
-    }
-}
-
 void throw_unless_enough(const Path& parent, std::uint64_t needed) {
     const auto available = posix_file_system().space(parent).available;
     if (available < needed) {
@@ -69,6 +57,18 @@ void throw_unless_enough(const Path& parent, std::uint64_t needed) {
 }
 
 }  // namespace
+
+void remove_abandoned_scratch(const Path& parent) {
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(parent, error), end; !error && entry != end;
+         entry.increment(error)) {
+        if (entry->path().filename().string().starts_with(prefix)) {
+            if (const auto lock = try_lock(entry->path())) {
+                try_to_remove(entry->path());
+            }
+        }
+    }
+}
 
 Path default_scratch_parent() {
     const auto variable = [](const char* name) {
@@ -93,7 +93,7 @@ ScratchDirectory::ScratchDirectory(const Path& parent, std::uint64_t needed) {
         throw Error(ErrorCode::failed,
                     "cannot use the directory " + parent.string() + ": " + error.message(), hint);
     }
-    remove_leftovers(directory);
+    remove_abandoned_scratch(directory);
     throw_unless_enough(directory, needed);
     // Another process may take a new directory for a leftover before it is locked.
     for (int attempt = 0; attempt < 100 && !lock_; ++attempt) {

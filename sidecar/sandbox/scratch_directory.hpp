@@ -2,7 +2,8 @@
 //
 // It is private (0700), named rabbitmq-hot-backup-boot-XXXXXX, and locked (flock) while anybody
 // uses it: this process, and the broker that inherits the lock. The destructor removes it. What a
-// killed process left has no lock any more: whoever makes the next one removes it.
+// killed process left has no lock any more: whoever makes the next one removes it, and
+// so does a command that might have made one.
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"
@@ -34,6 +35,9 @@ private:
     Path path_;
     Descriptor lock_;
 };
+
+// Removes those below `parent` that killed processes have left, as far as it can.
+void remove_abandoned_scratch(const Path& parent);
 
 // The directory that the environment names for temporary files (TMPDIR), else /var/tmp, for /tmp is
 // often in memory. In a container whose root is read-only that is not writable: then where RabbitMQ

@@ -22,7 +22,7 @@ QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const J
             continue;
         }
         try {
-            survey.readable[name] = files.open(name)->counts();
+            survey.readable[name] = files.open_ahead(name);
         } catch (const UnsupportedQueue& unsupported) {
             survey.to_boot[name] = unsupported.what();
         } catch (const Error& error) {

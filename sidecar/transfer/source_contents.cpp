@@ -2,8 +2,8 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/random_uuid.hpp"
-#include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/compressed_batches.hpp"
+#include "sidecar/rabbitmq/queue/queue_members.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -123,11 +123,9 @@ AllContents list_contents(const std::vector<QueueName>& queues, const TransferSo
     }
 }
 
-std::optional<Obstacle> find_obstacle(const Contents& contents) {
+std::optional<Error> find_obstacle(const Contents& contents) {
     if (!contents.out_of_reach.empty()) {
-        return Obstacle{
-            "too few of its nodes are in the backup (" + joined(contents.out_of_reach, ", ") + ")",
-            "Bring it from a backup that has them."};
+        return too_few_members(contents.out_of_reach);
     }
     if (contents.type != "stream") {
         return {};
@@ -136,17 +134,17 @@ std::optional<Obstacle> find_obstacle(const Contents& contents) {
     if (!found) {
         return {};
     }
-    return Obstacle{
-        std::to_string(found->messages) + " of its messages, from offset " +
-            std::to_string(found->first_offset) + " on, are in compressed batches",
-        "RabbitMQ gives these to clients of the stream protocol only. Leave out --boot."};
+    return Error{ErrorCode::failed,
+                 std::to_string(found->messages) + " of its messages, from offset " +
+                     std::to_string(found->first_offset) + " on, are in compressed batches",
+                 "RabbitMQ gives these to clients of the stream protocol only. Leave out --boot."};
 }
 
-void throw_if_dead_letters_stay(const QueueName& queue, const Contents& contents) {
-    if (contents.dead_letters > 0) {
+void throw_if_dead_letters_stay(const QueueName& queue, std::uint64_t dead_letters) {
+    if (dead_letters > 0) {
         throw Error(ErrorCode::failed,
                     describe(queue) + " of the backup also has dead letters (" +
-                        std::to_string(contents.dead_letters) +
+                        std::to_string(dead_letters) +
                         ") that wait for their target, and a booted broker does not give them",
                     "Leave out --boot, or restore the node with --target-dir.");
     }
@@ -172,18 +170,19 @@ AmqpAddress admit(Broker& source, const std::set<std::string>& vhosts) {
     return address;
 }
 
-std::unique_ptr<QueueReader> open_queue(const TransferSource& source, const QueueName& queue,
-                                        const std::function<void()>& while_waiting) {
+BootedQueue open_queue(const TransferSource& source, const QueueName& queue,
+                       const std::function<void()>& while_waiting) {
     const auto contents = list_contents({queue}, source).at(queue);
     if (const auto obstacle = find_obstacle(contents)) {
         throw Error(ErrorCode::failed,
-                    describe(queue) + " of the backup cannot be read: " + obstacle->reason,
-                    obstacle->advice);
+                    describe(queue) + " of the backup cannot be read: " + obstacle->what(),
+                    obstacle->hint());
     }
     auto address = admit(source.front().broker, {queue.vhost});
     address.port = contents.node->amqp_port;
-    return std::make_unique<QueueReader>(address, queue, contents.type, contents.messages,
-                                         while_waiting);
+    return {std::make_unique<QueueReader>(address, queue, contents.type, contents.messages,
+                                          while_waiting),
+            contents.dead_letters};
 }
 
 }  // namespace hot_backup

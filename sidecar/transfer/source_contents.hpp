@@ -41,22 +41,22 @@ AllContents list_contents(const std::vector<QueueName>& queues, const TransferSo
 AllContents list_contents(const TransferPlan& plan, const TransferSource& source);
 
 // Why the messages of a queue cannot be read, and what to do; nothing when they can.
-struct Obstacle {
-    std::string reason;
-    std::string advice;
-};
-std::optional<Obstacle> find_obstacle(const Contents& contents);
+std::optional<Error> find_obstacle(const Contents& contents);
 
 // Error failed: the queue has dead letters, which no consumer of a booted broker can get.
-void throw_if_dead_letters_stay(const QueueName& queue, const Contents& contents);
+void throw_if_dead_letters_stay(const QueueName& queue, std::uint64_t dead_letters);
 
 // A user of the source's for us, on whichever port: nobody knows the passwords of those that it
 // has.
 AmqpAddress admit(Broker& source, const std::set<std::string>& vhosts);
 
-// Of one queue. Error failed: it does not come up, or cannot be read. What `while_waiting` throws
+struct BootedQueue {
+    std::unique_ptr<QueueReader> reader;
+    std::uint64_t dead_letters = 0;  // as in Contents
+};
+// Error failed: it does not come up, or cannot be read. What `while_waiting` throws
 // ends the wait.
-std::unique_ptr<QueueReader> open_queue(const TransferSource& source, const QueueName& queue,
-                                        const std::function<void()>& while_waiting);
+BootedQueue open_queue(const TransferSource& source, const QueueName& queue,
+                       const std::function<void()>& while_waiting);
 
 }  // namespace hot_backup

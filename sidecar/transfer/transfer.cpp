@@ -111,7 +111,7 @@ public:
         outcome_.doubtful_end = entry_.doubtful_end;
         callbacks_.finished(outcome_);
         if (!queue.from_files && choice_.numbers.empty()) {
-            throw_if_dead_letters_stay(queue.move.from, contents_.at(queue.move.from));
+            throw_if_dead_letters_stay(queue.move.from, contents_.at(queue.move.from).dead_letters);
         }
     }
 
@@ -347,8 +347,8 @@ std::vector<UnreadableQueue> find_unreadable(const TransferPlan& plan,
             unreadable.push_back({queue.move.from,
                                   {ErrorCode::failed,
                                    describe(queue.move.from) +
-                                       " of the backup was not restored: " + obstacle->reason,
-                                   obstacle->advice}});
+                                       " of the backup was not restored: " + obstacle->what(),
+                                   obstacle->hint()}});
         }
     }
     return unreadable;

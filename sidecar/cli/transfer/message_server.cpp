@@ -20,7 +20,7 @@ struct PageQuestion {
     PageWish wish;
 };
 
-PageQuestion read_question(const BackupSet& backup, const std::string& line) try {
+PageQuestion read_question(BackupQueues& files, const std::string& line) try {
     const Fields fields = parse_object(line);
     PageWish wish;
     wish.from = fields.has("from") ? fields.number("from") : wish.from;
@@ -30,18 +30,16 @@ PageQuestion read_question(const BackupSet& backup, const std::string& line) try
         throw BadField("messages have numbers from 1, and a page has 1 to " +
                        std::to_string(longest_page) + " of them");
     }
-    return {find_queue(backup, fields.text("queue")), wish};
+    return {find_queue(files, fields.text("queue")), wish};
 } catch (const BadField& bad) {
     throw Error(ErrorCode::usage, bad.what());
 }
 
 class MessageServer {
 public:
-    MessageServer(const BackupSet& backup, const Arguments& arguments, Output& output)
-        : backup_(backup),
-          arguments_(arguments),
-          output_(output),
-          files_(backup, [](std::uint64_t) { throw_if_interrupted(); }) {}
+    MessageServer(const BackupSet& backup, BackupQueues& files, const Arguments& arguments,
+                  Output& output)
+        : backup_(backup), arguments_(arguments), output_(output), files_(files) {}
 
     OrderedJson answer(const PageQuestion& question) {
         const auto& queue = question.queue;
@@ -86,7 +84,7 @@ private:
             SandboxBrokers brokers(booted_->sandbox(), throw_if_interrupted);
             const auto file = booted_->directory() / ("read." + std::to_string(spools_.size()));
             spools_.try_emplace(
-                queue, open_queue(source_of(*booted_, brokers), queue, throw_if_interrupted),
+                queue, open_queue(source_of(*booted_, brokers), queue, throw_if_interrupted).reader,
                 posix_file_system().open_or_create(file));
         }
         return spools_.at(queue);
@@ -95,7 +93,7 @@ private:
     const BackupSet& backup_;
     const Arguments& arguments_;
     Output& output_;
-    BackupQueues files_;
+    BackupQueues& files_;
     std::optional<BootedBackup> booted_;
     std::map<QueueName, MessageSpool> spools_;
 };
@@ -103,12 +101,13 @@ private:
 }  // namespace
 
 void serve_messages(const BackupSet& backup, const Arguments& arguments, Output& output) {
-    MessageServer server(backup, arguments, output);
+    BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
+    MessageServer server(backup, files, arguments, output);
     LineReader lines("", throw_if_interrupted);
     for (; const auto line = lines.next(); output.finish()) {
         PageQuestion question;
         try {
-            question = read_question(backup, *line);
+            question = read_question(files, *line);
         } catch (const Error& error) {
             auto refusal = OrderedJson::parse(error_line(error));
             refusal["message_type"] = "refusal";

@@ -4,6 +4,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/message_server.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/sandbox/scratch_directory.hpp"
 #include "sidecar/transfer/message_json.hpp"
 #include "sidecar/transfer/source_contents.hpp"
 
@@ -64,10 +65,9 @@ void read_booted(const BackupSet& backup, const QueueName& queue, const Argument
     BootedBackup booted(backup, sandbox_options(arguments, backup), callbacks);
     booted.keep_log_of([&] {
         SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
-        const auto source = source_of(booted, brokers);
-        const auto contents = list_contents({queue}, source).at(queue);
-        if (use(*open_queue(source, queue, callbacks.interrupt))) {
-            throw_if_dead_letters_stay(queue, contents);
+        const auto opened = open_queue(source_of(booted, brokers), queue, callbacks.interrupt);
+        if (use(*opened.reader)) {
+            throw_if_dead_letters_stay(queue, opened.dead_letters);
         }
     });
 }
@@ -78,11 +78,13 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
     const auto repositories = open_repositories(arguments);
     const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
     const auto backup = find_backup_set(repositories, id);
+    remove_abandoned_scratch(scratch_parent(arguments.sandbox));
     if (arguments.messages.serve) {
         serve_messages(backup, arguments, output);
         return exit_done;
     }
-    const auto queue = find_queue(backup, arguments.messages.queue);
+    BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
+    const auto queue = find_queue(files, arguments.messages.queue);
     std::optional<BodyDirectory> bodies;
     if (const auto& directory = arguments.messages.body_directory) {
         bodies.emplace(*directory);
@@ -94,7 +96,6 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
             print_messages(source, queue, arguments.messages, bodies ? &*bodies : nullptr, output);
         return printed != arguments.messages.count;
     };
-    BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
     const auto from_files = arguments.boot ? nullptr : open_from_files(files, queue, output);
     if (from_files) {
         print(*from_files);

@@ -8,14 +8,15 @@
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
+#include "sidecar/sandbox/scratch_directory.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/queue_survey.hpp"
 #include "sidecar/transfer/transfer.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -25,6 +26,9 @@
 
 namespace hot_backup {
 namespace {
+
+// After a question, a long survey or a boot, somebody may have changed the target.
+constexpr std::chrono::seconds plan_lifetime{1};
 
 RestoreDestination running_destination(const Arguments& arguments) {
     const Broker target = connect_to_target(arguments, arguments.transfer.into);
@@ -49,7 +53,7 @@ public:
 
     void run() {
         output_.line(printable(describe_origin(origin_)));
-        plan_ = make_plan();
+        make_plan();
         check_choice();
         warn_about_vhost_with_queue();
         print_plan(plan_, output_);
@@ -90,15 +94,17 @@ private:
                 wanted_.delayed_only};
     }
 
-    TransferPlan make_plan() {
-        const auto& metadata = backup_.with_metadata();
-        StoredSnapshot stored(*metadata.repository, metadata.backup);
-        Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-        auto plan = plan_transfer(snapshot, backup_.rabbitmq_version, target_, request());
-        for (auto& queue : plan.queues) {
+    void make_plan() {
+        auto snapshot = files_.metadata();
+        plan_ = plan_transfer(snapshot, backup_.rabbitmq_version, target_, request());
+        planned_at_ = std::chrono::steady_clock::now();
+        mark_readable();
+    }
+
+    void mark_readable() {
+        for (auto& queue : plan_.queues) {
             queue.from_files = readable_.contains(queue.move.from);
         }
-        return plan;
     }
 
     // A place says nothing without its queue.
@@ -178,6 +184,7 @@ private:
     }
 
     void restore_messages() {
+        remove_abandoned_scratch(scratch_parent(arguments_.sandbox));
         Journal journal(journal_path(), restore_identity());
         if (journal.resumed()) {
             output_.line("going on with the restore of the journal " + printable(journal.path()));
@@ -214,8 +221,6 @@ private:
         booted.keep_log_of([&] {
             SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
             const auto source = source_of(booted, brokers);
-            // The boot took a while: somebody may have declared something meanwhile.
-            plan_ = make_plan();
             leave_out(find_unreadable(plan_, source));
             deliver(source, journal);
         });
@@ -236,11 +241,14 @@ private:
             print_fallback(queue, reason, output_);
         }
         readable_ = std::move(found.readable);
-        plan_ = make_plan();
+        mark_readable();
         leave_out(found.unreadable);
     }
 
     void deliver(const TransferSource& source, Journal& journal) {
+        if (std::chrono::steady_clock::now() - planned_at_ > plan_lifetime) {
+            make_plan();
+        }
         check_empty(journal);
         declare(&journal);
         copy_delayed_messages(plan_, source);
@@ -264,7 +272,7 @@ private:
         }
         if (!failures.empty()) {
             note(failures);
-            plan_ = make_plan();
+            make_plan();
         }
     }
 
@@ -341,6 +349,7 @@ private:
     BackupQueues files_;
     std::map<QueueName, QueueCounts> readable_;  // from their files
     TransferPlan plan_;
+    std::chrono::steady_clock::time_point planned_at_;
     std::set<QueueName> unreadable_;
     Failures failures_;
     std::uint64_t declared_ = 0;

@@ -4,7 +4,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
-#include "sidecar/repository/stored_snapshot.hpp"
 
 #include <memory>
 
@@ -15,10 +14,8 @@ Broker connect_to_target(const Arguments& arguments, const std::string& node) {
                   throw_if_interrupted);
 }
 
-QueueName find_queue(const BackupSet& backup, const std::string& name) {
-    const auto& metadata = backup.with_metadata();
-    StoredSnapshot stored(*metadata.repository, metadata.backup);
-    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
+QueueName find_queue(BackupQueues& files, const std::string& name) {
+    auto snapshot = files.metadata();
     return choose_queue(snapshot, name, QueueHome::backup);
 }
 

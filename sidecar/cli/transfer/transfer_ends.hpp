@@ -15,7 +15,7 @@ namespace hot_backup {
 Broker connect_to_target(const Arguments& arguments, const std::string& node);
 
 // The one queue that VHOST/NAME means. Errors as of choose_queue().
-QueueName find_queue(const BackupSet& backup, const std::string& name);
+QueueName find_queue(BackupQueues& files, const std::string& name);
 
 // Null, with a warning, if only a booted broker can read the queue. Errors name the queue.
 std::unique_ptr<BackupQueue> open_from_files(BackupQueues& files, const QueueName& queue,

@@ -49,6 +49,8 @@ public:
     virtual ~QueueContents() = default;
 
     virtual QueueCounts counts() const = 0;
+    // At most this many index entries, of some dozen bytes each, are in memory before a read.
+    virtual std::uint64_t index_size() const { return counts().messages; }
     // `position` counts from 0 in the order of delivery, and is below counts().messages. Ascending
     // positions are fastest. The bytes are valid until the next call, or the next read of the
     // DataDirectory. Error damaged: names the file.

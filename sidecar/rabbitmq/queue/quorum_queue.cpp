@@ -96,6 +96,8 @@ public:
         return {.messages = indexes_.size(), .dead_letters = indexes_.size() - dead_letters_begin_};
     }
 
+    std::uint64_t index_size() const override { return log_.size(); }
+
     StoredMessage read(std::uint64_t position) override {
         const auto index = indexes_.at(position);
         const auto message = fifo::message_in(erlang::TermView::of_message(log_.read(index)));

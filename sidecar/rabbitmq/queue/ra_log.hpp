@@ -61,6 +61,7 @@ public:
     // The term and index of the last entry: the member with the highest could win an election.
     std::pair<std::uint64_t, std::uint64_t> last() const;
     bool has(std::uint64_t index) const { return entries_.find(index) != nullptr; }
+    std::size_t size() const noexcept { return entries_.all().size(); }
 
     // Both are external terms, valid until the DataDirectory is read again. Error damaged; and
     // UnsupportedQueue if the log lacks the entry.
