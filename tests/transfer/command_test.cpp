@@ -140,6 +140,8 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
     }
     // A booted broker may give another order.
     CHECK(scene.run({"--queue", "//shop.quorum", "--boot"}).exit_code == 2);
+    // As a killed restore with --boot leaves it.
+    std::filesystem::create_directories(scene.directory / "rabbitmq-hot-backup-boot-dead00/log");
     const auto resumed = scene.run({"--queue", "//shop.quorum"});
     INFO(resumed.output << resumed.error_output);
     REQUIRE(resumed.exit_code == 0);
