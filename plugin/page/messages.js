@@ -18,7 +18,7 @@ function load_messages(look) {
     });
 }
 
-// The broker answers with 202, after some seconds each time, while it reads the queue.
+// The broker answers with 202, after some seconds each time, while it boots a sandbox for the queue.
 function ask_for_messages(look, question) {
     look.question = question;
     look.answer = undefined;

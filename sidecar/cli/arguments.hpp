@@ -59,7 +59,8 @@ struct MessagesArguments {
     std::string text;                    // --grep; empty: all
     std::optional<std::string> body_directory;
     bool serve = false;
-    std::string file;  // import; empty: standard input
+    std::optional<std::string> page;  // a question, as for `serve`
+    std::string file;                 // import; empty: standard input
 };
 
 // Which part of a long list is wanted, and in which order.

@@ -48,6 +48,17 @@ void add_messages(Parser& parser) {
             "For programs: answer questions on standard input.")
         ->needs("--json")
         ->excludes("--queue", "--from", "--count", "--grep", "--body-dir");
+    messages
+        ->add_option_function<std::string>(
+            "--page",
+            [&wanted, queue](const std::string& question) {
+                wanted.page = question;
+                queue->required(false);
+            },
+            "For programs: answer one question, without booting.")
+        ->type_name("JSON")
+        ->needs("--json")
+        ->excludes("--serve", "--queue", "--from", "--count", "--grep", "--body-dir");
     messages->add_flag("--boot", parser.arguments.boot,
                        "Read from a broker booted from the backup, not from the queue's files.");
     parser.add_sandbox(*messages);

@@ -20,6 +20,7 @@ before(async () => {
             properties: {headers: {[markup]: 'x'}}, routing_key: 'odd', payload, payload_encoding
         });
     }
+    await add_queue_that_needs_boot();
     backup = await broker.backUp();
     await broker.api('DELETE', '/queues/%2F/orders/contents');
     browser = await launch();
@@ -30,6 +31,36 @@ after(async () => {
     await browser?.close();
     await broker?.stop();
 });
+
+// It has one message and one dead letter, and two directories claim to be its own.
+async function add_queue_that_needs_boot() {
+    await broker.api('PUT', '/queues/%2F/twice', {durable: true, arguments: {
+        'x-queue-type': 'quorum', 'x-dead-letter-exchange': 'nowhere',
+        'x-dead-letter-strategy': 'at-least-once', 'x-overflow': 'reject-publish'
+    }});
+    for (const payload of ['rejected', 'still ready']) {
+        await broker.api('POST', '/exchanges/%2F/amq.default/publish', {
+            properties: {}, routing_key: 'twice', payload, payload_encoding: 'string'
+        });
+    }
+    await broker.api('POST', '/queues/%2F/twice/get',
+                     {count: 1, ackmode: 'reject_requeue_false', encoding: 'auto'});
+    await broker.eval('Own = unicode:characters_to_list(ra_env:server_data_dir(quorum_queues, ' +
+                      "ra_directory:uid_of(quorum_queues, '%2F_twice'))), " +
+                      'ok = file:make_dir(Own ++ "X"), ' +
+                      '{ok, _} = file:copy(Own ++ "/config", Own ++ "X/config").');
+}
+
+function readers() {
+    return fs.readdirSync('/proc').filter(pid => {
+        try {
+            const command = fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8');
+            return /--serve|--page/.test(command) && command.includes(broker.directory);
+        } catch {
+            return false;
+        }
+    });
+}
 
 function sandboxes() {
     return fs.readdirSync(broker.directory).filter(name => name.startsWith('rabbitmq-hot-backup-boot-'));
@@ -65,6 +96,7 @@ test('a look boots no sandbox, outlives a typo, and keeps no backup waiting', as
     assert.deepEqual(last.messages.map(message => message.body), ['message 43', 'message 44']);
     assert.equal(last.next, null);
     assert.equal(last.booted, false);
+    assert.deepEqual(readers(), []);
     assert.deepEqual(sandboxes(), []);
 });
 
@@ -97,17 +129,30 @@ test('messages that are ticked on several pages come back, and those that a text
     assert_no_complaints(admin);
 });
 
-test('looks into two backups take turns, and the reader ends by itself', async () => {
-    const pages = await Promise.all([backup, 'latest'].map(id => look(id, {queue: '//orders'})));
+test('the page says why a broker was booted, and what that does not give', async () => {
+    await until('the boot', 300_000,
+                () => broker.api('POST', `/hot-backup/backups/${backup}/messages`, {queue: '//twice'}));
+    await admin.visit(`#/hot-backup/backups/${backup}/messages/%2F/twice`);
+    await admin.see('still ready');
+    await admin.see(/A broker was booted.*a deleted queue of the same name/);
+    await admin.see('Not shown: 1 dead letter that');
+    assert_no_complaints(admin);
+
+    // Queues that are read from their files leave the sandbox alone.
+    const booted = sandboxes();
+    assert.equal(booted.length, 1);
+    const pages = await Promise.all([backup, 'latest'].map(
+        id => broker.api('POST', `/hot-backup/backups/${id}/messages`, {queue: '//orders'})));
     assert.deepEqual(pages.map(page => page.messages.length), [20, 0]);
-    const readers = () => fs.readdirSync('/proc').filter(pid => {
-        try {
-            const command = fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8');
-            return command.includes('--serve') && command.includes(broker.directory);
-        } catch {
-            return false;
-        }
-    });
+    assert.deepEqual(sandboxes(), booted);
+});
+
+test('looks into two backups take turns at the sandbox, which ends by itself', async () => {
+    await take('twice');
+    const emptied = await broker.backUp();
+    const pages = await Promise.all([backup, emptied].map(id => until('the boot', 300_000,
+        () => broker.api('POST', `/hot-backup/backups/${id}/messages`, {queue: '//twice'}))));
+    assert.deepEqual(pages.map(page => [page.booted, page.messages.length]), [[true, 1], [true, 0]]);
     await until('one reader', patience, () => readers().length > 0);
     // Its minutes are over.
     await broker.eval('Timer = element(5, element(2, ' +
@@ -115,4 +160,5 @@ test('looks into two backups take turns, and the reader ends by itself', async (
                       'true = erlang:cancel_timer(Timer) =< 300000, ' +
                       'rabbit_hot_backup_message_browser ! {timeout, Timer, idle}.');
     await until('the end of the reader', patience, () => readers().length === 0);
+    assert.deepEqual(sandboxes(), []);
 });

@@ -1,7 +1,9 @@
-%% Message browser: reads the queues of backups through the program's `messages --serve`.
+%% Message browser: reads pages of the queues of backups.
 %%
-%% One program runs at a time, and keeps the queue that it read last. It stops after some idle minutes
-%% or when another backup is requested. It is not a job and holds no lock, so no backup waits for it.
+%% The caller reads a page with one run of `messages --page`, which leaves nothing behind. This server
+%% is for the queues for which that does not suffice: those that need a booted broker, or take long to
+%% open. It keeps one `messages --serve`, which stops after some idle minutes or when another backup
+%% needs it. That is not a job and holds no lock, so no backup waits for it.
 -module(rabbit_hot_backup_message_browser).
 
 -behaviour(gen_server).
@@ -29,12 +31,16 @@
 -define(IDLE, 5 * 60000).
 -define(TURN, 10000).
 -define(CLEAN_UP, 10000).
+%% How long a single run may take, of which a search takes up to ten seconds.
+-define(SINGLE_RUN, 20000).
 
 -record(reader, {program :: rabbit_hot_backup_program:program(),
                   place :: place(),
                   asked = none :: question() | none,
                   %% Runs from the last look.
-                  idle :: reference()}).
+                  idle :: reference(),
+                  %% Those that it was asked for.
+                  queues = [] :: ordsets:ordset(binary())}).
 
 -record(state, {reader = none :: #reader{} | none,
                 waiting = [] :: [{Timer :: reference(), gen_server:from(), wish()}],
@@ -46,9 +52,31 @@ start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec look(Backup :: binary(), question()) -> answer().
-look(Backup, Question) ->
+look(Backup, #{queue := Queue} = Question) ->
     Place = {rabbit_hot_backup_settings:repository(), Backup},
-    gen_server:call(?MODULE, {look, {Place, Question}}, infinity).
+    Wish = {Place, Question},
+    case gen_server:call(?MODULE, {keeps, Place, Queue}, infinity)
+         orelse rabbit_hot_backup_read_limiter:pass(fun() -> run_once(Wish) end) of
+        {ok, Page} -> {ok, Page};
+        {error, Error} -> {error, Error};
+        _NeedsServer -> gen_server:call(?MODULE, {look, Wish}, infinity)
+    end.
+
+-spec run_once(wish()) -> {ok, rabbit_hot_backup_program:object()} | needs_boot | too_slow
+                        | {error, rabbit_hot_backup_protocol:error()}.
+run_once({{Repository, Backup}, Question}) ->
+    Json = iolist_to_binary(rabbit_hot_backup_compat:encode_json(Question)),
+    case rabbit_hot_backup_program:run_all(
+           ["messages", Backup, "--page", Json, "--repository", Repository],
+           ?SINGLE_RUN, ?SINGLE_RUN) of
+        {ok, Objects} ->
+            case [Object || #{<<"message_type">> := <<"page">>} = Object <- Objects] of
+                [Page] -> {ok, maps:remove(<<"message_type">>, Page)};
+                [] -> needs_boot
+            end;
+        {error, Error, _} -> {error, Error};
+        {late, _} -> too_slow
+    end.
 
 -spec close() -> ok.
 %% Gives back the reader's memory now, and its sandbox if it needed one.
@@ -62,8 +90,13 @@ init([]) ->
     process_flag(trap_exit, true),
     {ok, #state{}}.
 
--spec handle_call({look, wish()} | close, gen_server:from(), #state{}) ->
-          {reply, answer() | ok, #state{}} | {noreply, #state{}}.
+-spec handle_call({keeps, place(), Queue :: binary()} | {look, wish()} | close, gen_server:from(),
+                  #state{}) ->
+          {reply, boolean() | answer() | ok, #state{}} | {noreply, #state{}}.
+handle_call({keeps, Place, Queue}, _, #state{reader = #reader{place = Place} = Reader} = State) ->
+    {reply, ordsets:is_element(Queue, Reader#reader.queues), State};
+handle_call({keeps, _, _}, _, State) ->
+    {reply, false, State};
 handle_call({look, Wish}, _, #state{unclaimed = {Wish, Answer}} = State) ->
     {reply, Answer, State#state{unclaimed = none}};
 handle_call({look, {Place, _} = Wish}, From, #state{reader = Reader, waiting = Waiting} = State) ->
@@ -111,7 +144,8 @@ advance(#state{reader = Reader, waiting = [{_, _, {Place, Question} = Wish} | _]
             advance(start(Wish, State));
         #reader{place = Place, asked = none, program = Program} ->
             ok = rabbit_hot_backup_program:tell(Program, Question),
-            State#state{reader = Reader#reader{asked = Question}};
+            Queues = ordsets:add_element(maps:get(queue, Question), Reader#reader.queues),
+            State#state{reader = Reader#reader{asked = Question, queues = Queues}};
         #reader{place = Place} ->
             State;
         #reader{asked = Asked, idle = Idle} ->

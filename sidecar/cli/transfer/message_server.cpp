@@ -2,6 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/json_fields.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/line_reader.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
@@ -35,6 +36,22 @@ PageQuestion read_question(BackupQueues& files, const std::string& line) try {
     throw Error(ErrorCode::usage, bad.what());
 }
 
+template <typename Messages>
+OrderedJson page_of(Messages& messages, const PageQuestion& question) {
+    OrderedJson json{{"message_type", "page"},
+                     {"vhost", question.queue.vhost},
+                     {"queue", question.queue.name},
+                     {"booted", false}};
+    const auto deadline = std::chrono::steady_clock::now() + search_time;
+    json.update(read_page([&](std::uint64_t position) { return messages.read(position); },
+                          question.wish,
+                          [&] {
+                              throw_if_interrupted();
+                              return std::chrono::steady_clock::now() < deadline;
+                          }));
+    return json;
+}
+
 class MessageServer {
 public:
     MessageServer(const BackupSet& backup, BackupQueues& files, const Arguments& arguments,
@@ -43,31 +60,29 @@ public:
 
     OrderedJson answer(const PageQuestion& question) {
         const auto& queue = question.queue;
-        const auto from_files = arguments_.boot || spools_.contains(queue)
-                                    ? nullptr
-                                    : open_from_files(files_, queue, output_);
-        OrderedJson json{{"message_type", "page"},
-                         {"vhost", queue.vhost},
-                         {"queue", queue.name},
-                         {"booted", !from_files}};
-        const auto add_page = [&](auto& messages) {
-            const auto deadline = std::chrono::steady_clock::now() + search_time;
-            json.update(read_page([&](std::uint64_t position) { return messages.read(position); },
-                                  question.wish,
-                                  [&] {
-                                      throw_if_interrupted();
-                                      return std::chrono::steady_clock::now() < deadline;
-                                  }));
-        };
-        if (from_files) {
-            add_page(*from_files);
-        } else {
-            booted().keep_log_of([&] { add_page(spool_of(queue)); });
+        if (!spools_.contains(queue)) {
+            const auto opened = open_from_files(files_, queue, arguments_.boot, output_);
+            if (opened.from_files) {
+                return page_of(*opened.from_files, question);
+            }
+            booted().keep_log_of([&] { add_spool(queue, opened.boot_reason); });
         }
+        auto& spool = spools_.at(queue);
+        OrderedJson json;
+        booted().keep_log_of([&] { json = page_of(spool.messages, question); });
+        json["booted"] = true;
+        json["boot_reason"] = replace_invalid_utf8(spool.boot_reason);
+        json["dead_letters_left_out"] = spool.dead_letters;
         return json;
     }
 
 private:
+    struct Spool {
+        MessageSpool messages;
+        std::string boot_reason;
+        std::uint64_t dead_letters;
+    };
+
     // The sandbox stays for further questions: its queues can be consumed only once.
     BootedBackup& booted() {
         if (!booted_) {
@@ -78,16 +93,15 @@ private:
         return *booted_;
     }
 
-    MessageSpool& spool_of(const QueueName& queue) {
-        if (!spools_.contains(queue)) {
-            // A session that is kept would have to answer the node's ticks all the while.
-            SandboxBrokers brokers(booted_->sandbox(), throw_if_interrupted);
-            const auto file = booted_->directory() / ("read." + std::to_string(spools_.size()));
-            spools_.try_emplace(
-                queue, open_queue(source_of(*booted_, brokers), queue, throw_if_interrupted).reader,
-                posix_file_system().open_or_create(file));
-        }
-        return spools_.at(queue);
+    void add_spool(const QueueName& queue, const std::string& boot_reason) {
+        // A session that is kept would have to answer the node's ticks all the while.
+        SandboxBrokers brokers(booted_->sandbox(), throw_if_interrupted);
+        auto opened = open_queue(source_of(*booted_, brokers), queue, throw_if_interrupted);
+        const auto file = booted_->directory() / ("read." + std::to_string(spools_.size()));
+        spools_.emplace(queue,
+                        Spool{{std::move(opened.reader), posix_file_system().open_or_create(file)},
+                              boot_reason,
+                              opened.dead_letters});
     }
 
     const BackupSet& backup_;
@@ -95,7 +109,7 @@ private:
     Output& output_;
     BackupQueues& files_;
     std::optional<BootedBackup> booted_;
-    std::map<QueueName, MessageSpool> spools_;
+    std::map<QueueName, Spool> spools_;
 };
 
 }  // namespace
@@ -116,6 +130,16 @@ void serve_messages(const BackupSet& backup, const Arguments& arguments, Output&
         }
         output.message(server.answer(question));
     }
+}
+
+void print_page(const BackupSet& backup, const Arguments& arguments, Output& output) {
+    BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
+    const auto question = read_question(files, *arguments.messages.page);
+    const auto opened = open_from_files(files, question.queue, arguments.boot, output);
+    output.message(opened.from_files
+                       ? page_of(*opened.from_files, question)
+                       : OrderedJson{{"message_type", "needs_boot"},
+                                     {"boot_reason", replace_invalid_utf8(opened.boot_reason)}});
 }
 
 }  // namespace hot_backup

@@ -1,5 +1,5 @@
-// Message server: `messages --serve` answers many requests for a backup's queues in one process.
-// docs/json.md specifies the requests and replies.
+// Message server: `messages --serve` answers many requests for a backup's queues in one process,
+// `messages --page` a single one. docs/json.md specifies the requests and replies.
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"
@@ -11,5 +11,8 @@ namespace hot_backup {
 // Answers each line of standard input with one, until its end. A question that makes no sense gets
 // an error for an answer; a queue that cannot be read throws one.
 void serve_messages(const BackupSet& backup, const Arguments& arguments, Output& output);
+
+// Answers the question of --page, or says that it needs a boot. Error usage: it makes no sense.
+void print_page(const BackupSet& backup, const Arguments& arguments, Output& output);
 
 }  // namespace hot_backup

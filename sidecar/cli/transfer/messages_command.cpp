@@ -79,6 +79,10 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
     const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
     const auto backup = find_backup_set(repositories, id);
     remove_abandoned_scratch(scratch_parent(arguments.sandbox));
+    if (arguments.messages.page) {
+        print_page(backup, arguments, output);
+        return exit_done;
+    }
     if (arguments.messages.serve) {
         serve_messages(backup, arguments, output);
         return exit_done;
@@ -96,7 +100,7 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
             print_messages(source, queue, arguments.messages, bodies ? &*bodies : nullptr, output);
         return printed != arguments.messages.count;
     };
-    const auto from_files = arguments.boot ? nullptr : open_from_files(files, queue, output);
+    const auto from_files = open_from_files(files, queue, arguments.boot, output).from_files;
     if (from_files) {
         print(*from_files);
     } else {

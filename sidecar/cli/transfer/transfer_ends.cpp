@@ -19,15 +19,18 @@ QueueName find_queue(BackupQueues& files, const std::string& name) {
     return choose_queue(snapshot, name, QueueHome::backup);
 }
 
-std::unique_ptr<BackupQueue> open_from_files(BackupQueues& files, const QueueName& queue,
-                                             Output& output) {
+OpenedQueue open_from_files(BackupQueues& files, const QueueName& queue, bool boot,
+                            Output& output) {
+    if (boot) {
+        return {nullptr, "--boot was given"};
+    }
     try {
         auto opened = files.open(queue);
         print_incomplete(queue, opened->counts(), output);
-        return opened;
+        return {std::move(opened)};
     } catch (const UnsupportedQueue& unsupported) {
         print_fallback(queue, unsupported.what(), output);
-        return nullptr;
+        return {nullptr, unsupported.what()};
     } catch (const Error& error) {
         throw Error(error.code(),
                     describe(queue) + " of the backup cannot be read: " + error.what(),

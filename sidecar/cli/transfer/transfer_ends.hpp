@@ -17,9 +17,12 @@ Broker connect_to_target(const Arguments& arguments, const std::string& node);
 // The one queue that VHOST/NAME means. Errors as of choose_queue().
 QueueName find_queue(BackupQueues& files, const std::string& name);
 
-// Null, with a warning, if only a booted broker can read the queue. Errors name the queue.
-std::unique_ptr<BackupQueue> open_from_files(BackupQueues& files, const QueueName& queue,
-                                             Output& output);
+struct OpenedQueue {
+    std::unique_ptr<BackupQueue> from_files;  // null if a booted broker has to read it
+    std::string boot_reason = {};
+};
+// `boot`: --boot was given. Warns of any other reason to boot. Errors name the queue.
+OpenedQueue open_from_files(BackupQueues& files, const QueueName& queue, bool boot, Output& output);
 
 // Both outlive the result.
 TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers);
