@@ -2,6 +2,7 @@
 #include "tests/harness/cluster.hpp"
 #include "sidecar/base/timestamp.hpp"
 #include "tests/exactness/examination.hpp"
+#include "tests/exactness/listing.hpp"
 #include "tests/harness/cli.hpp"
 
 #include <catch2/catch.hpp>
@@ -79,6 +80,14 @@ std::vector<tools::Image> restore(const Cluster& cluster, const std::string& bac
     return images;
 }
 
+StoredBackup stored_backup(const Cluster& cluster, const std::string& id) {
+    StoredBackup backup{id, {}};
+    for (const auto* node : nodes_of(cluster)) {
+        backup.repositories.push_back(node->repository());
+    }
+    return backup;
+}
+
 void print(int cut, const json& summary, const Examination& examination) {
     const auto& stop = summary.at("stop");
     std::cout << "cut " << cut << ": " << examination.summary() << "; pause "
@@ -103,8 +112,14 @@ TEST_CASE("backups of a cluster under load hold what was confirmed, on whatever 
         INFO(examination.problems());
         REQUIRE(examination.boot_failure.empty());
         CHECK(examination.exact());
+        const Listing listing = examine_listing(stored_backup(cluster, summary.at("backup")),
+                                                examination, load, standstill_of(summary));
+        std::cout << "cut " << cut << ": " << listing.summary() << std::endl;
+        INFO(listing.problems());
+        CHECK(listing.exact());
         // Or nothing would be proven.
         CHECK(examination.verdict.checks > 1000);
+        CHECK(listing.verdict.checks > 1000);
         CHECK(examination.raft.entries_in_wal > 0);
         CHECK(load.moved_leaders() > moved);
     }

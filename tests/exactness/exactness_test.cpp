@@ -3,6 +3,7 @@
 #include "sidecar/repository/format/needed_extents.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "tests/exactness/examination.hpp"
+#include "tests/exactness/listing.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/integration/broker_definitions.hpp"
 
@@ -140,6 +141,11 @@ TEST_CASE("backups under load hold what was confirmed, and nothing else") {
         INFO(examination.problems());
         REQUIRE(examination.boot_failure.empty());
         CHECK(examination.exact());
+        const Listing listing =
+            examine_listing({backup, {directory}}, examination, load, standstill);
+        std::cout << "cut " << cut << ": " << listing.summary() << std::endl;
+        INFO(listing.problems());
+        CHECK(listing.exact());
         const auto settled = [&](const json& definitions) {
             return without_deleted_queues(definitions, load.ledger(), standstill);
         };
@@ -148,6 +154,7 @@ TEST_CASE("backups under load hold what was confirmed, and nothing else") {
         // Or nothing would be proven.
         CHECK((cut == 1 || taken_over(summary) > 0));
         CHECK(examination.verdict.checks > 2000);
+        CHECK(listing.verdict.checks > 2000);
         CHECK(examination.raft.entries_in_wal > 0);
         CHECK(examination.raft.entries_in_segments > 100);
         if (harness::has_streams()) {

@@ -40,6 +40,7 @@ void try_messages(const harness::Broker& booted, const Load& load, const Standst
     integration::wait_for_streams(booted);
     examination.definitions = integration::exported_definitions(booted);
     const Contents contents = take_contents(booted, examination.definitions);
+    examination.served = contents.messages;
     examination.unavailable = contents.unavailable;
     examination.verdict =
         judge(load.ledger().records(), load.pipelines(), contents.messages, standstill);

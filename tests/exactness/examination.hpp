@@ -20,6 +20,7 @@ struct Examination {
     tools::RaReport raft;
     std::vector<std::string> raft_problems;
     tools::StreamReport streams;
+    Messages served;
     Verdict verdict;
     nlohmann::json definitions;            // the booted node's own export
     std::vector<std::string> unavailable;  // queues that gave no messages, and why

@@ -1,0 +1,170 @@
+#include "tests/exactness/listing.hpp"
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/contents/backup_directory.hpp"
+#include "sidecar/rabbitmq/message/stored_form.hpp"
+#include "sidecar/rabbitmq/queue/quorum_queue.hpp"
+#include "sidecar/rabbitmq/queue/stream_queue.hpp"
+#include "sidecar/repository/repository.hpp"
+#include "tests/exactness/message.hpp"
+#include "tests/harness/cli.hpp"
+#include "tests/harness/temp_dir.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace exactness {
+
+namespace {
+
+using MessageIds = Messages::mapped_type;
+
+// A queue that was being declared or deleted may lack files, and owes no message.
+std::vector<QueueName> established_queues(const Ledger& ledger, const Standstill& standstill) {
+    const auto deletions = ledger.deletions();
+    const auto is_confirmed = [&](const auto& message) {
+        const Record& record = message.second;
+        return record.survives_restart && record.confirmed && *record.confirmed < standstill.begin;
+    };
+    std::vector<QueueName> queues;
+    for (const auto& [queue, records] : ledger.records()) {
+        const auto deletion = deletions.find(queue);
+        if ((deletion == deletions.end() || deletion->second > standstill.end) &&
+            std::ranges::any_of(records, is_confirmed)) {
+            queues.push_back(queue);
+        }
+    }
+    return queues;
+}
+
+MessageIds listed_ids(const StoredBackup& backup, const QueueName& queue) {
+    const harness::TempDir scratch;
+    const std::filesystem::path bodies = scratch / "bodies";
+    std::vector<std::string> arguments{
+        "messages", backup.id, "--queue", queue.vhost + "/" + queue.name, "--body-dir", bodies};
+    for (const auto& repository : backup.repositories) {
+        arguments.push_back(repository == backup.repositories.front() ? "--repository" : "--with");
+        arguments.push_back(repository);
+    }
+    const harness::CliResult listed = harness::run_cli(arguments);
+    if (listed.exit_code != 0 || listed.error_output.find("booted broker") != std::string::npos) {
+        throw hot_backup::Error(hot_backup::ErrorCode::failed,
+                                to_string(queue) + ": " + listed.error_output);
+    }
+    MessageIds ids;
+    for (auto left = std::ranges::count(listed.output, '\n'); left > 0; --left) {
+        ids.push_back(id_of(harness::read_file(bodies / std::to_string(ids.size() + 1))));
+    }
+    return ids;
+}
+
+// The load has one stream.
+std::unique_ptr<hot_backup::QueueContents> open_only_stream(hot_backup::DataDirectory& files) {
+    const std::filesystem::path file = files.list("stream").at(0).path;
+    return hot_backup::open_stream(std::array{&files}, file.parent_path().filename().string());
+}
+
+// What a quorum queue or a stream has if the member in this repository is elected.
+MessageIds ids_of_member(const std::filesystem::path& directory, const std::string& backup,
+                         const QueueName& queue, bool is_stream) {
+    const auto repository =
+        hot_backup::Repository::open(hot_backup::posix_file_system(), directory);
+    const std::string part = repository.parts_here(backup).at(0);
+    hot_backup::BackupDirectory files(repository, part, [](std::uint64_t) {});
+    hot_backup::RaSystem member(files, repository.read_manifest(part).summary().node);
+    const auto contents =
+        is_stream ? open_only_stream(files)
+                  : hot_backup::open_quorum_queue(std::array{&member}, queue.vhost, queue.name);
+    const auto version = harness::tested_version();
+    MessageIds ids;
+    for (std::uint64_t position = 0; position < contents->counts().messages; ++position) {
+        const auto bytes = contents->read(position).bytes;
+        const auto message = is_stream ? hot_backup::message_of_record(bytes, queue.name, version)
+                                       : hot_backup::message_of_term(bytes, version);
+        ids.push_back(id_of(message.body));
+    }
+    return ids;
+}
+
+std::string type_of(const QueueName& queue, const nlohmann::json& definitions) {
+    for (const nlohmann::json& definition : definitions.at("queues")) {
+        if (definition.at("vhost") == queue.vhost && definition.at("name") == queue.name) {
+            return definition.at("arguments").value("x-queue-type", "classic");
+        }
+    }
+    return {};
+}
+
+// A boot returns the messages that consumers of a quorum queue held in an order of its own.
+MessageIds comparable(MessageIds ids, const std::string& type) {
+    if (type == "quorum") {
+        std::ranges::sort(ids);
+    }
+    return ids;
+}
+
+// The readers take the member with the newest log. A boot may elect any member whose log is as new
+// as a majority's, and drops what the others have beyond it, which was never confirmed.
+bool is_of_another_member(const StoredBackup& backup, const QueueName& queue,
+                          const std::string& type, const MessageIds& served) {
+    const auto has_the_same = [&](const std::filesystem::path& member) {
+        return comparable(ids_of_member(member, backup.id, queue, type == "stream"), type) ==
+               served;
+    };
+    return backup.repositories.size() > 1 && type != "classic" &&
+           std::ranges::any_of(backup.repositories, has_the_same);
+}
+
+void compare_with_boot(const StoredBackup& backup, const QueueName& queue, const MessageIds& ids,
+                       const Examination& boot, Listing& listing) {
+    if (!boot.served.contains(queue)) {
+        listing.differences.push_back(to_string(queue) + " was not served");
+        return;
+    }
+    const std::string type = type_of(queue, boot.definitions);
+    const MessageIds listed = comparable(ids, type);
+    const MessageIds served = comparable(boot.served.at(queue), type);
+    if (listed == served) {
+        return;
+    }
+    const auto equal = std::ranges::mismatch(listed, served).in1 - listed.begin();
+    auto& findings =
+        is_of_another_member(backup, queue, type, served) ? listing.elections : listing.differences;
+    findings.push_back(to_string(queue) + ": " + std::to_string(listed.size()) + " listed, " +
+                       std::to_string(served.size()) + " served, the first " +
+                       std::to_string(equal) + " equal");
+}
+
+}  // namespace
+
+std::string Listing::summary() const {
+    std::string text = "readers: " + std::to_string(verdict.checks) + " checks";
+    for (const std::string& election : elections) {
+        text += "; another member was elected for " + election;
+    }
+    return text;
+}
+
+std::string Listing::problems() const {
+    std::string text;
+    for (const auto* list : {&verdict.examples, &differences}) {
+        for (const std::string& problem : *list) {
+            text += "readers: " + problem + "\n";
+        }
+    }
+    return text;
+}
+
+Listing examine_listing(const StoredBackup& backup, const Examination& boot, const Load& load,
+                        const Standstill& standstill) {
+    Listing listing;
+    Messages messages;
+    for (const QueueName& queue : established_queues(load.ledger(), standstill)) {
+        messages[queue] = listed_ids(backup, queue);
+        compare_with_boot(backup, queue, messages[queue], boot, listing);
+    }
+    listing.verdict = judge(load.ledger().records(), load.pipelines(), messages, standstill);
+    return listing;
+}
+
+}  // namespace exactness
