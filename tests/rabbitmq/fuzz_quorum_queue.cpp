@@ -3,36 +3,55 @@
 
 using namespace ra_files;
 
+namespace {
+
+enum class Input { settings, write_ahead_log, segment, snapshot_and_entries, entries, count };
+
+// Removes the first term, which has no version byte, and returns it with one.
+std::string take_term(std::string_view& terms) {
+    const auto term = terms.substr(0, erlang::check_term(terms, 0).length);
+    terms.remove_prefix(term.size());
+    return erlang::version_byte + std::string(term);
+}
+
+std::string snapshot_file(std::int64_t version, const std::string& state) {
+    const auto metadata =
+        external(erlang::map({{"index", std::int64_t{1}}, {"machine_version", version}}));
+    const auto checked = to_big_endian(metadata.size(), 4) + metadata + state;
+    return "RASN\1" + to_big_endian(hot_backup::crc32_of(checked), 4) + checked;
+}
+
+// Terms get valid checksums. In the files of the log, a checksum of 0 is not compared.
+void read_queue(Input input, std::int64_t version, std::string_view content) {
+    Member member(version, input == Input::settings ? std::string(content) : "");
+    auto& files = member.directory.files;
+    if (input == Input::write_ahead_log) {
+        files[wal_path] += content;
+    } else if (input == Input::segment) {
+        files["quorum/rabbit@a/UID/1.segment"] = "RASG" + std::string(content);
+    } else if (input == Input::snapshot_and_entries) {
+        files["quorum/rabbit@a/UID/snapshots/1_1/snapshot.dat"] =
+            snapshot_file(version, take_term(content));
+    }
+    while (input >= Input::snapshot_and_entries && !content.empty()) {
+        member.append(take_term(content));
+    }
+    const auto queue = member.open();
+    for (std::uint64_t position = 0; position < queue->counts().messages; ++position) {
+        queue->read(position);
+    }
+}
+
+}  // namespace
+
+// The input is a byte for the kind of content, one for the machine version, and the content.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     if (size < 2) {
         return 0;
     }
-    // The input is the kind of file, the machine version, and content that gets valid checksums.
-    const std::int64_t version = data[1] % 10;
-    const std::string content(reinterpret_cast<const char*>(data) + 2, size - 2);
-    Member member(version, data[0] % 5 == 0 ? content : "");
-    auto& files = member.directory.files;
-    if (data[0] % 5 == 1) {
-        files[wal_path] += content;
-    } else if (data[0] % 5 == 2) {
-        files["quorum/rabbit@a/UID/1.segment"] = "RASG" + content;
-    } else if (data[0] % 5 == 3) {
-        const auto facts =
-            external(erlang::map({{"index", std::int64_t{1}}, {"machine_version", version}}));
-        const auto checked = to_big_endian(facts.size(), 4) + facts + content;
-        files["quorum/rabbit@a/UID/snapshots/1_1/snapshot.dat"] =
-            "RASN\1" + to_big_endian(hot_backup::crc32_of(checked), 4) + checked;
-    }
     try {
-        for (std::size_t at = 0; data[0] % 5 == 4 && at < content.size();) {
-            const auto length = erlang::check_term(content, at).length;
-            member.append(erlang::version_byte + content.substr(at, length));
-            at += length;
-        }
-        const auto queue = member.open();
-        for (std::uint64_t position = 0; position < queue->counts().messages; ++position) {
-            queue->read(position);
-        }
+        read_queue(static_cast<Input>(data[0] % static_cast<int>(Input::count)), data[1] % 10,
+                   {reinterpret_cast<const char*>(data) + 2, size - 2});
     } catch (const hot_backup::Error&) {
         return 0;
     }
