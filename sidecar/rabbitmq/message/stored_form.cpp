@@ -194,6 +194,7 @@ Message message_of_container(TermView container, std::string_view bytes, Rabbitm
         message.body = content_body(data);
         basic = content_properties(data);
     } else if (protocol == "mc_amqp" && data.is_record("v1")) {
+        // 3.13 has another form, {msg, ...}, but only in memory, on the way to or from a stream.
         auto sections = Amqp10Message::read(data[2].binary());
         sections.annotations = Amqp10Value::of_pairs(data[1]);
         message.body = sections.body(version);
