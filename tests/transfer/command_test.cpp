@@ -1,6 +1,8 @@
 // `restore ID --into NODE` as an operator runs it: a backup, booted, into the live node that it is
-// of.
+// of. And what `messages` says when it needs a booted broker.
 #include "tests/harness/cli.hpp"
+#include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -99,6 +101,24 @@ void check_occupied(const Scene& scene) {
     CHECK(count(scene.broker, "/", "shop.classic") == many);
 }
 
+harness::CliResult print_messages(const std::filesystem::path& repository, const std::string& queue,
+                                  std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(),
+                     {"messages", "latest", "--repository", repository, "--queue", "//" + queue,
+                      "--scratch", repository.parent_path(), "--json"});
+    return harness::run_cli(arguments, {}, 5min);
+}
+
+std::vector<std::string> printed_bodies(const harness::CliResult& result) {
+    std::vector<std::string> bodies;
+    for (const auto& line : result.lines) {
+        if (line.at("message_type") == "message") {
+            bodies.push_back(line.at("body"));
+        }
+    }
+    return bodies;
+}
+
 TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
     const Scene scene;
 
@@ -151,6 +171,76 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
     check_contents(scene.broker, "quorum");
     // Neither scratch directories nor journals are left.
     CHECK(std::distance(std::filesystem::directory_iterator(scene.directory.path()), {}) == 1);
+}
+
+TEST_CASE("a queue that the reader declines is read from a booted broker, and no other") {
+    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
+        harness::skip("quorum queues are read from their files from RabbitMQ 3.10 on");
+    }
+    const harness::TempDir directory;
+    const auto repository = directory.path() / "repository";
+    const auto& broker = source_broker();
+    fill(broker, "/", "fallback.known", "quorum", 3);
+    fill(broker, "/", "fallback.unknown", "quorum", 3);
+    // RabbitMQ logs it, and then ignores it.
+    broker.eval(
+        R"({ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"fallback.unknown">>)),
+           {ok, ok, _} = ra:process_command(amqqueue:get_pid(Q), {future_command, 1}, 60000).)");
+    REQUIRE(harness::create_backup(broker, repository).exit_code == 0);
+
+    for (const std::string queue : {"fallback.known", "fallback.unknown"}) {
+        const auto read = print_messages(repository, queue, {});
+        INFO(read.output << read.error_output);
+        REQUIRE(read.exit_code == 0);
+        CHECK(read.line("summary").at("booted") == (queue == "fallback.unknown"));
+        CHECK(printed_bodies(read) == std::vector{body(0), body(1), body(2)});
+    }
+    const auto as_text =
+        harness::run_cli({"messages", "latest", "--repository", repository, "--queue",
+                          "//fallback.unknown", "--scratch", directory.path()},
+                         {}, 5min);
+    CHECK(as_text.exit_code == 0);
+    CHECK_THAT(
+        as_text.error_output,
+        Catch::Contains(
+            "queue fallback.unknown in vhost / cannot be read from its files: its log has the "
+            "unknown command future_command. It is read from a booted broker"));
+}
+
+TEST_CASE("--boot fails for waiting dead letters when it reads to the end of their queue") {
+    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
+        harness::skip("at-least-once dead lettering needs RabbitMQ 3.10");
+    }
+    const harness::TempDir directory;
+    const auto repository = directory.path() / "repository";
+    const auto& broker = source_broker();
+    AmqpClient client(broker.amqp_port());
+    auto options = of_type("quorum");
+    options.arguments.insert(options.arguments.end(),
+                             {{"x-dead-letter-exchange", {std::string("missing")}},
+                              {"x-dead-letter-strategy", {std::string("at-least-once")}},
+                              {"x-overflow", {std::string("reject-publish")}}});
+    client.declare_queue("stuck", options);
+    client.publish("", "stuck", "rejected");
+    client.publish("", "stuck", "held");
+    client.consume("stuck", 1);
+    client.nack(client.next_delivery(1min).value().tag, false);
+    REQUIRE(client.next_delivery(1min).value().body == "held");
+    REQUIRE(harness::create_backup(broker, repository).exit_code == 0);
+
+    const auto from_files = print_messages(repository, "stuck", {});
+    CHECK(from_files.exit_code == 0);
+    CHECK(printed_bodies(from_files) == std::vector<std::string>{"held", "rejected"});
+    for (const std::vector<std::string>& arguments :
+         {std::vector<std::string>{"--boot"}, {"--boot", "--count", "2"}}) {
+        const auto booted = print_messages(repository, "stuck", arguments);
+        INFO(booted.output << booted.error_output);
+        CHECK(booted.exit_code == 1);
+        CHECK(printed_bodies(booted) == std::vector<std::string>{"held"});
+        CHECK_THAT(
+            booted.line("error").at("message").get<std::string>(),
+            Catch::Contains("queue stuck in vhost / of the backup also has dead letters (1)"));
+    }
 }
 
 TEST_CASE("wrong usage is refused at once") {
