@@ -222,6 +222,9 @@ std::optional<Event> read_event(amqp_connection_state_t state, const timeval& li
         const auto& nack = *static_cast<const amqp_basic_nack_t*>(method.decoded);
         return Confirm{nack.delivery_tag, nack.multiple != 0, true};
     }
+    if (frame.frame_type == AMQP_FRAME_METHOD && method.id == AMQP_BASIC_CANCEL_METHOD) {
+        return read_event(state, limit);
+    }
     fail("wait for the broker",
          frame.frame_type == AMQP_FRAME_METHOD
              ? refusal(method)
@@ -231,15 +234,19 @@ std::optional<Event> read_event(amqp_connection_state_t state, const timeval& li
 }  // namespace
 
 AmqpClient::AmqpClient(std::uint16_t port, const std::string& vhost, const std::string& user,
-                       const std::string& password)
+                       const std::string& password, bool cancel_notify)
     : connection_(std::make_unique<Connection>()) {
     amqp_socket_t* socket = amqp_tcp_socket_new(connection_->state);
     if (socket == nullptr) {
         fail("connect", "no memory");
     }
     check(amqp_socket_open(socket, "127.0.0.1", port), "connect");
-    check(amqp_login(connection_->state, vhost.c_str(), 0, 131072, 0, AMQP_SASL_METHOD_PLAIN,
-                     user.c_str(), password.c_str()),
+    const AmqpTable capabilities{{"consumer_cancel_notify", {cancel_notify}}};
+    const AmqpTable properties{{"capabilities", {capabilities}}};
+    TableEncoder encoder;
+    const auto encoded = cancel_notify ? encoder.encode(properties) : amqp_empty_table;
+    check(amqp_login_with_properties(connection_->state, vhost.c_str(), 0, 131072, 0, &encoded,
+                                     AMQP_SASL_METHOD_PLAIN, user.c_str(), password.c_str()),
           "log in to vhost " + vhost);
     connection_->logged_in = true;
     set_patience(std::chrono::minutes(2));

@@ -100,8 +100,11 @@ using Event = std::variant<Delivery, Confirm>;
 
 class AmqpClient {
 public:
+    // `cancel_notify`: the broker cancels a consumer that times out, and leaves the channel open.
+    // The client ignores that notification.
     explicit AmqpClient(std::uint16_t port, const std::string& vhost = "/",
-                        const std::string& user = "guest", const std::string& password = "guest");
+                        const std::string& user = "guest", const std::string& password = "guest",
+                        bool cancel_notify = false);
     AmqpClient(const AmqpClient&) = delete;
     AmqpClient& operator=(const AmqpClient&) = delete;
     ~AmqpClient();

@@ -1,10 +1,13 @@
 // The messages that are read from a backup's files are those that RabbitMQ serves when it boots the
 // same backup. HOT_BACKUP_SEED selects other traffic.
+#include "sidecar/contents/backup_directory.hpp"
+#include "sidecar/rabbitmq/queue/fifo_commands.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
+#include "tests/transfer/planted_faults.hpp"
 #include "tests/transfer/random_traffic.hpp"
 
 #include <catch2/catch.hpp>
@@ -19,13 +22,14 @@ namespace differential_cases {
 using namespace harness;
 using namespace std::chrono_literals;
 using nlohmann::json;
-using transfer_tests::RandomTraffic;
+using namespace transfer_tests;
 
 namespace {
 
 constexpr std::uint64_t page_size = 100;
+constexpr int most_backups = 6;
 
-using QueueMessages = std::map<std::string, std::vector<json>>;
+using QueueListings = std::map<std::string, QueueListing>;
 
 std::uint32_t seed() {
     const char* text = std::getenv("HOT_BACKUP_SEED");
@@ -41,10 +45,12 @@ BrokerOptions small_files() {
                   "{quorum_snapshot_interval, 64}", "{quorum_min_checkpoint_interval, 16}"}}}};
 }
 
-void snapshot_often(const Broker& broker) {
-    broker.eval(
-        "persistent_term:put(quorum_queue_checkpoint_config, {200, 64, 666667}),"
-        "persistent_term:put(quorum_queue_snapshot_config, {200, 100000}).");
+void set_frequent_snapshots(const Broker& broker, bool frequent) {
+    broker.eval(frequent
+                    ? "persistent_term:put(quorum_queue_checkpoint_config, {200, 64, 666667}),"
+                      "persistent_term:put(quorum_queue_snapshot_config, {200, 100000})."
+                    : "persistent_term:put(quorum_queue_checkpoint_config, {600000, 4096, 666667}),"
+                      "persistent_term:put(quorum_queue_snapshot_config, {600000, 100000}).");
 }
 
 void run_steps(RandomTraffic& traffic, int steps) {
@@ -53,7 +59,16 @@ void run_steps(RandomTraffic& traffic, int steps) {
     }
 }
 
-QueueMessages read_queues(const Broker& broker, const std::string& backup,
+CliResult back_up_under_traffic(const Broker& broker, RandomTraffic& traffic) {
+    auto created =
+        std::async(std::launch::async, [&] { return create_backup(broker, broker.repository()); });
+    for (int step = 0; step < 500 && created.wait_for(2ms) != std::future_status::ready; ++step) {
+        traffic.step();
+    }
+    return created.get();
+}
+
+QueueListings read_queues(const Broker& broker, const std::string& backup,
                           const RandomTraffic& traffic, bool boot) {
     const TempDir scratch;
     ProcessOptions options;
@@ -74,7 +89,7 @@ QueueMessages read_queues(const Broker& broker, const std::string& backup,
     REQUIRE(served.exit_code == 0);
     REQUIRE(served.line("refusal").is_null());
 
-    QueueMessages queues;
+    QueueListings queues;
     std::set<std::string> ended;
     std::set<std::string> declined;
     for (const auto& page : served.lines) {
@@ -83,7 +98,7 @@ QueueMessages read_queues(const Broker& broker, const std::string& backup,
         }
         const std::string queue = page.at("queue");
         auto& messages = queues[queue];
-        messages.insert(messages.end(), page.at("messages").begin(), page.at("messages").end());
+        std::ranges::transform(page.at("messages"), std::back_inserter(messages), listed_message);
         if (page.at("next").is_null()) {
             ended.insert(queue);
         }
@@ -96,64 +111,71 @@ QueueMessages read_queues(const Broker& broker, const std::string& backup,
     return queues;
 }
 
-// Without what only one way of reading knows.
-std::string comparable(json message) {
-    for (const char* key : {"number", "state", "stored"}) {
-        message.erase(key);
-    }
-    return message.dump();
+struct ComparedBackup {
+    std::string id;
+    QueueListings from_files;
+    QueueListings from_boot;
+};
+
+std::ptrdiff_t count_in_state(const QueueListing& messages, const std::string& state) {
+    return std::ranges::count(messages, state, &ListedMessage::state);
 }
 
-// A boot serves no dead letters, and puts held and delayed messages where it returns them.
-void compare_queue(const std::vector<json>& from_files, const std::vector<json>& from_boot) {
-    std::vector<std::string> ready;
-    std::multiset<std::string> returned;
-    for (const auto& message : from_files) {
-        if (!message.contains("state")) {
-            ready.push_back(comparable(message));
-        } else if (message.at("state") != "dead_letter") {
-            returned.insert(comparable(message));
-        }
-    }
-    std::vector<std::string> served;
-    for (const auto& message : from_boot) {
-        auto text = comparable(message);
-        if (const auto found = returned.find(text); found != returned.end()) {
-            returned.erase(found);
-        } else {
-            served.push_back(std::move(text));
-        }
-    }
-    const auto [in_files, in_boot] = std::ranges::mismatch(ready, served);
-    INFO("of " << ready.size() << " ready in the files and " << served.size() << " in the boot, "
-               << in_files - ready.begin() << " are equal");
-    const auto first_other_in_files = in_files == ready.end() ? "" : *in_files;
-    const auto first_other_in_boot = in_boot == served.end() ? "" : *in_boot;
-    CHECK(first_other_in_files == first_other_in_boot);
-    const auto held_but_not_served = returned.empty() ? "" : *returned.begin();
-    CHECK(held_but_not_served == "");
-}
-
-void compare_backup(const Broker& broker, const CliResult& created, const RandomTraffic& traffic) {
+ComparedBackup compare_backup(const Broker& broker, const CliResult& created,
+                              const RandomTraffic& traffic) {
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
-    const std::string backup = created.line("summary").at("backup");
-    const auto from_files = read_queues(broker, backup, traffic, false);
-    const auto from_boot = read_queues(broker, backup, traffic, true);
+    const std::string id = created.line("summary").at("backup");
+    ComparedBackup backup{id, read_queues(broker, id, traffic, false),
+                          read_queues(broker, id, traffic, true)};
     std::ptrdiff_t held = 0;
     std::set<char> types_with_messages;
-    for (const auto& [queue, messages] : from_files) {
+    for (const auto& [queue, messages] : backup.from_files) {
         INFO("queue " << queue);
-        compare_queue(messages, from_boot.at(queue));
-        held += std::ranges::count_if(messages, [](const json& message) {
-            return message.value("state", "") == "unacknowledged";
-        });
+        CHECK(first_difference(messages, backup.from_boot.at(queue)) == "");
+        held += count_in_state(messages, "unacknowledged");
         if (!messages.empty()) {
             types_with_messages.insert(queue.front());
         }
     }
     CHECK(held > 0);
     CHECK(types_with_messages == std::set{'c', 'q', 's'});
+    return backup;
+}
+
+// A boot does not serve them, but it counts them.
+void compare_dead_letters(const Broker& broker, const ComparedBackup& backup) {
+    const TempDir scratch;
+    const auto booted = run_cli({"messages", backup.id, "--queue", "//q.stuck", "--boot",
+                                 "--repository", broker.repository(), "--scratch", scratch.path()},
+                                {}, 10min);
+    const auto waiting = count_in_state(backup.from_files.at("q.stuck"), "dead_letter");
+    INFO(waiting << " in the files\n" << booted.error_output);
+    // From 4.3 on a purge may just have taken them all.
+    CHECK(booted.exit_code == (waiting > 0 ? 1 : 0));
+    const auto counted = "dead letters (" + std::to_string(waiting) + ")";
+    CHECK((booted.error_output.find(counted) != std::string::npos) == (waiting > 0));
+}
+
+// Removes from `faults` those that would have failed the comparison of this backup.
+void remove_detected(PlantedFaults& faults, const Broker& broker, const ComparedBackup& backup) {
+    using namespace hot_backup;
+    const auto repository = Repository::open(posix_file_system(), broker.repository());
+    BackupDirectory directory(repository, backup.id, [](std::uint64_t) {});
+    RaSystem logs(directory, broker.node());
+    for (const auto& [queue, served] : backup.from_boot) {
+        if (queue.front() != 'q') {
+            continue;
+        }
+        INFO("queue " << queue);
+        FaultyReader reader(logs.open("/", queue).value());
+        // Without a fault it is the product's reader.
+        REQUIRE((reader.read(fifo::apply_entry) == backup.from_files.at(queue)));
+        std::erase_if(faults, [&, &from_boot = served](const auto& fault) {
+            const auto messages = reader.read(fault.second);
+            return !messages || !first_difference(*messages, from_boot).empty();
+        });
+    }
 }
 
 // Every quorum queue gets another leader.
@@ -202,22 +224,23 @@ TEST_CASE("the files of a busy node's backups give the messages that a boot serv
     skip_before_3_10();
     INFO("HOT_BACKUP_SEED=" << seed());
     const Broker broker(small_files());
-    snapshot_often(broker);
-    RandomTraffic traffic({broker.amqp_port()}, seed());
-    std::vector<CliResult> backups;
-    for (int round = 0; round < 2; ++round) {
+    RandomTraffic traffic(broker, {broker.amqp_port()}, seed());
+    auto undetected = planted_faults();
+    // Whether a fault shows in a backup depends on timing, so the traffic goes on until each has.
+    for (int round = 0; round < 2 || (round < most_backups && !undetected.empty()); ++round) {
+        INFO("backup " << round + 1);
+        // The second backup has snapshots to decode, the others have long logs to replay.
+        set_frequent_snapshots(broker, round == 1);
         run_steps(traffic, 500);
         traffic.settle();
-        auto created = std::async(std::launch::async,
-                                  [&] { return create_backup(broker, broker.repository()); });
-        for (int step = 0; step < 500 && created.wait_for(2ms) != std::future_status::ready;
-             ++step) {
-            traffic.step();
+        const auto backup = compare_backup(broker, back_up_under_traffic(broker, traffic), traffic);
+        remove_detected(undetected, broker, backup);
+        if (round == 0) {
+            compare_dead_letters(broker, backup);
         }
-        backups.push_back(created.get());
     }
-    for (const auto& created : backups) {
-        compare_backup(broker, created, traffic);
+    for (const auto& [name, fault] : undetected) {
+        FAIL_CHECK("the comparison does not detect a model that " << name);
     }
 }
 
@@ -227,11 +250,11 @@ TEST_CASE("the files of a cluster's backup give the messages that a boot serves"
     Cluster cluster(3, small_files());
     std::vector<std::uint16_t> ports;
     for (std::size_t number = 0; number < cluster.size(); ++number) {
-        snapshot_often(cluster.at(number));
+        set_frequent_snapshots(cluster.at(number), true);
         ports.push_back(cluster.at(number).amqp_port());
     }
     const auto& first = cluster.at(0);
-    RandomTraffic traffic(ports, seed());
+    RandomTraffic traffic(first, ports, seed());
     run_steps(traffic, 250);
     change_leaders(first);
     run_steps(traffic, 150);

@@ -1,5 +1,6 @@
 #include "tests/transfer/random_traffic.hpp"
 
+#include "tests/harness/administration.hpp"
 #include "tests/harness/rabbitmq.hpp"
 
 #include <utility>
@@ -14,6 +15,28 @@ using harness::AmqpTable;
 
 constexpr std::size_t most_consumers = 16;
 constexpr std::int32_t most_dead_letters = 300;
+
+bool has_retries_and_timeouts() {
+    return harness::tested_version() >= hot_backup::RabbitmqVersion{4, 3, 0};
+}
+
+std::map<std::string, AmqpTable> queues_with_retries_and_timeouts() {
+    const AmqpField single{"x-single-active-consumer", {true}};
+    const AmqpField timeout{"x-consumer-timeout", {200}};
+    const AmqpField grace{"x-consumer-disconnected-timeout", {200}};
+    const auto retry = [](const std::string& type, std::int32_t least, std::int32_t most) {
+        return AmqpTable{{"x-delayed-retry-type", {type}},
+                         {"x-delayed-retry-min", {least}},
+                         {"x-delayed-retry-max", {most}}};
+    };
+    return {{"q.retry", retry("all", 100, 1000)},
+            {"q.retry.failed", retry("failed", 300, 1000)},
+            {"q.retry.late", retry("returned", 3'600'000, 3'600'000)},
+            {"q.timeout", {timeout}},
+            {"q.timeout.single", {timeout, single}},
+            {"q.grace", {grace}},
+            {"q.grace.single", {grace, single}}};
+}
 
 // The first letter of a name is that of the queue's type.
 std::map<std::string, AmqpTable> traffic_queues() {
@@ -40,6 +63,7 @@ std::map<std::string, AmqpTable> traffic_queues() {
         {"q.ttl", {ttl}},
         {"q.length", {{"x-max-length", {30}}}},
         {"q.bytes", {{"x-max-length-bytes", {40'000}}}},
+        {"q.policy", {}},
         {"q.reject", {{"x-max-length", {40}}, reject}},
         {"c.plain", {dead_letters, target("c.plain.dead")}},
         {"c.plain.dead", {bounded}},
@@ -48,6 +72,12 @@ std::map<std::string, AmqpTable> traffic_queues() {
         {"c.length", {{"x-max-length", {30}}}},
         {"s.plain", {small_segments}},
         {"s.short", {small_segments, {"x-max-length-bytes", {60'000}}}}};
+    if (harness::tested_version() >= hot_backup::RabbitmqVersion{4, 0, 0}) {
+        queues["q.unlimited"] = {{"x-delivery-limit", {-1}}};
+    }
+    if (has_retries_and_timeouts()) {
+        queues.merge(queues_with_retries_and_timeouts());
+    }
     const bool has_version_1 = harness::tested_version() < hot_backup::RabbitmqVersion{4, 0, 0};
     for (auto& [name, arguments] : queues) {
         const auto type = name[0] == 'q' ? "quorum"s : name[0] == 'c' ? "classic"s : "stream"s;
@@ -65,8 +95,9 @@ std::map<std::string, AmqpTable> traffic_queues() {
 
 }  // namespace
 
-RandomTraffic::RandomTraffic(std::vector<std::uint16_t> ports, std::uint32_t seed)
-    : ports_(std::move(ports)), random_(seed), publisher_(connect()) {
+RandomTraffic::RandomTraffic(const harness::Broker& broker, std::vector<std::uint16_t> ports,
+                             std::uint32_t seed)
+    : broker_(broker), ports_(std::move(ports)), random_(seed), publisher_(connect()) {
     declare_queues();
 }
 
@@ -101,6 +132,10 @@ void RandomTraffic::step() {
         connect()->purge_queue(queue);
     } else if (action < 78) {
         drain(one_of(consumed_from_));
+    } else if (action < 80) {
+        change_policy();
+    } else if (action < 85 && has_retries_and_timeouts()) {
+        lose_connection();
     } else if (consumers_.size() < most_consumers) {
         add_consumer(chance(15) ? "q.single" : one_of(consumed_from_));
     }
@@ -112,12 +147,49 @@ void RandomTraffic::step() {
 
 void RandomTraffic::settle() {
     await_confirms();
-    auto& client = *consumers_.emplace_back(Consumer{connect()}).client;
-    // Above the priority of all others, so that it gets the next message.
-    client.consume("q.plain", 3, {.arguments = {{"x-priority", {10}}}});
-    publish("q.plain", 5);
+    take_next_message("q.plain");
+    auto& rejecting = take_next_message("q.stuck");
+    rejecting.client->nack(rejecting.held.back(), false);
+    rejecting.held.clear();
+}
+
+// Its priority is above that of all others.
+RandomTraffic::Consumer& RandomTraffic::take_next_message(const std::string& queue) {
+    auto& consumer = consumers_.emplace_back(Consumer{connect()});
+    consumer.client->consume(queue, 3, {.arguments = {{"x-priority", {++top_priority_}}}});
+    publish(queue, 5);
     await_confirms();
-    consumers_.back().held.push_back(client.next_delivery(2min).value().tag);
+    consumer.held.push_back(consumer.client->next_delivery(2min).value().tag);
+    return consumer;
+}
+
+void RandomTraffic::change_policy() {
+    harness::set_policy(broker_,
+                        {.name = "length",
+                         .pattern = "^q[.]policy$",
+                         .definition = R"({"max-length": )" + std::to_string(5 + below(60)) + "}"});
+}
+
+// Subscribes a consumer of a node that does not exist, which the queue then finds disconnected; or
+// tells the queue that a live consumer is disconnected, or that its node is back.
+void RandomTraffic::lose_connection() {
+    const auto queue = one_of<std::string>({"q.grace", "q.grace.single"});
+    const auto number = std::to_string(1 + below(30'000));
+    const auto subscribe =
+        "[rabbit_fifo:make_checkout("
+        "    {<<\"gone\">>, binary_to_term(<<131, 88, 119, 14, \"gone@localhost\", " +
+        number +
+        ":32, 0:32, 1:32>>)}, {auto, {simple_prefetch, 3}},"
+        "    #{ack => true, prefetch => 3, args => [], username => <<\"guest\">>})]";
+    const auto commands = one_of<std::string>(
+        {subscribe, subscribe,
+         "[{down, element(1, C), noconnection} || C <- rabbit_amqqueue:consumers(Q)]",
+         "[{nodeup, Node} || Node <- [node() | nodes()]]"});
+    broker_.eval(
+        "{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"" + queue +
+            "\">>)), [ra:process_command(amqqueue:get_pid(Q), Command, 60000) || Command <- " +
+            commands + "], ok.",
+        2min);
 }
 
 void RandomTraffic::publish(const std::string& queue, std::size_t count) {
@@ -150,12 +222,13 @@ void RandomTraffic::await_confirms() {
 void RandomTraffic::add_consumer(const std::string& queue) {
     const auto prefetch = one_of<std::uint16_t>({1, 2, 5, 20});
     const auto priority = one_of<std::int32_t>({0, 0, 0, 1, 5, -1});
-    consumers_.emplace_back(Consumer{connect()})
+    // A timeout after a cancellation closes the channel.
+    consumers_.emplace_back(Consumer{connect(), !queue.starts_with("q.timeout")})
         .client->consume(queue, prefetch, {.arguments = {{"x-priority", {priority}}}});
 }
 
 void RandomTraffic::work(Consumer& consumer) {
-    auto& [client, held, cancelled] = consumer;
+    auto& [client, may_cancel, held] = consumer;
     while (const auto delivery = client->next_delivery(0ms)) {
         held.push_back(delivery->tag);
     }
@@ -165,9 +238,9 @@ void RandomTraffic::work(Consumer& consumer) {
             client->abandon();
         }
         client.reset();
-    } else if (action < 2 && !cancelled) {
+    } else if (action < 2 && may_cancel) {
         client->cancel();
-        cancelled = true;
+        may_cancel = false;
     } else if (action < 60 && !held.empty()) {
         const auto chosen = held.begin() + static_cast<std::ptrdiff_t>(below(held.size()));
         const bool multiple = action >= 40 && chance(20);
@@ -202,7 +275,7 @@ std::string RandomTraffic::next_body() {
 }
 
 std::unique_ptr<harness::AmqpClient> RandomTraffic::connect() {
-    return std::make_unique<harness::AmqpClient>(one_of(ports_));
+    return std::make_unique<harness::AmqpClient>(one_of(ports_), "/", "guest", "guest", true);
 }
 
 }  // namespace transfer_tests
