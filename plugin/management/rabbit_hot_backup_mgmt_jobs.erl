@@ -67,7 +67,7 @@ selection(Body, More) ->
                   definitions_only => boolean, if_empty => boolean, to_vhost => text,
                   queue_type => text, users => boolean, permissions => boolean,
                   parameters => boolean, everything => boolean, messages => text, grep => text,
-                  source => text},
+                  source => text, missing => boolean},
     case rabbit_hot_backup_mgmt_body:fields(Body, Types) of
         {ok, Selection} ->
             case is_something(Selection) of

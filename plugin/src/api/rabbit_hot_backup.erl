@@ -38,7 +38,7 @@
 
 -type selection() :: #{queues => [binary()], vhosts => [binary()], all => boolean(),
                        as => binary(), definitions_only => boolean(),
-                       rate_limit => pos_integer(), if_empty => boolean(),
+                       rate_limit => pos_integer(), if_empty => boolean(), missing => boolean(),
                        to_vhost => binary(), queue_type => binary(), users => boolean(),
                        permissions => boolean(), parameters => boolean(),
                        everything => boolean(), messages => binary(), grep => binary(),
@@ -190,7 +190,8 @@ restore_arguments(Backup, Selection) ->
         ++ [Option || {Name, Option} <- [{all, "--all"}, {everything, "--everything"},
                                          {users, "--users"}, {permissions, "--permissions"},
                                          {parameters, "--parameters"}, {if_empty, "--if-empty"},
-                                         {definitions_only, "--definitions-only"}],
+                                         {definitions_only, "--definitions-only"},
+                                         {missing, "--missing"}],
                       maps:get(Name, Selection, false)]
         ++ [["--rate-limit=", integer_to_list(Limit)] || #{rate_limit := Limit} <- [Selection]].
 
