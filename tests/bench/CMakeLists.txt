@@ -19,6 +19,7 @@ add_executable(bench
     minutes.cpp
     pause.cpp
     plan.cpp
+    readers.cpp
     restore.cpp
     store.cpp
     transfer.cpp

@@ -22,6 +22,7 @@ namespace metadata_bench { Command command; }
 namespace minutes_bench { Command command; }
 namespace pause_bench { Command command; }
 namespace plan_bench { Command command; }
+namespace readers_bench { Command command; }
 namespace restore_bench { Command command; }
 namespace store_bench { Command command; }
 namespace transfer_bench { Command command; }
@@ -42,6 +43,7 @@ int main(int argc, char** argv) {
         {"minutes", minutes_bench::command},
         {"pause", pause_bench::command},
         {"plan", plan_bench::command},
+        {"readers", readers_bench::command},
         {"restore", restore_bench::command},
         {"store", store_bench::command},
         {"transfer", transfer_bench::command},
