@@ -6,6 +6,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 
+#include <algorithm>
 #include <vector>
 
 namespace erlang {
@@ -13,6 +14,9 @@ namespace {
 
 // Nothing when the bytes are not UTF-8.
 std::optional<std::size_t> count_characters(std::string_view bytes) noexcept {
+    if (std::ranges::all_of(bytes, [](char byte) { return (byte & 0x80) == 0; })) {
+        return bytes.size();
+    }
     return hot_backup::is_utf8(bytes) ? std::optional(hot_backup::count_code_points(bytes))
                                       : std::nullopt;
 }

@@ -103,9 +103,12 @@ add_dependencies(rabbitmq-hot-backup rabbitmq_hot_backup_sandbox)
 # The program goes into every image of a broker. Layers that mostly wait are compiled for size, and
 # unused code is dropped.
 if(HOT_BACKUP_STATIC)
+    # For size, GCC copies with `rep movsb` on x86, which is slow for short strings. The linker may take
+    # such a copy of a function of std::string for the whole program.
+    check_c_compiler_flag(-mstringop-strategy=libcall has_stringop_strategy)
     foreach(target rabbitmq-hot-backup
             hot_backup_object_storage hot_backup_broker hot_backup_restore hot_backup_backup hot_backup_sandbox hot_backup_transfer)
-        target_compile_options(${target} PRIVATE -Os)
+        target_compile_options(${target} PRIVATE -Os $<$<BOOL:${has_stringop_strategy}>:-mstringop-strategy=libcall>)
     endforeach()
     target_link_options(rabbitmq-hot-backup PRIVATE LINKER:--gc-sections)
 endif()

@@ -61,6 +61,13 @@ void RaEntries::add(const RaEntry& entry, std::uint64_t term) {
 }
 
 const RaEntry* RaEntries::find(std::uint64_t index) const {
+    // Without gaps, the distance from the last index is the place.
+    if (!entries_.empty() && entries_.back().index - index < entries_.size()) {
+        const auto& entry = entries_[entries_.size() - 1 - (entries_.back().index - index)];
+        if (entry.index == index) {
+            return &entry;
+        }
+    }
     const auto place = std::ranges::lower_bound(entries_, index, {}, &RaEntry::index);
     return place != entries_.end() && place->index == index ? &*place : nullptr;
 }
