@@ -38,6 +38,7 @@ std::optional<Message> BackupQueue::read(std::uint64_t position) {
     auto message = stream_ ? message_of_record(stored.bytes, *stream_, version_)
                            : message_of_term(stored.bytes, version_);
     message.state = stored.state;
+    message.in_stream = stored.in_stream;
     return message;
 }
 

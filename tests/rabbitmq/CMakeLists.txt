@@ -22,4 +22,5 @@ endif()
 file(GLOB stored_form_sources RELATIVE ${PROJECT_SOURCE_DIR}
     ${PROJECT_SOURCE_DIR}/sidecar/rabbitmq/message/*.cpp
     ${PROJECT_SOURCE_DIR}/erlang_port/external*.cpp ${PROJECT_SOURCE_DIR}/erlang_port/term*.cpp)
+list(FILTER stored_form_sources EXCLUDE REGEX message_identity)
 add_fuzzer(fuzz_stored_form ${stored_form_sources} sidecar/base/text.cpp)

@@ -64,7 +64,7 @@ struct StreamSegment {
     std::string index = "OSII" + big_endian(1, 4);
 
     StreamSegment& add_chunk(const std::string& entries, std::uint64_t records, char type = 0) {
-        const std::string time_and_epoch = big_endian(0, 8) + big_endian(epoch, 8);
+        const std::string time_and_epoch = big_endian(1000 + next_offset, 8) + big_endian(epoch, 8);
         index += big_endian(next_offset, 8) + time_and_epoch + big_endian(chunks.size(), 4) + type;
         chunks += std::string{'\x50', type} + big_endian(1, 2) + big_endian(records, 4) +
                   time_and_epoch + big_endian(next_offset, 8) +

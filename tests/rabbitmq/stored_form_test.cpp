@@ -1,5 +1,6 @@
 // Stored forms become what an AMQP 0-9-1 consumer gets.
 #include "sidecar/rabbitmq/message/stored_form.hpp"
+#include "sidecar/rabbitmq/message/message_identity.hpp"
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/error.hpp"
@@ -150,6 +151,25 @@ std::string legacy_record() {
 }
 
 }  // namespace
+
+TEST_CASE("the identity of a message is its content and the time of its arrival") {
+    const auto identity = [](const char* subject, Pairs annotations) {
+        const auto bare =
+            section('\x73', '\xc0', {null_value, null_value, null_value, utf8(subject)}) +
+            data_section;
+        const auto data =
+            tuple({name("v1"), list({}), binary(bare), whole(0), whole(0), whole(0), whole(0x75)});
+        return identity_of(
+            message_of_term(container("mc_amqp", data, std::move(annotations)), v4_2));
+    };
+    const auto first = identity("a", {{name("rts"), whole(7)}, {name("id"), binary("one")}});
+    CHECK(first.received == 7);
+    CHECK(first == identity("a", {{name("id"), binary("another")}, {name("rts"), whole(7)}}));
+    CHECK(first.content == identity("a", {}).content);
+    CHECK(first != identity("a", {{name("rts"), whole(8)}}));
+    CHECK(first != identity("b", {{name("rts"), whole(7)}}));
+    CHECK(identity_of({"ab", "c", "", ""}) != identity_of({"a", "bc", "", ""}));
+}
 
 TEST_CASE("a basic_message with only decoded properties keeps its headers in their order") {
     const auto message = message_of_term(basic_sample(), v3_10);

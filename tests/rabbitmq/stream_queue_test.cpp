@@ -58,6 +58,9 @@ TEST_CASE("a stream has the records of its chunks of messages, and opens without
     CHECK(read_all(*stream) == Texts{"a", "b", "c", "d", "e"});
     CHECK(stream->read(3).bytes == "d");
     CHECK(stream->read(1).bytes == "b");
+    const auto place = stream->read(4).in_stream.value();
+    CHECK(place.offset == 107);
+    CHECK(place.time == 1106);
 }
 
 TEST_CASE("a stream ends at the last whole chunk that an index names") {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -25,6 +26,12 @@ struct StoredForm {
     std::string bytes;
 };
 
+// Where a message is in its stream.
+struct StreamPlace {
+    std::uint64_t offset = 0;
+    std::uint64_t time = 0;  // of its chunk, in milliseconds since 1970
+};
+
 struct Message {
     std::string exchange;
     std::string routing_key;
@@ -32,6 +39,10 @@ struct Message {
     std::string body;
     std::optional<StoredForm> stored = {};  // none: the fields above hold all of it
     MessageState state = MessageState::ready;
+    // When the broker received it, in milliseconds since 1970. Classic and quorum queues record
+    // that from RabbitMQ 3.13 on.
+    std::optional<std::uint64_t> received = {};
+    std::optional<StreamPlace> in_stream = {};  // only the queue readers know it
 
     std::size_t size() const noexcept {
         return exchange.size() + routing_key.size() + properties.size() + body.size();

@@ -167,6 +167,8 @@ bool apply_annotations(TermView annotations, RabbitmqVersion version, BasicPrope
             message.routing_key = first_routing_key(value);
         } else if (name == "ts") {
             basic.timestamp = integer_bits(value, 1000);
+        } else if (name == "rts") {
+            message.received = integer_bits(value);
         } else if (name == "d") {
             durable = !value.is_atom("false");
         } else if (name == "p" && fills_defaults && !basic.priority) {

@@ -38,6 +38,7 @@ struct QueueCounts {
 struct StoredMessage {
     std::string_view bytes;  // as in StoredForm
     MessageState state = MessageState::ready;
+    std::optional<StreamPlace> in_stream = {};
 };
 
 // Its DataDirectory outlives it.

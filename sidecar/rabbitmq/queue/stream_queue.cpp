@@ -14,6 +14,7 @@ namespace {
 
 struct StreamIndexRecord {
     std::uint64_t first_offset;
+    std::uint64_t time;
     std::uint64_t epoch;
     std::uint64_t place;  // in the segment
     bool has_messages;    // other chunks track consumers, and also use up an offset
@@ -26,8 +27,8 @@ std::uint64_t place_in_stream_index(std::uint64_t chunk) {
 StreamIndexRecord read_stream_index_record(DataDirectory& data, const DataFile& index,
                                            std::uint64_t chunk) {
     const auto bytes = data.read(index, place_in_stream_index(chunk), stream_index_record);
-    return {load_big_endian<8>(bytes.data()), load_big_endian<8>(&bytes[16]),
-            load_big_endian<4>(&bytes[24]), bytes[28] == 0};
+    return {load_big_endian<8>(bytes.data()), load_big_endian<8>(&bytes[8]),
+            load_big_endian<8>(&bytes[16]), load_big_endian<4>(&bytes[24]), bytes[28] == 0};
 }
 
 struct StreamSegment {
@@ -110,13 +111,16 @@ public:
         if (!records_ || position - chunk_.first_position >= chunk_.records) {
             load_chunk_of(position);
         }
-        return {records_->at(position - chunk_.first_position)};
+        const std::uint64_t record = position - chunk_.first_position;
+        return {.bytes = records_->at(record),
+                .in_stream = StreamPlace{chunk_.first_offset + record, chunk_.time}};
     }
 
 private:
     struct Chunk {
         std::uint64_t first_position = 0;
         std::uint64_t first_offset = 0;
+        std::uint64_t time = 0;
         std::uint32_t records = 0;
         std::uint32_t place = 0;
     };
@@ -139,7 +143,8 @@ private:
                                    "the offsets of the chunks are out of order");
             }
             if (record.has_messages) {
-                consume(Chunk{position, record.first_offset, static_cast<std::uint32_t>(records),
+                consume(Chunk{position, record.first_offset, record.time,
+                              static_cast<std::uint32_t>(records),
                               static_cast<std::uint32_t>(record.place)});
                 position += records;
             }
