@@ -182,8 +182,9 @@ struct Arguments {
     std::string source;
     bool all = false;  // verify, copy: backups; show, restore --into: queues
     ShowArguments show;
-    std::string output_file;  // definitions, archive; empty: standard output
-    bool framed = false;      // archive
+    std::string output_file;      // definitions, archive; empty: standard output
+    bool for_rabbitmq_4 = false;  // definitions
+    bool framed = false;          // archive
     std::chrono::seconds retry_lock{
         0};              // create, copy, delete, prune: how long to wait for another writer
     std::string reason;  // protect; may be empty

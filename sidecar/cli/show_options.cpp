@@ -122,6 +122,8 @@ void add_definitions(Parser& parser) {
         ->add_option("-o,--output", parser.arguments.output_file,
                      "Write to this file instead of standard output.")
         ->type_name("FILE");
+    definitions->add_flag("--for-rabbitmq-4", parser.arguments.for_rabbitmq_4,
+                          "Leave out the policy keys and queue arguments that RabbitMQ 4 rejects.");
 }
 
 void add_archive(Parser& parser) {

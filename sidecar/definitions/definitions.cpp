@@ -287,12 +287,18 @@ DefinitionsReport write_definitions(Snapshot& snapshot, const DefinitionsHeader&
     JsonWriter(version).string(header.rabbitmq_version);
     out << R"({"rabbit_version":)" << version << R"(,"rabbitmq_version":)" << version;
     DefinitionsWriter writer(header);
+    std::vector<RemovedSettings> removed;
     for (const auto& section : DefinitionsWriter::sections()) {
         out << ",\"" << name_of(section.category) << "\":[";
         const char* before = "\n";
         const char* after = "";
         snapshot.for_each(section.category, [&](const Term& record) {
-            const auto definition = writer.write(section, record);
+            auto definition = writer.write(section, record);
+            const auto cleaned = without_removed_settings(section.category, definition);
+            if (cleaned) {
+                removed.push_back(cleaned->removed);
+                definition = header.for_rabbitmq_4 ? cleaned->text : definition;
+            }
             if (definition.empty()) {
                 return;
             }
@@ -309,7 +315,9 @@ DefinitionsReport write_definitions(Snapshot& snapshot, const DefinitionsHeader&
         throw Error(ErrorCode::failed, "the output does not take any more of the definitions",
                     "Check the space left where the output goes, and that its reader still runs.");
     }
-    return writer.report();
+    auto report = writer.report();
+    report.removed_settings = std::move(removed);
+    return report;
 }
 
 void for_each_definition(Snapshot& snapshot, const DefinitionsHeader& header,

@@ -13,6 +13,7 @@
 //   back.
 #pragma once
 
+#include "sidecar/definitions/removed_settings.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 
 #include <cstdint>
@@ -20,11 +21,13 @@
 #include <iosfwd>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace hot_backup {
 
 struct DefinitionsHeader {
     std::string rabbitmq_version;  // of the node
+    bool for_rabbitmq_4 = false;   // write_definitions() leaves out the removed settings
 };
 
 struct DefinitionsReport {
@@ -33,10 +36,11 @@ struct DefinitionsReport {
     // The global parameter `hot_backup` is among them: an importer takes over repository and
     // schedule.
     bool has_backup_settings = false;
+    std::vector<RemovedSettings> removed_settings = {};
 };
 
-// Writes the document to `out`, a definition a line, in memory that does not grow with the
-// snapshot. Records that cannot be interpreted are left out, and are in snapshot.skipped()
+// Writes the document to `out`, a definition a line, in memory that grows only with the
+// report. Records that cannot be interpreted are left out, and are in snapshot.skipped()
 // afterwards. Throws Error (damaged) when the snapshot does not parse, and Error (failed) when
 // `out` refuses bytes. What was written before an error is no document.
 DefinitionsReport write_definitions(Snapshot& snapshot, const DefinitionsHeader& header,

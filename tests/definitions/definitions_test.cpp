@@ -32,11 +32,12 @@ struct Written {
     SkippedRecords skipped;
 };
 
-Written write(const std::vector<Term>& items, const std::string& version = "3.10.8") {
+Written write(const std::vector<Term>& items, const std::string& version = "3.10.8",
+              bool for_rabbitmq_4 = false) {
     MemorySource source(chunk(items));
     Snapshot snapshot(source, SnapshotIndex::scan(source));
     std::ostringstream out;
-    const auto report = write_definitions(snapshot, {.rabbitmq_version = version}, out);
+    const auto report = write_definitions(snapshot, {version, for_rabbitmq_4}, out);
     return {out.str(), json::parse(out.str()), report, snapshot.skipped()};
 }
 
@@ -381,6 +382,43 @@ TEST_CASE("a record of an unknown shape is skipped with a reason that keeps its 
     fails(put({":rabbitmq", ":vhosts", "v", ":exchanges", "x", ":bindings", ":queue", "q", "k"},
               erlang::Map{{{tuple({atom("binding"), atom("x")}), list({})}}}),
           "a binding");
+}
+
+TEST_CASE("settings that RabbitMQ 4 rejects are reported, and left out on request") {
+    const auto policy = [](const char* component, const char* name, std::vector<Term> keys) {
+        return runtime_parameter(
+            parameter("v", component, name, policy_value(".*", list(std::move(keys)))));
+    };
+    const auto mirrored = tuple({binary("ha-mode"), binary("all")});
+    const auto limited = tuple({binary("max-length"), integer(5)});
+    const auto versioned = [](const char* name, int version) {
+        return durable_queue(
+            queue("v", name, list({argument("x-queue-version", "long", integer(version))})));
+    };
+    const std::vector<Term> items{policy("operator_policy", "operator", {limited, mirrored}),
+                                  policy("shovel", "no policy", {mirrored}),
+                                  policy("policy", "ha-harmless", {limited}),
+                                  policy("policy", "mixed", {mirrored, limited}),
+                                  policy("policy", "only", {mirrored}),
+                                  versioned("one", 1),
+                                  versioned("two", 2)};
+
+    const auto unchanged = write(items);
+    std::vector<std::string> found;
+    for (const auto& removed : unchanged.report.removed_settings) {
+        found.push_back(removed.kind + " " + removed.name + " " + removed.keys.at(0) +
+                        (removed.is_all ? " alone" : ""));
+    }
+    CHECK(found == std::vector<std::string>{"operator policy operator ha-mode",
+                                            "policy mixed ha-mode", "policy only ha-mode alone",
+                                            "queue one x-queue-version"});
+
+    auto expected = unchanged.document;
+    REQUIRE(expected["parameters"][0]["value"]["definition"].erase("ha-mode") == 1);
+    REQUIRE(expected["policies"][1]["definition"].erase("ha-mode") == 1);
+    expected["policies"].erase(2);
+    REQUIRE(expected["queues"][0]["arguments"].erase("x-queue-version") == 1);
+    CHECK(write(items, "3.10.8", true).document == expected);
 }
 
 TEST_CASE("a Khepri snapshot gives the same definitions, without what is not durable") {

@@ -1,3 +1,4 @@
+#include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/output_file.hpp"
@@ -9,6 +10,28 @@
 #include <iostream>
 
 namespace hot_backup {
+namespace {
+
+void print_removed_settings(const std::vector<RemovedSettings>& found, bool left_out,
+                            Output& output) {
+    for (const auto& removed : found) {
+        const auto what =
+            removed.kind + " " + printable(removed.name) + " in vhost " + printable(removed.vhost);
+        const auto keys = printable(joined(removed.keys, ", "));
+        if (!left_out) {
+            output.warning(what + " has " + keys +
+                           ", which RabbitMQ 4 can reject: an import stops there. Use "
+                           "--for-rabbitmq-4 to leave that out");
+        } else if (removed.is_all) {
+            output.warning(what + " is left out, because it has only " + keys +
+                           ". A policy of lower priority may apply in its place");
+        } else {
+            output.warning(what + " is written without " + keys);
+        }
+    }
+}
+
+}  // namespace
 
 ExitCode definitions_command(const Arguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository);
@@ -19,7 +42,7 @@ ExitCode definitions_command(const Arguments& arguments, Output& output) {
         throw Error(ErrorCode::usage, "part " + id + " does not have the metadata of its cluster",
                     "Name the whole backup, " + summary.part->cluster_backup + '.');
     }
-    const DefinitionsHeader header{summary.rabbitmq_version};
+    const DefinitionsHeader header{summary.rabbitmq_version, arguments.for_rabbitmq_4};
     StoredSnapshot stored(repository, part);
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
 
@@ -45,6 +68,7 @@ ExitCode definitions_command(const Arguments& arguments, Output& output) {
                        "byte became U+FFFD");
     }
     print_skipped(snapshot.skipped(), id, "It is left out", output);
+    print_removed_settings(report.removed_settings, arguments.for_rabbitmq_4, output);
     if (report.has_backup_settings) {
         output.warning(
             "these definitions contain the backup settings (global parameter hot_backup): a broker "
@@ -55,6 +79,7 @@ ExitCode definitions_command(const Arguments& arguments, Output& output) {
                     {"output", arguments.output_file},
                     {"replaced_strings", report.replaced_strings},
                     {"skipped", snapshot.skipped().size()},
+                    {"removed_settings", report.removed_settings.size()},
                     {"backup_settings", report.has_backup_settings}});
     return exit_done;
 }
