@@ -61,6 +61,7 @@ target_include_directories(hot_backup_base PUBLIC ${PROJECT_BINARY_DIR}/generate
 
 target_link_libraries(hot_backup_base PRIVATE ${PCRE2_LIBRARY} OpenSSL::SSL)
 target_link_libraries(hot_backup_object_storage PRIVATE OpenSSL::SSL)
+target_link_libraries(hot_backup_rabbitmq PRIVATE ${ZLIB_LIBRARY})
 target_link_libraries(hot_backup_queue_files PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_repository PRIVATE ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_sandbox PRIVATE Boost::filesystem)

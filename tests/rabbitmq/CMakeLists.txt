@@ -7,12 +7,12 @@ add_hot_backup_test(rabbitmq.queues LABEL unit SOURCES classic_queue_test.cpp qu
 
 set(readers sidecar/rabbitmq/queue)
 add_fuzzer(fuzz_classic_queue ${readers}/classic_index.cpp ${readers}/classic_queue.cpp ${readers}/data_directory.cpp
-    ${readers}/zlib_checksums.cpp sidecar/rabbitmq/stored_messages.cpp)
+    sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stored_messages.cpp)
 add_fuzzer(fuzz_stream_queue ${readers}/batch_codecs.cpp ${readers}/stream_chunk.cpp ${readers}/stream_queue.cpp
-    ${readers}/data_directory.cpp ${readers}/zlib_checksums.cpp sidecar/rabbitmq/stream_files.cpp)
+    ${readers}/data_directory.cpp sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stream_files.cpp)
 add_fuzzer(fuzz_quorum_queue ${readers}/data_directory.cpp ${readers}/fifo_commands.cpp ${readers}/fifo_dispatch.cpp
     ${readers}/fifo_failures.cpp ${readers}/fifo_terms.cpp ${readers}/quorum_queue.cpp ${readers}/ra_config.cpp ${readers}/ra_log.cpp
-    ${readers}/zlib_checksums.cpp sidecar/rabbitmq/erlang_text.cpp)
+    sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/erlang_text.cpp)
 if(HOT_BACKUP_FUZZ)
     target_link_libraries(fuzz_quorum_queue PRIVATE erlang_port hot_backup_base ${ZLIB_LIBRARY})
     target_link_libraries(fuzz_classic_queue PRIVATE erlang_port hot_backup_base ${ZLIB_LIBRARY})

@@ -3,7 +3,7 @@
 
 #include "sidecar/rabbitmq/queue/classic_queue.hpp"
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
-#include "sidecar/rabbitmq/queue/zlib_checksums.hpp"
+#include "sidecar/rabbitmq/zlib_checksums.hpp"
 #include "tests/harness/big_endian.hpp"
 #include "tests/rabbitmq/memory_directory.hpp"
 

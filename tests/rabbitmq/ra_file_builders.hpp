@@ -4,7 +4,7 @@
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/quorum_queue.hpp"
-#include "sidecar/rabbitmq/queue/zlib_checksums.hpp"
+#include "sidecar/rabbitmq/zlib_checksums.hpp"
 #include "tests/rabbitmq/memory_directory.hpp"
 
 #include <array>

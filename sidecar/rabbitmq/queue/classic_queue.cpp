@@ -4,8 +4,8 @@
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/rabbitmq/queue/classic_index.hpp"
-#include "sidecar/rabbitmq/queue/zlib_checksums.hpp"
 #include "sidecar/rabbitmq/stored_messages.hpp"
+#include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>
 #include <deque>

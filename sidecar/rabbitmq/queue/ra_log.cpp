@@ -3,7 +3,7 @@
 #include "erlang_port/term_view.hpp"
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
-#include "sidecar/rabbitmq/queue/zlib_checksums.hpp"
+#include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>
 

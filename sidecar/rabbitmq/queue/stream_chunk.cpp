@@ -2,8 +2,8 @@
 
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
-#include "sidecar/rabbitmq/queue/zlib_checksums.hpp"
 #include "sidecar/rabbitmq/stream_files.hpp"
+#include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>
 #include <iterator>

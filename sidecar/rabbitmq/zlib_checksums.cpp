@@ -1,4 +1,4 @@
-#include "sidecar/rabbitmq/queue/zlib_checksums.hpp"
+#include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #define ZLIB_CONST
 #include <zlib.h>
