@@ -1,9 +1,5 @@
 // Raft write-ahead log: finds the end of the entries in a log that Ra preallocated. Up to RabbitMQ
 // 3.8 every log is preallocated (256 MB or more, mostly zeros), later only if so configured.
-//
-// "RAWA" 1, then entries: Truncate:1 Known:1 Number:22 [Length:16 Uid] Adler32:32 Length:32
-// Index:64 Term:64 Data, big-endian. The UID is present if Known is 0. Adler32 covers everything
-// from Index on, and is 0 if there is no checksum. Entries are appended and never modified.
 #pragma once
 
 #include "sidecar/storage/node_file.hpp"

@@ -20,6 +20,14 @@ std::vector<Path> files_of(const Path& directory, const char* extension) {
 
 }  // namespace
 
+// `Id:64, Timestamp:64, Epoch:64, Position:32, Type:8`.
+StreamIndexRecord::StreamIndexRecord(std::string_view bytes)
+    : first_offset(load_big_endian<8>(bytes.data())),
+      time(load_big_endian<8>(&bytes[8])),
+      epoch(load_big_endian<8>(&bytes[16])),
+      place(load_big_endian<4>(&bytes[24])),
+      has_messages(bytes[28] == 0) {}
+
 // `Magic:4, Version:4, Type:8, Entries:16, Records:32, Timestamp:64, Epoch:64, Id:64, Crc:32,
 // DataSize:32, TrailerSize:32, FilterSize:8, _:24`, where Magic is 5 and Type is 0 for messages.
 StreamChunkHeader::StreamChunkHeader(std::span<const char, size> bytes)
@@ -31,6 +39,22 @@ StreamChunkHeader::StreamChunkHeader(std::span<const char, size> bytes)
       data_size(load_big_endian<4>(&bytes[36])),
       trailer_size(load_big_endian<4>(&bytes[40])),
       filter_size(load_big_endian<1>(&bytes[44])) {}
+
+// `0:1, Size:31`, or `1:1, Codec:3, 0:4, Records:16, PlainSize:32, Size:32`.
+std::optional<StreamEntryHeader> parse_stream_entry_header(std::string_view bytes) {
+    const auto type = static_cast<unsigned>(from_big_endian(bytes.substr(0, 1)));
+    const bool is_batch = type >= 0x80;
+    StreamEntryHeader header{.size = is_batch ? StreamEntryHeader::longest : 4};
+    if (bytes.size() < header.size) {
+        return std::nullopt;
+    }
+    header.data_size = load_big_endian<4>(&bytes[header.size - 4]);
+    if (is_batch) {
+        header.codec = type >> 4U & 7U;
+        header.records = load_big_endian<2>(&bytes[1]);
+    }
+    return header;
+}
 
 std::vector<Path> stream_indexes(const Path& directory) {
     return files_of(directory, ".index");

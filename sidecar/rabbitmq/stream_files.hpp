@@ -6,6 +6,7 @@
 #include "sidecar/storage/file_system.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -15,14 +16,33 @@ namespace hot_backup {
 inline constexpr std::uint64_t stream_file_header = 8;
 inline constexpr std::string_view stream_segment_header{"OSIL\0\0\0\1", stream_file_header};
 inline constexpr std::string_view stream_index_header{"OSII\0\0\0\1", stream_file_header};
-// `Id:64, Timestamp:64, Epoch:64, Position:32, Type:8`, for each chunk of the segment.
 inline constexpr std::uint64_t stream_index_record = 29;
+
+// An index has one for each chunk of its segment.
+struct StreamIndexRecord {
+    // `bytes` has stream_index_record bytes.
+    explicit StreamIndexRecord(std::string_view bytes);
+
+    std::uint64_t first_offset;
+    std::uint64_t time;  // in milliseconds since 1970
+    std::uint64_t epoch;
+    std::uint64_t place;  // in the segment
+    bool has_messages;    // other chunks track consumers, and also use up an offset
+};
+
+inline std::uint64_t place_in_stream_index(std::uint64_t chunk) {
+    return stream_file_header + chunk * stream_index_record;
+}
 
 // The header of a chunk in a segment. A filter, the data and a trailer follow, in this order.
 struct StreamChunkHeader {
     static constexpr std::size_t size = 48;
 
     explicit StreamChunkHeader(std::span<const char, size> bytes);
+
+    // From the beginning of the header.
+    std::uint64_t data_offset() const { return size + filter_size; }
+    std::uint64_t chunk_size() const { return data_offset() + data_size + trailer_size; }
 
     bool has_magic;
     bool has_messages;  // other chunks track the offsets of consumers
@@ -33,6 +53,18 @@ struct StreamChunkHeader {
     std::uint64_t trailer_size;
     std::uint64_t filter_size;
 };
+
+// The header of an entry in the data of a chunk: one record, or a batch of them.
+struct StreamEntryHeader {
+    static constexpr std::size_t longest = 11;
+
+    std::size_t size = 0;
+    std::uint64_t data_size = 0;  // follows the header
+    std::uint64_t records = 1;
+    std::optional<unsigned> codec = {};  // of a batch; 0: it is not compressed
+};
+// Nothing if `bytes` ends within the header.
+std::optional<StreamEntryHeader> parse_stream_entry_header(std::string_view bytes);
 
 // The indexes of the stream in this directory, in the order of their records.
 std::vector<Path> stream_indexes(const Path& directory);

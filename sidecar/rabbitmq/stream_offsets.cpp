@@ -1,6 +1,5 @@
 #include "sidecar/rabbitmq/stream_offsets.hpp"
 
-#include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/stream_files.hpp"
 
 #include <array>
@@ -25,28 +24,26 @@ public:
     }
 
     std::optional<std::uint64_t> first() const {
-        return records_ == 0 ? std::nullopt : std::optional(load_big_endian<8>(record(0).data()));
+        return records_ == 0 ? std::nullopt : std::optional(record(0).first_offset);
     }
 
     // Of the last record whose chunk is whole.
     std::optional<std::uint64_t> last() const {
         for (auto n = records_; n > 0; --n) {
             const auto entry = record(n - 1);
-            const auto id = load_big_endian<8>(entry.data());
-            const auto position = load_big_endian<4>(entry.data() + 24);
-            const StreamChunkHeader chunk(read<StreamChunkHeader::size>(*chunks_, position));
-            const auto end =
-                position + StreamChunkHeader::size + chunk.data_size + chunk.trailer_size;
-            if (chunk.first_offset == id && end <= chunks_size_) {
-                return id + chunk.records - 1;
+            const StreamChunkHeader chunk(read<StreamChunkHeader::size>(*chunks_, entry.place));
+            if (chunk.first_offset == entry.first_offset &&
+                entry.place + chunk.chunk_size() <= chunks_size_) {
+                return chunk.first_offset + chunk.records - 1;
             }
         }
         return std::nullopt;
     }
 
 private:
-    std::array<char, stream_index_record> record(std::uint64_t n) const {
-        return read<stream_index_record>(*index_, stream_file_header + n * stream_index_record);
+    StreamIndexRecord record(std::uint64_t n) const {
+        const auto bytes = read<stream_index_record>(*index_, place_in_stream_index(n));
+        return StreamIndexRecord(std::string_view(bytes.data(), bytes.size()));
     }
 
     // Zeros behind the end of the file.

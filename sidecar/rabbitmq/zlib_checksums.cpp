@@ -10,9 +10,9 @@ std::uint32_t crc32_of(std::string_view bytes) {
         crc32_z(0, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
 }
 
-std::uint32_t adler32_of(std::string_view bytes) {
+std::uint32_t adler32_of(std::string_view bytes, std::uint32_t before) {
     return static_cast<std::uint32_t>(
-        adler32_z(1, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
+        adler32_z(before, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
 }
 
 }  // namespace hot_backup

@@ -7,6 +7,7 @@
 namespace hot_backup {
 
 std::uint32_t crc32_of(std::string_view bytes);
-std::uint32_t adler32_of(std::string_view bytes);
+// `before`: the checksum of the bytes that precede these.
+std::uint32_t adler32_of(std::string_view bytes, std::uint32_t before = 1);
 
 }  // namespace hot_backup

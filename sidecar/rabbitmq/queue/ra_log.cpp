@@ -3,6 +3,7 @@
 #include "erlang_port/term_view.hpp"
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
+#include "sidecar/rabbitmq/wal_record.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>
@@ -236,40 +237,32 @@ void RaSystem::scan_write_ahead_logs() {
 
 // It ends at zeros, or at a last record that is not whole.
 void RaSystem::scan_write_ahead_log(std::size_t number) {
-    constexpr std::uint64_t known_writer = 0x400000;
-    constexpr std::uint64_t record_header = 24;
+    constexpr std::uint64_t zeros_at_end = 24;
     const auto& file = write_ahead_logs_[number];
-    if (const auto magic = data_.read(file, 0, 5); magic.size() == 5 && magic != "RAWA\1") {
+    if (const auto magic = data_.read(file, 0, 5); magic.size() == 5 && magic != wal_magic) {
         unknown_ra_format(file);
     }
     std::map<std::uint64_t, RaEntries*> writers;
-    for (std::uint64_t at = 5; at + 3 + record_header <= file.size;) {
-        const auto start = data_.read(file, at, 5);
-        const auto head = ra_number(start, 0, 3);
-        const auto uid_size = ra_number(start, 3, 2);
-        auto*& writer = writers[head % known_writer];
-        at += 3;
-        if ((head & known_writer) == 0) {
-            writer = &written_ahead_[std::string(data_.read(file, at + 2, uid_size))];
-            at += 2 + uid_size;
+    const auto read = [&](std::uint64_t at, std::uint64_t size) {
+        return data_.read(file, at, size);
+    };
+    for (auto record = read_wal_record(read, wal_magic.size()); record && record->end <= file.size;
+         record = read_wal_record(read, record->end)) {
+        auto*& writer = writers[record->writer];
+        if (record->uid_size) {
+            writer = &written_ahead_[std::string(read(record->uid_offset, *record->uid_size))];
         }
-        const auto header = data_.read(file, at, record_header);
-        const auto size = header.size() < record_header ? 0 : ra_number(header, 4, 4);
-        const auto end = at + record_header + size;
-        if (size == 0 || end > file.size) {
-            return;
-        }
-        const auto record = data_.read(file, at, record_header + size);
-        if (const auto checksum = ra_number(record, 0, 4);
-            writer == nullptr || (checksum != 0 && checksum != adler32_of(record.substr(8)))) {
-            if (data_.read(file, end, record_header).find_first_not_of('\0') != std::string::npos) {
-                throw corrupt_file(file, at, "a record does not match its checksum");
+        const auto checked = read(record->checked_offset, record->end - record->checked_offset);
+        if (writer == nullptr || (record->adler32 != 0 && record->adler32 != adler32_of(checked))) {
+            if (read(record->end, zeros_at_end).find_first_not_of('\0') != std::string::npos) {
+                throw corrupt_file(file, record->checked_offset - 8,
+                                   "a record does not match its checksum");
             }
             return;
         }
-        writer->add(ra_entry(ra_number(record, 8, 8), number, at + record_header, size, 0),
-                    ra_number(record, 16, 8));
-        at = end;
+        writer->add(ra_entry(record->index, number, record->entry_offset,
+                             record->end - record->entry_offset, 0),
+                    record->term);
     }
 }
 

@@ -1,7 +1,6 @@
 // Ra's files: the Raft logs of a node's quorum queues. Integers are big-endian.
 //
-//     N.wal          "RAWA" 1:8, then Truncate:1 Known:1 Writer:22 [Length:16 Uid]
-//                    Adler32:32 Size:32 Index:64 Term:64 Entry; shared by all queues
+//     N.wal          see wal_record.hpp; shared by all queues
 //     UID/N.segment  "RASG" Version:16 Slots:16, then Index:64 Term:64 Offset:64 Size:32 Crc32:32
 //                    for each slot (version 1: Offset:32), then the entries
 //     UID/*/*/snapshot.dat  "RASN" 1:8 Crc32:32 Size:32 Metadata State

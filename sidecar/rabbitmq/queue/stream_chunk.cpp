@@ -20,7 +20,7 @@ std::optional<WholeChunk> read_stream_chunk(DataDirectory& data, const DataFile&
     const std::string_view bytes = data.read(segment, place, header_size);
     const StreamChunkHeader header(std::span<const char, header_size>(bytes.data(), header_size));
     const std::uint64_t checksum = load_big_endian<4>(&bytes[checksum_at]);
-    const std::uint64_t start = place + header_size + header.filter_size;
+    const std::uint64_t start = place + header.data_offset();
     if (!header.has_magic || header.first_offset != first_offset ||
         start + header.data_size > segment.size) {
         return std::nullopt;
@@ -66,25 +66,17 @@ std::string_view ChunkRecords::at(std::uint64_t record) {
     return batch_records_.at(record - entry.first_record);
 }
 
-// `0:1 Size:31 Record`, or `1:1 Codec:3 0:4 Records:16 PlainSize:32 Size:32 Batch`. None: `rest`
-// does not begin with a whole entry.
+// None: `rest` does not begin with a whole entry.
 std::optional<ChunkRecords::Entry> ChunkRecords::take_entry(std::string_view& rest) {
-    const std::uint64_t type = from_big_endian(rest.substr(0, 1));
-    const bool is_batch = type >= 0x80;
-    const std::size_t header_size = is_batch ? 11 : 4;
-    if (rest.size() < header_size) {
+    const auto header = parse_stream_entry_header(rest);
+    if (!header || header->data_size > rest.size() - header->size) {
         return std::nullopt;
     }
-    const std::uint64_t size = load_big_endian<4>(&rest[header_size - 4]);
-    if (size > rest.size() - header_size) {
-        return std::nullopt;
+    Entry entry{.records = header->records, .bytes = rest.substr(header->size, header->data_size)};
+    if (header->codec) {
+        entry.codec = static_cast<BatchCodec>(*header->codec);
     }
-    Entry entry{.bytes = rest.substr(header_size, size)};
-    if (is_batch) {
-        entry.codec = static_cast<BatchCodec>(type >> 4U & 7U);
-        entry.records = load_big_endian<2>(&rest[1]);
-    }
-    rest.remove_prefix(header_size + size);
+    rest.remove_prefix(header->size + header->data_size);
     return entry;
 }
 

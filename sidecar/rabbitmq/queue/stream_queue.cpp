@@ -1,6 +1,5 @@
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
 
-#include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/stream_chunk.hpp"
 #include "sidecar/rabbitmq/stream_files.hpp"
 
@@ -12,23 +11,9 @@
 namespace hot_backup {
 namespace {
 
-struct StreamIndexRecord {
-    std::uint64_t first_offset;
-    std::uint64_t time;
-    std::uint64_t epoch;
-    std::uint64_t place;  // in the segment
-    bool has_messages;    // other chunks track consumers, and also use up an offset
-};
-
-std::uint64_t place_in_stream_index(std::uint64_t chunk) {
-    return stream_file_header + chunk * stream_index_record;
-}
-
 StreamIndexRecord read_stream_index_record(DataDirectory& data, const DataFile& index,
                                            std::uint64_t chunk) {
-    const auto bytes = data.read(index, place_in_stream_index(chunk), stream_index_record);
-    return {load_big_endian<8>(bytes.data()), load_big_endian<8>(&bytes[8]),
-            load_big_endian<8>(&bytes[16]), load_big_endian<4>(&bytes[24]), bytes[28] == 0};
+    return StreamIndexRecord(data.read(index, place_in_stream_index(chunk), stream_index_record));
 }
 
 struct StreamSegment {
