@@ -19,6 +19,11 @@ function fmt_count(count) {
     return is_number(count) ? count.toLocaleString('en-US') : '-';
 }
 
+// Marks a number that is from the broker's statistics.
+function fmt_estimate(is_estimate, text) {
+    return is_estimate && text !== '-' ? '~' + text : text;
+}
+
 // A sum over `all`, of which only some may be known.
 function fmt_known(sum, known, all, format) {
     if (all > 0 && known === 0) return '-';

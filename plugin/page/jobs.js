@@ -140,6 +140,18 @@ function messages_of(backup) {
     return messages ? messages.ready + messages.unacknowledged : undefined;
 }
 
+// The totals of a backup's virtual hosts; without them, the broker's statistics.
+function messages_text(backup) {
+    var vhosts = Array.isArray(backup.vhosts) ? backup.vhosts : [];
+    function sum(key) {
+        return vhosts.reduce(function(total, vhost) { return total + (vhost[key] || 0); }, 0);
+    }
+    if (sum('counted') === 0) return fmt_estimate(true, fmt_count(messages_of(backup)));
+    return fmt_estimate(sum('estimated_queues') > 0, fmt_count(sum('messages'))) + ' (' +
+        fmt_count(sum('unacknowledged')) + ' unacknowledged)' +
+        (sum('sized') > 0 ? ', ' + fmt_estimate(true, fmt_size(sum('bytes'))) : '');
+}
+
 // How it was checked, and what came of it: [{text, colour, when}].
 function checks_of(backup) {
     var checks = [];

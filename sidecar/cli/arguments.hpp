@@ -81,6 +81,7 @@ struct ShowArguments {
     // description. Empty: the description.
     std::string list;
     ListArguments part;  // of `list`
+    bool exact = false;  // count messages without a read budget; also for `diff`
 };
 
 struct NoteArguments {

@@ -50,17 +50,23 @@ void sort_by(std::vector<Item>& items, std::span<const Column<Item>> columns,
     });
 }
 
-// `name_of` gives what the filter is compared with. What is equal in the column keeps its order.
+// `name_of` gives what the filter is compared with.
 template <class Item, class NameOf>
-Page<Item> part_of(std::vector<Item> items, std::span<const Column<Item>> columns, NameOf&& name_of,
-                   const ListArguments& wanted) {
-    Page<Item> part;
-    part.total = items.size();
+void apply_filter(std::vector<Item>& items, NameOf&& name_of, const ListArguments& wanted) {
     if (!wanted.filter.empty()) {
         const TextFilter filter(
             wanted.filter, wanted.regex ? TextFilter::Syntax::regex : TextFilter::Syntax::text);
         std::erase_if(items, [&](const Item& item) { return !filter.matches(name_of(item)); });
     }
+}
+
+// `name_of` is as for apply_filter(). What is equal in the column keeps its order.
+template <class Item, class NameOf>
+Page<Item> part_of(std::vector<Item> items, std::span<const Column<Item>> columns, NameOf&& name_of,
+                   const ListArguments& wanted) {
+    Page<Item> part;
+    part.total = items.size();
+    apply_filter(items, name_of, wanted);
     part.matched = items.size();
     if (!wanted.sort.empty()) {
         sort_by(items, columns, wanted);

@@ -23,6 +23,11 @@ void add_list_part(Parser& parser, CLI::App& show, CLI::Option& list) {
         ->needs(&list);
 }
 
+void add_exact(Parser& parser, CLI::App& command) {
+    command.add_flag("--exact", parser.arguments.show.exact,
+                     "Count the messages of every queue, however much has to be read.");
+}
+
 }  // namespace
 
 void add_list(Parser& parser) {
@@ -48,6 +53,7 @@ void add_show(Parser& parser) {
     show->add_option("--vhost", wanted.vhost, "The queues of this vhost only.")->type_name("NAME");
     show->add_flag("--all", parser.arguments.all,
                    "Every queue, not only those with the most messages.");
+    add_exact(parser, *show);
     show->add_flag("--files", wanted.files, "Every file of the node's data, too.");
     show->add_option("--without", wanted.without,
                      "Leave out the list of queues, of files, or both: queues,files.")
@@ -73,6 +79,7 @@ void add_diff(Parser& parser) {
     parser.add_moment(*diff);
     diff->add_flag("--all", parser.arguments.all,
                    "Every queue whose messages changed, not only those that changed most.");
+    add_exact(parser, *diff);
     diff->callback([&parser, ids] {
         parser.arguments.command = Arguments::Command::diff;
         auto& backups = parser.arguments.backups;

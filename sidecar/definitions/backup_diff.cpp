@@ -17,12 +17,24 @@ void hide_password(Json& definition) {
 }
 
 bool is_changed(const QueuePair& pair) {
-    const auto counts = [](const StoredQueue& queue) {
-        const auto& known = queue.statistics;
-        return std::tie(known.ready, known.unacknowledged, known.bytes, known.first_offset,
-                        known.last_offset);
+    if (!pair.before || !pair.after) {
+        return true;
+    }
+    const auto& before = *pair.before;
+    const auto& after = *pair.after;
+    const auto differs = [&](auto QueueStatistics::*number) {
+        return before.statistics.*number != after.statistics.*number;
     };
-    return !pair.before || !pair.after || counts(*pair.before) != counts(*pair.after);
+    if (messages_of(before) != messages_of(after) || differs(&QueueStatistics::first_offset) ||
+        differs(&QueueStatistics::last_offset)) {
+        return true;
+    }
+    // Statistics that caught up with an idle queue are no change.
+    const bool held_known = !before.unacknowledged_estimated && !after.unacknowledged_estimated;
+    const bool sizes_known = !before.bytes_estimated && !after.bytes_estimated &&
+                             before.statistics.bytes && after.statistics.bytes;
+    return (held_known && differs(&QueueStatistics::unacknowledged)) ||
+           (sizes_known && differs(&QueueStatistics::bytes));
 }
 
 }  // namespace

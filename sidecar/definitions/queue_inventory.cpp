@@ -51,7 +51,7 @@ void join(std::vector<StoredQueue>& queues, QueueStatistics& statistics) {
 
 std::optional<std::uint64_t> messages_of(const StoredQueue& queue) {
     const auto& known = queue.statistics;
-    if (known.first_offset && known.last_offset) {
+    if (!queue.exact && known.first_offset && known.last_offset) {
         return *known.last_offset - *known.first_offset + 1;
     }
     if (known.ready) {

@@ -18,9 +18,16 @@ struct StoredQueue {
     std::string type;  // "classic", "quorum", "stream", or the module of another type
     std::optional<unsigned> version;  // of a classic queue's files, where that is certain
     QueueStatistics statistics;       // with its names
+    // Whether the counts and offsets in `statistics` were replaced with those of the queue's files
+    // (contents/message_counts.hpp). Otherwise they are estimates.
+    bool exact = false;
+    std::string estimate_reason = {};
+    // What remains an estimate although the number of messages is exact.
+    bool unacknowledged_estimated = false;  // the files do not say how many of them were held
+    bool bytes_estimated = false;           // the broker measured another number of messages
 };
 
-// What a queue holds, as far as the node had counted it: of a stream, by its offsets.
+// The number of messages in a queue, if known. A stream's is estimated from its offsets.
 std::optional<std::uint64_t> messages_of(const StoredQueue& queue);
 
 struct StoredVhost {

@@ -158,7 +158,7 @@ TEST_CASE("list says all that a table of backups wants") {
     CHECK(json["messages"]["bytes"] == 56'700'000);
     CHECK(json["node"] == "rabbit@here");
     CHECK_THAT(run_cli({"list", "-r", files / "r"}).output,
-               Contains("6.1 ms     2       1234       never"));
+               Contains("6.1 ms     2       ~1234      never"));
 }
 
 TEST_CASE("a mark that cannot be written is a warning of verify, a mark of booting is shown") {

@@ -113,10 +113,12 @@ TEST_CASE("diff says what came and went, and what became of the messages") {
                                "- queue retired in /\n"
                                "+ queue young in /\n"
                                "~ user ann: {\"tags\":[]} -> {\"tags\":[\"administrator\"]}\n"
-                               "queue events in /: 50 messages written, 40 expired\n"
-                               "queue orders in /: 1200 -> 0 ready, 34.0 kB -> 0 B\n"
-                               "queue retired in /: gone, with 7 messages\n"
-                               "queue young in /: new, with 1 message\n"
+                               "queue events in /: ~50 messages written, ~40 expired\n"
+                               "queue orders in /: ~1200 -> ~0 ready, ~34.0 kB -> ~0 B\n"
+                               "queue retired in /: gone, with ~7 messages\n"
+                               "queue young in /: new, with ~1 message\n"
+                               "estimated   8 counts are from the broker's statistics (~)\n"
+                               "  8 queues: its definition does not name its node\n"
                                "5 definitions and 4 queues differ\n");
 }
 
@@ -132,6 +134,7 @@ TEST_CASE("diff --json has both sides of each difference") {
     CHECK(summary["removed"] == 2);
     CHECK(summary["changed"] == 1);
     CHECK(summary["queues"] == 4);
+    CHECK(summary["estimated_counts"] == 8);
     const auto definitions = lines_of(result, "definition");
     REQUIRE(definitions.size() == 5);
     CHECK(definitions[0]["change"] == "added");
@@ -142,6 +145,7 @@ TEST_CASE("diff --json has both sides of each difference") {
     REQUIRE(queues.size() == 4);
     CHECK(queues[1]["name"] == "orders");
     CHECK(queues[1]["before"]["messages"] == 1200);
+    CHECK(queues[1]["before"]["estimated"] == true);
     CHECK(queues[1]["after"]["ready"] == 0);
     CHECK(queues[2]["after"].is_null());
 }

@@ -62,6 +62,18 @@ TEST_CASE("a damaged file fails the queues that need it, and no others") {
     const auto damaged = read("//quorum");
     CHECK(damaged.exit_code == 3);
     CHECK_THAT(damaged.error_output, Catch::Contains("0001.wal is damaged"));
+
+    const auto shown = harness::run_cli({"show", "--json", "--repository", repository.path()});
+    CHECK(shown.exit_code == 0);
+    const auto queues = shown.line("summary").at("vhosts").at(0).at("queues");
+    REQUIRE(queues.size() >= 3);
+    for (const auto& queue : queues) {
+        CAPTURE(queue);
+        CHECK(queue.at("estimated") == (queue.at("type") == "quorum"));
+        if (queue.at("type") == "quorum") {
+            CHECK_THAT(queue.value("estimate_reason", ""), Catch::Contains("0001.wal is damaged"));
+        }
+    }
 }
 
 }  // namespace released_messages_cases

@@ -133,6 +133,7 @@ TEST_CASE("the queues of a released backup are shown, and its log") {
         std::map<std::string, json> queues;
         for (const json& line : repository.run({"show", id, "--list", "queues"}).lines) {
             if (line["message_type"] == "queue") {
+                CHECK(line["estimated"] == false);
                 queues[line["vhost"].get<std::string>() + "/" + line["name"].get<std::string>()] = {
                     line["type"], line["messages"]};
             }

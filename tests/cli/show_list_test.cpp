@@ -103,7 +103,8 @@ TEST_CASE("queues are sorted, filtered and cut by the program") {
     CHECK(all.items[1] ==
           nlohmann::json::parse(R"({"message_type":"queue","vhost":"/","name":"orders",
               "type":"classic","version":2,"ready":5,"unacknowledged":2,"bytes":100,
-              "messages":7})"));
+              "messages":7,"estimated":true,
+              "estimate_reason":"its definition does not name its node"})"));
     CHECK_FALSE(all.items[2].contains("messages"));
     CHECK(all.summary["total"] == 3);
 
@@ -159,11 +160,13 @@ TEST_CASE("the description leaves out what is not wanted, and has totals of each
     CHECK_FALSE(json.contains("file_list"));
     CHECK(json["vhosts"] == nlohmann::json::parse(
                                 R"([{"name":"/","queue_count":3,"counted":2,"messages":16,
-                                     "ready":14,"unacknowledged":2,"bytes":150,"sized":2},
+                                     "ready":14,"unacknowledged":2,"bytes":150,"sized":2,
+                                     "estimated_queues":3},
                                     {"name":"empty","queue_count":0,"counted":0,"messages":0,
-                                     "ready":0,"unacknowledged":0,"bytes":0,"sized":0}])"));
+                                     "ready":0,"unacknowledged":0,"bytes":0,"sized":0,
+                                     "estimated_queues":0}])"));
     const auto text = run_cli({"show", "-r", r, "--without", "queues"}).output;
-    CHECK_THAT(text, Contains("vhost       /: 3 queues, at least 14 messages ready") &&
+    CHECK_THAT(text, Contains("vhost       /: 3 queues, at least ~14 messages ready") &&
                          !Contains("orders") && Contains("rabbitmq.conf"));
     CHECK(run_cli({"show", "--json", "-r", r}).line("summary")["vhosts"][0]["queues"].size() == 3);
 }

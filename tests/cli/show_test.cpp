@@ -114,12 +114,14 @@ TEST_CASE("show says what is in the queues, and how long the node was held") {
     const auto output = show(files / "r", {});
     CHECK_THAT(output, Contains("pause       6.1 ms (0.9 ms to stop everything, 5.2 ms held), "
                                 "1 attempt, 3 passes\n"));
-    CHECK_THAT(output, Contains("vhost       /: 2 queues, at least 1200 messages ready, at least "
-                                "34 unacknowledged, at least 56.7 MB\n"
+    CHECK_THAT(output, Contains("vhost       /: 2 queues, at least ~1200 messages ready, at least "
+                                "~34 unacknowledged, at least ~56.7 MB\n"
                                 "  READY       UNACKED   SIZE      TYPE        QUEUE\n"
-                                "  1200        34        56.7 MB   classic v2  orders\n"
+                                "  ~1200       ~34       ~56.7 MB  classic v2  orders\n"
                                 "  -           -         -         classic v2  unknown\n"
-                                "vhost       empty: 0 queues\n"));
+                                "vhost       empty: 0 queues\n"
+                                "estimated   2 counts are from the broker's statistics (~)\n"
+                                "  2 queues: its definition does not name its node\n"));
 
     const auto json = show_json(files / "r");
     CHECK(json["cut"]["pause_us"] == 6100);
@@ -128,8 +130,10 @@ TEST_CASE("show says what is in the queues, and how long the node was held") {
     CHECK(json["vhosts"][0]["name"] == "/");
     CHECK(json["vhosts"][0]["queues"] ==
           nlohmann::json::parse(R"([{"name":"orders","type":"classic","version":2,"ready":1200,
-                                     "unacknowledged":34,"bytes":56700000},
-                                    {"name":"unknown","type":"classic","version":2}])"));
+                                     "unacknowledged":34,"bytes":56700000,"estimated":true,
+                                     "estimate_reason":"its definition does not name its node"},
+                                    {"name":"unknown","type":"classic","version":2,"estimated":true,
+                                     "estimate_reason":"its definition does not name its node"}])"));
     CHECK(json["vhosts"][1]["queues"].empty());
 }
 
@@ -194,7 +198,7 @@ TEST_CASE("of many queues the largest are printed, and all of them on demand") {
     CHECK(lines_with(largest, "queue-") == 50);
     CHECK_THAT(largest, Contains("queue-1119\n") && Contains("queue-1021\n"));
     CHECK_THAT(largest, !Contains("queue-1019\n") && !Contains("queue-1118\n"));
-    CHECK_THAT(largest, Contains("vhost       a: 60 queues, 35400 messages ready"));
+    CHECK_THAT(largest, Contains("vhost       a: 60 queues, ~35400 messages ready"));
     CHECK_THAT(largest, Contains("queues      70 more"));
 
     const auto all = show(files / "r", {"--all"});

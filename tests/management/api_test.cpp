@@ -66,6 +66,7 @@ TEST_CASE("a backup is made, looked at, verified, booted, restored from and dele
     REQUIRE(queues.size() == 2);
     CHECK(queues[0]["name"] == "orders");
     CHECK(queues[0]["type"] == "classic");
+    CHECK(queues[0]["estimated"] == false);
     CHECK(queues[1]["name"] == "bestellungen größer");
     const auto found = call(client, "GET", path + "/queues?name=GR%C3%96%C3%9F&page=1", 200);
     CHECK(found["filtered_count"] == 1);

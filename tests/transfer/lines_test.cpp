@@ -1,7 +1,9 @@
 // `messages` and `import` as an operator runs them: queues of a backup as lines, and back into a
 // live broker.
 #include "erlang_port/external_term.hpp"
+#include "sidecar/contents/message_counts.hpp"
 #include "sidecar/rabbitmq/message/field_bytes.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/transfer/message_json.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -14,6 +16,7 @@
 #include <algorithm>
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -307,6 +310,72 @@ TEST_CASE("import delivers stored forms, and counts those that were edited or re
             CHECK(next.body == body);
         }
     }
+}
+
+TEST_CASE("show and diff have exact counts of a fresh backup") {
+    const Scene scene;
+    const auto run = [&](std::vector<std::string> arguments) {
+        arguments.insert(arguments.end(), {"--repository", scene.repository});
+        auto result = harness::run_cli(arguments);
+        REQUIRE(result.exit_code == 0);
+        return result;
+    };
+    const std::vector<std::string> types{"classic", "quorum", "stream"};
+    AmqpClient consumer(scene.broker.amqp_port());
+    for (const auto& type : types) {
+        fill(scene.broker, "/", "fresh." + type, type, 10);
+        if (type != "stream") {
+            consumer.consume("fresh." + type, 3);
+            for (int held = 0; held < 3; ++held) {
+                REQUIRE(consumer.next_delivery(60s));
+            }
+        }
+    }
+    scene.back_up();
+
+    const auto listed = run({"show", "--list", "queues", "--filter", "fresh.", "--json"});
+    std::map<std::string, json> shown;
+    for (const auto& line : listed.lines) {
+        if (line.at("message_type") == "queue") {
+            shown[line.at("type")] = line;
+        }
+    }
+    for (const auto& type : types) {
+        const auto& queue = shown.at(type);
+        CAPTURE(queue);
+        CHECK(queue.at("estimated") == false);
+        CHECK(queue.at("messages") == 10);
+        CHECK(queue.at("ready").get<int>() + queue.at("unacknowledged").get<int>() == 10);
+        CHECK(queue.contains("unacknowledged_estimated") == (type == "classic"));
+    }
+    CHECK(shown.at("quorum").at("unacknowledged") == 3);
+    CHECK(shown.at("stream").at("first_offset") == 0);
+    CHECK(shown.at("stream").at("last_offset") == 9);
+    CHECK_THAT(run({"show", "--all", "--exact"}).output, Catch::Contains("\n  7           3  "));
+
+    const std::string first = listed.line("summary").at("backup");
+    AmqpClient publisher(scene.broker.amqp_port());
+    publisher.publish("", "fresh.quorum", "one more");
+    publisher.publish("", "fresh.stream", "one more");
+    scene.back_up();
+    CHECK_THAT(run({"diff", first, "--exact"}).output,
+               Catch::Contains("fresh.quorum in /: 7 -> 8 ready") &&
+                   Catch::Contains("fresh.stream in /: 1 message written, 0 expired") &&
+                   !Catch::Contains("fresh.classic"));
+
+    const auto repository = hot_backup::open_repository(scene.repository);
+    const auto count_within = [&](const hot_backup::ReadBudget& budget) {
+        hot_backup::StoredQueue queue;
+        queue.statistics.vhost = "/";
+        queue.statistics.name = "fresh.quorum";
+        queue.statistics.ready = 2;
+        hot_backup::count_messages(repository, first, {&queue}, budget);
+        CHECK(queue.exact == (queue.estimate_reason.find("--exact") == std::string::npos));
+        return hot_backup::messages_of(queue);
+    };
+    CHECK(count_within({std::uint64_t{1} << 40, 1h}) == 10U);
+    CHECK(count_within({100, 1h}) == 2U);
+    CHECK(count_within({std::uint64_t{1} << 40, 0s}) == 2U);
 }
 
 TEST_CASE("a queue that the backup does not have is named with one that it has") {

@@ -76,23 +76,33 @@ void report(const Difference& difference, Output& output) {
 // ------------------------------------------------------------------
 // Messages
 
-std::string size_text(const std::optional<std::uint64_t>& bytes) {
-    return bytes ? format_bytes(*bytes) : "-";
-}
-
 // What a queue had that is in one of them only.
 std::string content_text(const StoredQueue& queue) {
     const auto messages = messages_of(queue);
-    return messages ? plural(*messages, "message", "messages") : "nobody had counted its messages";
+    return messages ? (queue.exact ? "" : "~") + plural(*messages, "message", "messages")
+                    : "nobody had counted its messages";
 }
 
-std::string stream_text(const QueueStatistics& before, const QueueStatistics& after) {
+// Consumer tracking uses up offsets too.
+bool has_one_message_per_offset(const StoredQueue& stream) {
+    const auto& known = stream.statistics;
+    return stream.exact && messages_of(stream) == *known.last_offset - *known.first_offset + 1;
+}
+
+std::string stream_text(const StoredQueue& old, const StoredQueue& now) {
+    const auto& before = old.statistics;
+    const auto& after = now.statistics;
     if (*after.last_offset < *before.last_offset) {
         return "offsets began anew, up to " + std::to_string(*after.last_offset);
     }
     const auto gone = std::max(*after.first_offset, *before.first_offset) - *before.first_offset;
-    return plural(*after.last_offset - *before.last_offset, "message", "messages") + " written, " +
-           std::to_string(gone) + " expired";
+    if (old.exact && now.exact && gone == 0 && *after.ready >= *before.ready) {
+        return plural(*after.ready - *before.ready, "message", "messages") + " written, 0 expired";
+    }
+    const std::string mark =
+        has_one_message_per_offset(old) && has_one_message_per_offset(now) ? "" : "~";
+    return mark + plural(*after.last_offset - *before.last_offset, "message", "messages") +
+           " written, " + mark + std::to_string(gone) + " expired";
 }
 
 std::string change_text(const QueuePair& pair) {
@@ -105,7 +115,7 @@ std::string change_text(const QueuePair& pair) {
     const auto& before = pair.before->statistics;
     const auto& after = pair.after->statistics;
     if (before.last_offset && after.last_offset && before.first_offset && after.first_offset) {
-        return stream_text(before, after);
+        return stream_text(*pair.before, *pair.after);
     }
     std::string text;
     const auto add = [&text](const std::string& old, const std::string& now, const char* what) {
@@ -117,9 +127,9 @@ std::string change_text(const QueuePair& pair) {
                 .append(what);
         }
     };
-    add(count_text(before.ready), count_text(after.ready), " ready");
-    add(count_text(before.unacknowledged), count_text(after.unacknowledged), " unacknowledged");
-    add(size_text(before.bytes), size_text(after.bytes), "");
+    add(ready_text(*pair.before), ready_text(*pair.after), " ready");
+    add(unacknowledged_text(*pair.before), unacknowledged_text(*pair.after), " unacknowledged");
+    add(size_text(*pair.before), size_text(*pair.after), "");
     return text.empty() ? "other messages of the same size" : text;
 }
 
@@ -181,10 +191,16 @@ ExitCode diff_command(const Arguments& arguments, Output& output) {
         ++counts[change_of(difference)];
         report(difference, output);
     }
-    auto queues = diff_queues(read_vhosts(repository, from.id, {}, nullptr),
-                              read_vhosts(repository, to.id, {}, nullptr));
+    auto before = read_vhosts(repository, from.id, arguments.show, nullptr);
+    auto after = read_vhosts(repository, to.id, arguments.show, nullptr);
+    // Equal estimates may hide a change, so those of unchanged queues are reported too.
+    Estimates estimates;
+    estimates.add(before);
+    estimates.add(after);
+    auto queues = diff_queues(std::move(before), std::move(after));
     const auto changed_queues = queues.size();
     print_queues(std::move(queues), arguments.all, output);
+    estimates.print(output);
     output.line(plural(definitions.size(), "definition", "definitions") + " and " +
                 plural(changed_queues, "queue", "queues") + " differ");
     output.summary({{"from", from.id},
@@ -194,7 +210,8 @@ ExitCode diff_command(const Arguments& arguments, Output& output) {
                     {"added", counts["added"]},
                     {"removed", counts["removed"]},
                     {"changed", counts["changed"]},
-                    {"queues", changed_queues}});
+                    {"queues", changed_queues},
+                    {"estimated_counts", estimates.queues()}});
     return exit_done;
 }
 

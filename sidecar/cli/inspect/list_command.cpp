@@ -16,8 +16,9 @@
 namespace hot_backup {
 namespace {
 
+// An estimate: `list` does not read queues.
 std::string messages_text(const std::optional<MessageTotals>& messages) {
-    return messages ? std::to_string(messages->ready + messages->unacknowledged) : "-";
+    return messages ? "~" + std::to_string(messages->ready + messages->unacknowledged) : "-";
 }
 
 constexpr std::size_t column_count = 10;

@@ -75,7 +75,7 @@ std::optional<std::vector<StoredVhost>> read_queues(const Repository& repository
     if (!has_them) {
         return std::nullopt;
     }
-    return read_vhosts(repository, id, arguments.show.vhost, &output);
+    return read_vhosts(repository, id, arguments.show, &output);
 }
 
 }  // namespace

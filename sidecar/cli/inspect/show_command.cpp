@@ -188,7 +188,7 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
         files = show_files(manifest, wanted.files, output);
     }
     // Queues are metadata, which one part has for all of them.
-    const auto vhosts = has_metadata(summary) ? read_vhosts(repository, id, wanted.vhost, &output)
+    const auto vhosts = has_metadata(summary) ? read_vhosts(repository, id, wanted, &output)
                                               : std::vector<StoredVhost>{};
     const auto strays =
         has_metadata(summary) ? read_stray_bindings(repository, id) : std::vector<StrayBinding>{};

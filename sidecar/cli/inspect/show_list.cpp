@@ -5,6 +5,7 @@
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/pagination.hpp"
+#include "sidecar/contents/message_counts.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
@@ -91,10 +92,7 @@ constexpr std::array<Column<StoredQueue>, 9> queue_columns{{
 
 void print_queue(const StoredQueue& queue, Output& output) {
     const auto& known = queue.statistics;
-    output.line(pad(count_text(known.ready), 12) + pad(count_text(known.unacknowledged), 10) +
-                pad(known.bytes ? format_bytes(*known.bytes) : "-", 10) +
-                pad(type_text(queue), 12) + printable(known.name) + "  in " +
-                printable(known.vhost));
+    output.line(queue_row(queue) + "  in " + printable(known.vhost));
     OrderedJson json{{"vhost", known.vhost}};
     json.update(to_json(queue));
     if (const auto messages = messages_of(queue)) {
@@ -105,14 +103,20 @@ void print_queue(const StoredQueue& queue, Output& output) {
 
 void list_queues_of(const Backup& backup, Output& output) {
     std::vector<StoredQueue> queues;
-    for (auto& vhost : read_vhosts(backup.repository, backup.id, backup.wanted.vhost, &output)) {
+    for (auto& vhost : read_vhosts(backup.repository, backup.id, backup.wanted, &output)) {
         std::move(vhost.queues.begin(), vhost.queues.end(), std::back_inserter(queues));
     }
     output.line("READY       UNACKED   SIZE      TYPE        QUEUE");
+    Estimates estimates;
     print_part(
         backup, std::move(queues), queue_columns,
         [](const StoredQueue& queue) -> const std::string& { return queue.statistics.name; },
-        [&](const StoredQueue& queue) { print_queue(queue, output); }, output);
+        [&](const StoredQueue& queue) {
+            print_queue(queue, output);
+            estimates.add(queue);
+        },
+        output);
+    estimates.print(output);
 }
 
 // Files
@@ -264,6 +268,21 @@ std::vector<QueueStatistics> read_all_statistics(const Repository& repository,
     return statistics;
 }
 
+std::vector<StoredQueue*> matching_queues(std::vector<StoredVhost>& vhosts,
+                                          const ListArguments& wanted) {
+    std::vector<StoredQueue*> queues;
+    for (auto& vhost : vhosts) {
+        for (auto& queue : vhost.queues) {
+            queues.push_back(&queue);
+        }
+    }
+    apply_filter(
+        queues,
+        [](const StoredQueue* queue) -> const std::string& { return queue->statistics.name; },
+        wanted);
+    return queues;
+}
+
 }  // namespace
 
 void show_list(const Repository& repository, const std::string& backup_id,
@@ -283,7 +302,7 @@ void show_list(const Repository& repository, const std::string& backup_id,
 }
 
 std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::string& backup_id,
-                                     const std::optional<std::string>& name, Output* output) {
+                                     const ShowArguments& wanted, Output* output) {
     const auto part = choose_part(repository, backup_id, {});
     StoredSnapshot stored(repository, part);
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
@@ -292,13 +311,15 @@ std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::st
     if (output != nullptr) {
         print_skipped(snapshot.skipped(), backup_id, "It is not shown", *output);
     }
-    if (name) {
+    if (const auto& name = wanted.vhost) {
         std::erase_if(vhosts, [&](const StoredVhost& vhost) { return vhost.name != *name; });
         if (vhosts.empty()) {
             throw Error(ErrorCode::failed, "backup " + backup_id + " has no vhost " + *name,
                         "See `show` for the vhosts that it has.");
         }
     }
+    count_messages(repository, backup_id, matching_queues(vhosts, wanted.part),
+                   wanted.exact ? std::nullopt : std::optional(default_read_budget(repository)));
     return vhosts;
 }
 

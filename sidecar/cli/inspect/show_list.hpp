@@ -7,7 +7,6 @@
 #include "sidecar/definitions/queue_inventory.hpp"
 #include "sidecar/repository/repository.hpp"
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,11 +16,12 @@ namespace hot_backup {
 void show_list(const Repository& repository, const std::string& backup_id,
                const ShowArguments& wanted, Output& output);
 
-// The vhosts of a backup, of a node or of a cluster, with their queues; with a name, that one.
+// The vhosts of a backup, of a node or of a cluster, with their queues; with --vhost, that one.
 // Error failed: there is none of that name; not_found: the part with the metadata is not here.
-// Records that cannot be interpreted are named in `output`, if that is given.
+// Records that cannot be interpreted are named in `output`, if that is given. The messages are
+// counted in the queues that pass the filter.
 std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::string& backup_id,
-                                     const std::optional<std::string>& name, Output* output);
+                                     const ShowArguments& wanted, Output* output);
 
 // A file of a backup.
 void print_file(const FileEntry& file, Output& output);

@@ -1,5 +1,7 @@
 #include "sidecar/cli/inspect/show_queues.hpp"
 
+#include "sidecar/base/text.hpp"
+
 #include <algorithm>
 #include <unordered_set>
 
@@ -27,6 +29,24 @@ QueueSet choose(const std::vector<StoredVhost>& vhosts, bool all) {
     return {queues.begin(), queues.end()};
 }
 
+std::string marked(bool is_estimate, const std::string& text) {
+    return is_estimate ? "~" + text : text;
+}
+
+std::string count_text(const std::optional<std::uint64_t>& count, bool is_estimate) {
+    return count ? marked(is_estimate, std::to_string(*count)) : "-";
+}
+
+// Where none are known to be held, all are shown as ready, which is how a restore delivers them.
+bool is_held_estimated(const StoredQueue& queue) {
+    return !queue.exact || (queue.unacknowledged_estimated && queue.statistics.unacknowledged > 0U);
+}
+
+// "classic v2".
+std::string type_text(const StoredQueue& queue) {
+    return printable(queue.type) + (queue.version ? " v" + std::to_string(*queue.version) : "");
+}
+
 // A sum of what may be unknown.
 struct Total {
     std::uint64_t sum = 0;
@@ -43,6 +63,9 @@ struct Totals {
     Total ready;
     Total unacknowledged;
     Total bytes;
+    std::size_t estimated = 0;  // queues
+    bool unacknowledged_estimated = false;
+    bool bytes_estimated = false;
 };
 
 Totals totals_of(const StoredVhost& vhost) {
@@ -52,6 +75,9 @@ Totals totals_of(const StoredVhost& vhost) {
         totals.ready.add(queue.statistics.ready);
         totals.unacknowledged.add(queue.statistics.unacknowledged);
         totals.bytes.add(queue.statistics.bytes);
+        totals.estimated += queue.exact ? 0U : 1U;
+        totals.unacknowledged_estimated |= is_held_estimated(queue);
+        totals.bytes_estimated |= !queue.exact || queue.bytes_estimated;
     }
     return totals;
 }
@@ -64,9 +90,13 @@ std::string describe(const StoredVhost& vhost) {
             text += (total.known < vhost.queues.size() ? ", at least " : ", ") + what;
         }
     };
-    append(totals.ready, plural(totals.ready.sum, "message", "messages") + " ready");
-    append(totals.unacknowledged, std::to_string(totals.unacknowledged.sum) + " unacknowledged");
-    append(totals.bytes, format_bytes(totals.bytes.sum));
+    append(
+        totals.ready,
+        marked(totals.estimated > 0, plural(totals.ready.sum, "message", "messages")) + " ready");
+    append(
+        totals.unacknowledged,
+        count_text(totals.unacknowledged.sum, totals.unacknowledged_estimated) + " unacknowledged");
+    append(totals.bytes, marked(totals.bytes_estimated, format_bytes(totals.bytes.sum)));
     return text;
 }
 
@@ -74,28 +104,71 @@ void print_vhost(const StoredVhost& vhost, Output& output) {
     output.line("vhost       " + printable(vhost.name) + ": " + describe(vhost));
 }
 
-void print_queue_below_vhost(const StoredQueue& queue, Output& output) {
-    const auto& known = queue.statistics;
-    output.line("  " + pad(count_text(known.ready), 12) +
-                pad(count_text(known.unacknowledged), 10) +
-                pad(known.bytes ? format_bytes(*known.bytes) : "-", 10) +
-                pad(type_text(queue), 12) + printable(known.name));
+void print_estimates(const std::vector<StoredVhost>& vhosts, Output& output) {
+    Estimates estimates;
+    estimates.add(vhosts);
+    estimates.print(output);
 }
 
 }  // namespace
 
-std::string count_text(const std::optional<std::uint64_t>& count) {
-    return count ? std::to_string(*count) : "-";
+std::string ready_text(const StoredQueue& queue) {
+    return count_text(queue.statistics.ready, !queue.exact);
 }
 
-std::string type_text(const StoredQueue& queue) {
-    return printable(queue.type) + (queue.version ? " v" + std::to_string(*queue.version) : "");
+std::string unacknowledged_text(const StoredQueue& queue) {
+    return count_text(queue.statistics.unacknowledged, is_held_estimated(queue));
+}
+
+std::string size_text(const StoredQueue& queue) {
+    const auto& bytes = queue.statistics.bytes;
+    return bytes ? marked(!queue.exact || queue.bytes_estimated, format_bytes(*bytes)) : "-";
+}
+
+std::string queue_row(const StoredQueue& queue) {
+    return pad(ready_text(queue), 12) + pad(unacknowledged_text(queue), 10) +
+           pad(size_text(queue), 10) + pad(type_text(queue), 12) + printable(queue.statistics.name);
+}
+
+void Estimates::add(const StoredQueue& queue) {
+    if (!queue.exact) {
+        ++queues_;
+        ++by_reason_[queue.estimate_reason];
+    }
+}
+
+void Estimates::add(const std::vector<StoredVhost>& vhosts) {
+    for (const auto& vhost : vhosts) {
+        for (const auto& queue : vhost.queues) {
+            add(queue);
+        }
+    }
+}
+
+void Estimates::print(Output& output) const {
+    constexpr std::size_t most_reasons = 5;
+    if (queues_ == 0) {
+        return;
+    }
+    output.line("estimated   " + plural(queues_, "count is", "counts are") +
+                " from the broker's statistics (~)");
+    std::vector<std::pair<std::string, std::size_t>> reasons(by_reason_.begin(), by_reason_.end());
+    std::ranges::stable_sort(reasons,
+                             [](const auto& a, const auto& b) { return a.second > b.second; });
+    reasons.resize(std::min(reasons.size(), most_reasons));
+    for (const auto& [reason, count] : reasons) {
+        output.line("  " + plural(count, "queue", "queues") + ": " + printable(reason));
+    }
+    if (reasons.size() < by_reason_.size()) {
+        output.line("  for the other reasons, see show --json");
+    }
 }
 
 void print_vhost_totals(const std::vector<StoredVhost>& vhosts, Output& output) {
     for (const auto& vhost : vhosts) {
         print_vhost(vhost, output);
     }
+    print_estimates(vhosts, output);
 }
 
 void print_vhosts(const std::vector<StoredVhost>& vhosts, bool all, Output& output) {
@@ -110,7 +183,7 @@ void print_vhosts(const std::vector<StoredVhost>& vhosts, bool all, Output& outp
         }
         for (const auto& queue : vhost.queues) {
             if (is_chosen(queue)) {
-                print_queue_below_vhost(queue, output);
+                output.line("  " + queue_row(queue));
             }
         }
     }
@@ -118,6 +191,7 @@ void print_vhosts(const std::vector<StoredVhost>& vhosts, bool all, Output& outp
         output.line("queues      " + std::to_string(total - chosen.size()) +
                     " more, none of them larger: see --all, --vhost or --json");
     }
+    print_estimates(vhosts, output);
 }
 
 OrderedJson to_json(const StoredQueue& queue) {
@@ -134,6 +208,16 @@ OrderedJson to_json(const StoredQueue& queue) {
     add("bytes", known.bytes);
     add("first_offset", known.first_offset);
     add("last_offset", known.last_offset);
+    json["estimated"] = !queue.exact;
+    if (!queue.exact) {
+        json["estimate_reason"] = replace_invalid_utf8(queue.estimate_reason);
+    }
+    if (queue.unacknowledged_estimated) {
+        json["unacknowledged_estimated"] = true;
+    }
+    if (queue.bytes_estimated) {
+        json["bytes_estimated"] = true;
+    }
     return json;
 }
 
@@ -148,7 +232,8 @@ OrderedJson to_json(const std::vector<StoredVhost>& vhosts, QueueList queues) {
                          {"ready", totals.ready.sum},
                          {"unacknowledged", totals.unacknowledged.sum},
                          {"bytes", totals.bytes.sum},
-                         {"sized", totals.bytes.known}};
+                         {"sized", totals.bytes.known},
+                         {"estimated_queues", totals.estimated}};
         if (queues == QueueList::with) {
             json["queues"] = OrderedJson::array();
             for (const auto& queue : vhost.queues) {

@@ -4,16 +4,31 @@
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/definitions/queue_inventory.hpp"
 
-#include <optional>
+#include <map>
 #include <string>
 #include <vector>
 
 namespace hot_backup {
 
-// "classic v2".
-std::string type_text(const StoredQueue& queue);
-// "1200"; "-" when nobody knows.
-std::string count_text(const std::optional<std::uint64_t>& count);
+// "1200"; "~1200" for an estimate; "-" when unknown.
+std::string ready_text(const StoredQueue& queue);
+std::string unacknowledged_text(const StoredQueue& queue);
+std::string size_text(const StoredQueue& queue);
+// These three, the type and the name, in columns.
+std::string queue_row(const StoredQueue& queue);
+
+// Explains the mark: how many queues have only estimates, and why.
+class Estimates {
+public:
+    void add(const StoredQueue& queue);
+    void add(const std::vector<StoredVhost>& vhosts);
+    std::size_t queues() const noexcept { return queues_; }
+    void print(Output& output) const;
+
+private:
+    std::size_t queues_ = 0;
+    std::map<std::string, std::size_t> by_reason_;
+};
 
 // Every vhost with its totals and its queues below it. Of more than 50 queues it prints the 50
 // with the most messages, unless it is to print `all`.

@@ -93,7 +93,9 @@ public:
     }
 
     QueueCounts counts() const override {
-        return {.messages = indexes_.size(), .dead_letters = indexes_.size() - dead_letters_begin_};
+        return {.messages = indexes_.size(),
+                .dead_letters = indexes_.size() - dead_letters_begin_,
+                .unacknowledged = ready_begin_};
     }
 
     std::uint64_t index_size() const override { return log_.size(); }

@@ -85,12 +85,12 @@ public:
                 n + 1 < segments_.size()
                     ? read_stream_index_record(data_, segments_[n + 1].index, 0).first_offset
                     : replica.end_offset;
-            segment.first_position = messages_;
-            for_each_chunk(segment, [&](const Chunk& chunk) { messages_ += chunk.records; });
+            segment.first_position = counts_.messages;
+            for_each_chunk(segment, [&](const Chunk& chunk) { count(chunk); });
         }
     }
 
-    QueueCounts counts() const override { return {.messages = messages_}; }
+    QueueCounts counts() const override { return counts_; }
 
     StoredMessage read(std::uint64_t position) override {
         if (!records_ || position - chunk_.first_position >= chunk_.records) {
@@ -109,6 +109,14 @@ private:
         std::uint32_t records = 0;
         std::uint32_t place = 0;
     };
+
+    void count(const Chunk& chunk) {
+        if (chunk.records > 0) {
+            counts_.messages += chunk.records;
+            counts_.first_offset = counts_.first_offset.value_or(chunk.first_offset);
+            counts_.last_offset = chunk.first_offset + chunk.records - 1;
+        }
+    }
 
     // Of the chunks of messages. Each has as many records as there are offsets up to the next.
     template <typename Consume>
@@ -164,7 +172,7 @@ private:
 
     DataDirectory& data_;
     std::vector<StreamSegment> segments_;
-    std::uint64_t messages_ = 0;
+    QueueCounts counts_{.unacknowledged = 0};
     const StreamSegment* indexed_ = nullptr;
     std::vector<Chunk> chunks_;  // of indexed_
     Chunk chunk_;

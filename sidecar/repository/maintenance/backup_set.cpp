@@ -39,7 +39,8 @@ void throw_unless_here(const std::string& id, const PlacedPart& placed) {
 
 }  // namespace
 
-BackupSet find_backup_set(const std::vector<Repository>& repositories, const std::string& id) {
+BackupSet find_backup_set(const std::vector<Repository>& repositories, const std::string& id,
+                          WantedParts wanted) {
     const auto& repository = repositories.front();
     if (!repository.has_cluster(id)) {
         return of_node(repository, id);
@@ -53,6 +54,10 @@ BackupSet find_backup_set(const std::vector<Repository>& repositories, const std
     whole.rabbitmq_version = manifest.summary.rabbitmq_version;
     whole.missing = std::move(manifest.missing);
     for (const auto& placed : place_parts(repositories, id, manifest)) {
+        if (wanted == WantedParts::available && placed.state != PartState::here &&
+            !placed.part.metadata) {
+            continue;
+        }
         throw_unless_here(id, placed);
         if (placed.part.metadata) {
             whole.metadata = whole.nodes.size();

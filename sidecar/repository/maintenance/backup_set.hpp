@@ -28,9 +28,14 @@ struct BackupSet {
     const BackedUpNode& with_metadata() const { return nodes.at(metadata); }
 };
 
+// `available`: the parts that are not in the repositories are left out, except that with the
+// metadata.
+enum class WantedParts { all, available };
+
 // The first of the repositories has the backup; all of them outlive the result. Error not_found: a
 // part is in none of them; damaged: it is not there any more, or not the one that was made. Else as
 // Repository::read_manifest() and read_cluster().
-BackupSet find_backup_set(const std::vector<Repository>& repositories, const std::string& id);
+BackupSet find_backup_set(const std::vector<Repository>& repositories, const std::string& id,
+                          WantedParts wanted = WantedParts::all);
 
 }  // namespace hot_backup

@@ -1,0 +1,31 @@
+// Message counts: replaces the broker's statistics, which lag by seconds, with what the queue
+// readers find in a backup.
+#pragma once
+
+#include "sidecar/definitions/queue_inventory.hpp"
+#include "sidecar/repository/repository.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// What one call of count_messages() may spend on the files of queues.
+struct ReadBudget {
+    std::uint64_t bytes = 0;
+    std::chrono::seconds time{};
+};
+
+// Keeps a command interactive, and its downloads from object storage small.
+ReadBudget default_read_budget(const Repository& repository);
+
+// Makes the counts of `queues` exact, the smallest first. They are from list_queues() of this
+// backup; of a cluster backup, the parts in this repository are read. A queue that is damaged,
+// unsupported or beyond the budget keeps its statistics and gets an `estimate_reason`. Throws only
+// Error interrupted.
+void count_messages(const Repository& repository, const std::string& backup_id,
+                    std::vector<StoredQueue*> queues, const std::optional<ReadBudget>& budget);
+
+}  // namespace hot_backup
