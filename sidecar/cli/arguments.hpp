@@ -53,7 +53,8 @@ struct TransferArguments {
 
 // Of `messages` and `import`.
 struct MessagesArguments {
-    std::string queue;  // VHOST/NAME
+    std::string queue;  // VHOST/NAME, or NAME
+    std::optional<std::string> vhost;
     std::uint64_t from = 1;
     std::optional<std::uint64_t> count;  // none: to the end
     std::string text;                    // --grep; empty: all

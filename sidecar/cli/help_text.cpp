@@ -38,7 +38,7 @@ constexpr std::array<Examples, 18> all_examples{{
              "  sudo rabbitmq-hot-backup copy latest --to /mnt/offsite\n"},
     {"restore", "  sudo rabbitmq-hot-backup restore latest "
                 "--target-dir /var/lib/rabbitmq/mnesia/rabbit@HOST\n"
-                "  sudo rabbitmq-hot-backup restore latest --into rabbit@HOST --queue //orders\n"},
+                "  sudo rabbitmq-hot-backup restore latest --queue orders\n"},
     {"messages", "  sudo rabbitmq-hot-backup messages latest --queue //orders --count 20\n"
                  "  sudo rabbitmq-hot-backup messages latest --queue //orders --grep 4711\n"},
     {"import", "  sudo rabbitmq-hot-backup import --queue //orders messages.jsonl\n"},

@@ -6,9 +6,13 @@ namespace hot_backup {
 namespace {
 
 CLI::Option* add_queue(Parser& parser, CLI::App& command, const std::string& description) {
-    return command.add_option("--queue", parser.arguments.messages.queue, description)
-        ->type_name("VHOST/NAME")
-        ->required();
+    auto* queue = command.add_option("--queue", parser.arguments.messages.queue, description);
+    command
+        .add_option("--vhost", parser.arguments.messages.vhost,
+                    "The vhost in which --queue NAME is. Default: /.")
+        ->type_name("VHOST")
+        ->needs(queue);
+    return queue->type_name("[VHOST/]NAME")->required();
 }
 
 }  // namespace
@@ -17,7 +21,7 @@ void add_messages(Parser& parser) {
     auto* messages = parser.add("messages", "Print messages of a backup's queue, one a line.",
                                 Arguments::Command::messages);
     parser.add_backup(*messages);
-    auto* queue = add_queue(parser, *messages, "The queue, as VHOST/NAME (default vhost: //NAME).");
+    auto* queue = add_queue(parser, *messages, "The queue.");
     auto& wanted = parser.arguments.messages;
     messages->add_option("--from", wanted.from, "Begin with the Nth message of the queue.")
         ->type_name("N")
@@ -72,7 +76,7 @@ void add_import(Parser& parser) {
     command->callback([&arguments] { arguments.command = Arguments::Command::import; });
     command->add_option("FILE", arguments.messages.file,
                         "The messages, one a line. Default: standard input.");
-    add_queue(parser, *command, "The queue that gets them, as VHOST/NAME (default vhost: //NAME).");
+    add_queue(parser, *command, "The queue that gets them.");
     command
         ->add_option("--into", arguments.transfer.into,
                      "The running node (environment: RABBITMQ_NODENAME).")

@@ -62,16 +62,27 @@ void add_choice(Parser& parser, CLI::App& restore, CLI::Option* into) {
 void add_restore_into(Parser& parser, CLI::App& restore) {
     auto& transfer = parser.arguments.transfer;
     auto* into = restore.add_option("--into", transfer.into,
-                                    "The running node that gets queues and their messages.");
+                                    "The running node that gets queues and their messages. Default "
+                                    "with --queue: the local node.");
     into->type_name("NODE")->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
     into->excludes("--beside-cluster");
     const auto with_into = [&](CLI::Option* option) { option->needs(into); };
+    // The parser calls this before it checks which options need others.
+    const auto take_queues = [&parser, &restore, into](const std::vector<std::string>& queues) {
+        auto& arguments = parser.arguments;
+        arguments.transfer.queues = queues;
+        if (into->count() == 0 && restore.count("--target-dir") == 0) {
+            arguments.transfer.into = arguments.node;
+            into->add_result(arguments.node);
+        }
+    };
     with_into(restore
-                  .add_option("--queue", transfer.queues,
-                              "A queue, as VHOST/NAME (default vhost: //NAME) or a shell "
-                              "pattern of that. May be repeated.")
-                  ->type_name("VHOST/NAME")
+                  .add_option_function<std::vector<std::string>>(
+                      "--queue", take_queues,
+                      "A queue, or a shell pattern of queues. Without a vhost: in that "
+                      "of --vhost, or in the default one. May be repeated.")
+                  ->type_name("[VHOST/]NAME")
                   ->expected(1)
                   ->take_all());
     with_into(restore

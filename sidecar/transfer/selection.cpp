@@ -44,7 +44,7 @@ std::set<QueueName> restorable_queues(Snapshot& snapshot) {
         (meant.empty() ? "" : "Did you mean " + meant + "? ") +
             (in_backup ? "`show ID --all`" : "`rabbitmqctl list_queues`") +
             " lists the queues; a queue is written VHOST/NAME, in the default vhost "
-            "//NAME.");
+            "NAME or //NAME.");
 }
 
 // Adds what `matches` to `chosen`.
@@ -82,8 +82,23 @@ std::string name_in_vhost(const QueueName& queue) {
     return queue.name;
 }
 
+// Empty if no name is similar.
+std::string suggest_queue(const std::set<QueueName>& queues, const std::set<QueueName>& scope,
+                          const std::string& pattern) {
+    const auto elsewhere = std::ranges::find(queues, pattern, &QueueName::name);
+    if (scope.empty() && elsewhere != queues.end()) {
+        return full_name(*elsewhere);
+    }
+    std::vector<std::string> names;
+    std::ranges::transform(scope.empty() ? queues : scope, std::back_inserter(names),
+                           scope.empty() ? full_name : name_in_vhost);
+    const bool in_default_vhost = scope.empty() && pattern.find('/') == std::string::npos;
+    return nearest(in_default_vhost ? "//" + pattern : pattern, names);
+}
+
 // Adds what the pattern matches in `scope`, the queues of the named vhosts, or else among all
-// `queues`. Returns whether it matched in the scope.
+// `queues`, or else, if no vhost was named, in the default vhost. Returns whether it matched in the
+// scope.
 bool choose_pattern(const std::set<QueueName>& queues, const std::set<QueueName>& scope,
                     QueueHome home, const std::string& pattern, std::set<QueueName>& chosen) {
     auto found = matching(scope, pattern, name_in_vhost);
@@ -94,11 +109,11 @@ bool choose_pattern(const std::set<QueueName>& queues, const std::set<QueueName>
     if (!scoped) {
         found = matching(queues, pattern, full_name);
     }
+    if (found.empty() && scope.empty()) {
+        found = matching(queues, "//" + pattern, full_name);
+    }
     if (found.empty()) {
-        std::vector<std::string> names;
-        std::ranges::transform(scope.empty() ? queues : scope, std::back_inserter(names),
-                               scope.empty() ? full_name : name_in_vhost);
-        nothing_matches(home, "that matches " + pattern, nearest(pattern, names));
+        nothing_matches(home, "that matches " + pattern, suggest_queue(queues, scope, pattern));
     }
     chosen.insert(found.begin(), found.end());
     return scoped;
@@ -139,8 +154,13 @@ ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection, Queue
     return result;
 }
 
-QueueName choose_queue(Snapshot& snapshot, const std::string& name, QueueHome home) {
-    auto chosen = choose_queues(snapshot, {{name}, {}, false}, home);
+QueueName choose_queue(Snapshot& snapshot, const std::string& name, QueueHome home,
+                       const std::optional<std::string>& vhost) {
+    auto chosen = choose_queues(
+        snapshot, {{name}, vhost ? std::vector{*vhost} : std::vector<std::string>(), false}, home);
+    if (!chosen.whole_vhosts.empty()) {
+        nothing_matches(home, "that matches " + name + " in vhost " + vhost.value());
+    }
     for (auto& queue : chosen.left_out) {
         chosen.queues.push_back(std::move(queue.queue));
     }

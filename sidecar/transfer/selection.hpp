@@ -4,15 +4,16 @@
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace hot_backup {
 
 struct Selection {
-    // VHOST/NAME, each; the default vhost's are //NAME. Shell patterns (* ? [a-z]) choose all that
-    // match, a backslash takes their meaning away. A queue whose name is a pattern, to the letter,
-    // is chosen alone.
+    // VHOST/NAME, each; the default vhost's are //NAME, or NAME alone. Shell patterns (* ? [a-z])
+    // choose all that match, a backslash takes their meaning away. A queue whose name is a pattern,
+    // to the letter, is chosen alone.
     std::vector<std::string> queues;
     // Where `queues` are looked for first, also by NAME alone. If none of them is in these vhosts,
     // all queues of these are chosen besides.
@@ -40,6 +41,7 @@ ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection,
                            QueueHome home = QueueHome::backup);
 
 // The one queue that this names, as in a Selection. Error usage: none, or several.
-QueueName choose_queue(Snapshot& snapshot, const std::string& name, QueueHome home);
+QueueName choose_queue(Snapshot& snapshot, const std::string& name, QueueHome home,
+                       const std::optional<std::string>& vhost = {});
 
 }  // namespace hot_backup

@@ -58,6 +58,18 @@ TEST_CASE("a vhost says where the queues are") {
     CHECK_THROWS_AS(choose({.queues = {"mail"}, .vhosts = {"a"}}), hot_backup::Error);
 }
 
+TEST_CASE("a name alone is in the default vhost") {
+    CHECK(choose({.queues = {"mail"}, .vhosts = {}}) == Names{"/ mail"});
+    CHECK(choose({.queues = {"orders.[ab]"}, .vhosts = {}}) == Names{"/ orders.a", "/ orders.b"});
+    CHECK(choose({.queues = {"*c"}, .vhosts = {}}) == Names{"a b/c", "a/b c"});
+    try {
+        choose({.queues = {"c"}, .vhosts = {}});
+        FAIL("chosen");
+    } catch (const hot_backup::Error& error) {
+        CHECK_THAT(error.hint(), Catch::Contains("Did you mean a/b/c?"));
+    }
+}
+
 TEST_CASE("a name to the letter comes before the pattern that it is") {
     CHECK(choose({.queues = {"//orders.*"}, .vhosts = {}}) == Names{"/ orders.*"});
     CHECK(choose({.queues = {"//orders.\\*"}, .vhosts = {}}) == Names{"/ orders.*"});
@@ -70,7 +82,7 @@ TEST_CASE("slashes may be anybody's") {
 TEST_CASE("what matches nothing is wrong usage") {
     for (const Selection& selection :
          {Selection{{"//missing"}, {}, false}, Selection{{"//mail", "x*"}, {}, false},
-          Selection{{}, {"nowhere"}, false}, Selection{{"mail"}, {}, false}}) {
+          Selection{{}, {"nowhere"}, false}, Selection{{"c"}, {}, false}}) {
         try {
             choose(selection);
             FAIL("chosen");

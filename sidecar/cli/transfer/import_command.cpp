@@ -15,10 +15,10 @@
 namespace hot_backup {
 namespace {
 
-QueueName find_queue_of(Broker& node, const std::string& name) {
+QueueName find_queue_of(Broker& node, const MessagesArguments& wanted) {
     BrokerSnapshot stored(node);
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    return choose_queue(snapshot, name, QueueHome::node);
+    return choose_queue(snapshot, wanted.queue, QueueHome::node, wanted.vhost);
 }
 
 // One run of the command.
@@ -30,7 +30,7 @@ public:
           target_(connect_to_target(arguments, arguments.transfer.into.empty()
                                                    ? arguments.node
                                                    : arguments.transfer.into)),
-          queue_(find_queue_of(target_, wanted_.queue)),
+          queue_(find_queue_of(target_, wanted_)),
           delivery_(target_, random_uuid(), queue_, 0, callbacks()) {
         if (wanted_.body_directory) {
             bodies_.emplace(*wanted_.body_directory);

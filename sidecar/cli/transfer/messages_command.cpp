@@ -88,7 +88,7 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
         return exit_done;
     }
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
-    const auto queue = find_queue(files, arguments.messages.queue);
+    const auto queue = find_queue(files, arguments.messages.queue, arguments.messages.vhost);
     std::optional<BodyDirectory> bodies;
     if (const auto& directory = arguments.messages.body_directory) {
         bodies.emplace(*directory);

@@ -14,9 +14,10 @@ Broker connect_to_target(const Arguments& arguments, const std::string& node) {
                   throw_if_interrupted);
 }
 
-QueueName find_queue(BackupQueues& files, const std::string& name) {
+QueueName find_queue(BackupQueues& files, const std::string& name,
+                     const std::optional<std::string>& vhost) {
     auto snapshot = files.metadata();
-    return choose_queue(snapshot, name, QueueHome::backup);
+    return choose_queue(snapshot, name, QueueHome::backup, vhost);
 }
 
 OpenedQueue open_from_files(BackupQueues& files, const QueueName& queue, bool boot,

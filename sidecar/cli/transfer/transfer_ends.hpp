@@ -15,7 +15,8 @@ namespace hot_backup {
 Broker connect_to_target(const Arguments& arguments, const std::string& node);
 
 // The one queue that VHOST/NAME means. Errors as of choose_queue().
-QueueName find_queue(BackupQueues& files, const std::string& name);
+QueueName find_queue(BackupQueues& files, const std::string& name,
+                     const std::optional<std::string>& vhost = {});
 
 struct OpenedQueue {
     std::unique_ptr<BackupQueue> from_files;  // null if a booted broker has to read it
