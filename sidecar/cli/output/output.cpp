@@ -150,6 +150,10 @@ void Output::note(std::string_view text) {
 }
 
 void Output::warning(std::string_view text) {
+    constexpr std::size_t most_kept = 100;
+    if (warnings_.size() < most_kept) {
+        warnings_.push_back(printable(text));
+    }
     note("WARNING: " + std::string(text));
 }
 

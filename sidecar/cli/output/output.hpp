@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace hot_backup {
 
@@ -58,9 +59,10 @@ public:
     void message(const OrderedJson& object);
     // What a command has decided, for people: beside its result, which may go to a program.
     void note(std::string_view text);
-    // What the operator should know although the work is done; with --json nothing, the summary has
-    // it.
+    // What the operator should know although the work is done. With --json nothing is printed: a
+    // summary can have the first hundred as warnings().
     void warning(std::string_view text);
+    const std::vector<std::string>& warnings() const noexcept { return warnings_; }
     void error(const Error& error);
 
     // Flushes standard output and throws when what was printed did not arrive (a full disk, a
@@ -80,6 +82,7 @@ private:
     bool terminal_;
     bool progress_shown_ = false;
     std::string repository_;
+    std::vector<std::string> warnings_;
     std::string phase_;
     Pace pace_;
     Time shown_at_;

@@ -110,7 +110,8 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
                     {"vhost", queue.vhost},
                     {"queue", queue.name},
                     {"messages", printed},
-                    {"booted", !from_files}});
+                    {"booted", !from_files},
+                    {"warnings", output.warnings()}});
     return exit_done;
 }
 

@@ -77,7 +77,8 @@ public:
                          {"earlier", earlier_},
                          {"doubtful", doubtful_},
                          {"delayed", delayed_},
-                         {"not_restored", failures_.size()}});
+                         {"not_restored", failures_.size()},
+                         {"warnings", output_.warnings()}});
         throw_if_incomplete(failures_);
     }
 
