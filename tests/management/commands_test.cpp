@@ -1,4 +1,5 @@
 // The commands of rabbitmqctl, as an operator runs them.
+#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/management/support.hpp"
@@ -68,6 +69,31 @@ TEST_CASE("a backup is made, listed and verified with rabbitmqctl") {
     CHECK(status.output.find("Last success: backup " + id) != std::string::npos);
     CHECK(status.output.find(" free, enough for ") != std::string::npos);
     CHECK(ctl_json({"hot_backup_status"})["node"] == broker().node());
+}
+
+TEST_CASE("a queue is restored with rabbitmqctl") {
+    harness::AmqpClient client(broker().amqp_port());
+    client.declare_queue("orders");
+    client.publish("", "orders", "first");
+    client.publish("", "orders", "second");
+    const std::string id = ctl_json({"hot_backup"})["backup"];
+    client.purge_queue("orders");
+
+    const auto restored = ctl({"restore_queue", "orders"});
+    INFO(restored.output << restored.error_output);
+    REQUIRE(restored.exit_code == 0);
+    CHECK_THAT(restored.output,
+               Catch::Contains("Restored 2 messages from backup " + id + " of " + broker().node()));
+    CHECK(client.get("orders") == "first");
+
+    const auto occupied = ctl({"restore_queue", "--vhost", "/", "orders", "--backup", id});
+    CHECK(occupied.exit_code != 0);
+    CHECK(ctl_json({"restore_queue", "orders", "--append"})["result"]["messages"] == 2);
+    for (const auto* body : {"second", "first", "second"}) {
+        CHECK(client.get("orders") == body);
+    }
+    CHECK_FALSE(client.get("orders"));
+    ctl({"hot_backup_status", "--seen"});
 }
 
 TEST_CASE("a setting is changed and cleared with rabbitmqctl") {

@@ -37,7 +37,7 @@
 %% The others replace settings of the nodes.
 
 -type selection() :: #{queues => [binary()], vhosts => [binary()], all => boolean(),
-                       as => binary(), definitions_only => boolean(),
+                       as => binary(), at => binary(), definitions_only => boolean(),
                        rate_limit => pos_integer(), if_empty => boolean(), missing => boolean(),
                        to_vhost => binary(), queue_type => binary(), users => boolean(),
                        permissions => boolean(), parameters => boolean(),
@@ -181,6 +181,7 @@ restore_arguments(Backup, Selection) ->
         ++ ["--longnames" || net_kernel:longnames() =:= true]
         ++ [["--queue=", Queue] || Queue <- maps:get(queues, Selection, [])]
         ++ [["--vhost=", VHost] || VHost <- maps:get(vhosts, Selection, [])]
+        ++ [["--at=", Time] || #{at := Time} <- [Selection]]
         ++ [["--as=", Name] || #{as := Name} <- [Selection]]
         ++ [["--message=", Numbers] || #{messages := Numbers} <- [Selection]]
         ++ [["--grep=", Text] || #{grep := Text} <- [Selection], Text =/= <<>>]

@@ -1,0 +1,96 @@
+%% `rabbitmqctl restore_queue`: restores a queue from the node's repository into the node.
+-module('Elixir.RabbitMQ.CLI.Ctl.Commands.RestoreQueueCommand').
+
+-behaviour('Elixir.RabbitMQ.CLI.CommandBehaviour').
+
+-export([usage/0, usage_additional/0, usage_doc_guides/0, description/0, help_section/0, scopes/0,
+         switches/0, aliases/0, formatter/0, merge_defaults/2, validate/2, banner/2, run/2,
+         output/2]).
+
+-spec usage() -> binary().
+usage() ->
+    <<"restore_queue [--vhost <vhost>] <queue> [--backup <id> | --at <time>] [--missing | --append] "
+      "[--as <name>] [--source <node>] [--no-wait]">>.
+
+-spec usage_additional() -> [{binary(), binary()}].
+usage_additional() ->
+    [{<<"<queue>">>, <<"its name in the backup, or a shell pattern">>},
+     {<<"--backup <id>">>, <<"by default the latest one">>},
+     {<<"--at <time>">>, <<"use the last backup up to this time">>},
+     {<<"--missing">>, <<"restore only the messages that the queue does not have now">>},
+     {<<"--append">>, <<"restore all messages although the queue is not empty">>},
+     {<<"--as <name>">>, <<"restore into a queue of another name, without bindings">>},
+     {<<"--source <node>">>, <<"use a backup of another broker">>},
+     {<<"--no-wait">>, <<"return when the restore has begun">>}].
+
+-spec usage_doc_guides() -> [binary()].
+usage_doc_guides() ->
+    [].
+
+-spec description() -> binary().
+description() ->
+    <<"Restores a queue and its messages from a hot backup">>.
+
+-spec help_section() -> {plugin, atom()}.
+help_section() ->
+    {plugin, rabbitmq_hot_backup}.
+
+-spec scopes() -> [atom()].
+scopes() ->
+    [ctl].
+
+-spec switches() -> [{atom(), atom()}].
+switches() ->
+    [{wait, boolean}, {backup, string}, {at, string}, {missing, boolean}, {append, boolean},
+     {as, string}, {source, string}].
+
+-spec aliases() -> [{atom(), atom()}].
+aliases() ->
+    [].
+
+-spec formatter() -> module().
+formatter() ->
+    'Elixir.RabbitMQ.CLI.Formatters.String'.
+
+-spec merge_defaults([binary()], map()) -> {[binary()], map()}.
+merge_defaults(Arguments, Options) ->
+    {Arguments, maps:merge(#{vhost => <<"/">>, backup => <<"latest">>, wait => true,
+                             missing => false, append => false}, Options)}.
+
+-spec validate([binary()], map()) -> ok | {validation_failure, term()}.
+validate([], _) -> {validation_failure, not_enough_args};
+validate([_], #{missing := true, append := true}) ->
+    {validation_failure, {bad_argument, <<"--missing and --append do not go together">>}};
+validate([_], _) -> ok;
+validate(_, _) -> {validation_failure, too_many_args}.
+
+-spec banner([binary()], map()) -> binary().
+banner([Queue], #{vhost := VHost}) ->
+    <<"Restoring queue ", Queue/binary, " in vhost ", VHost/binary, " ...">>.
+
+-spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
+%% Nobody can be asked about a queue that has messages, so that takes an option.
+run([Queue], #{vhost := VHost, backup := Backup, missing := Missing, append := Append} = Options) ->
+    Selection = (maps:with([at, as, source, missing], Options))#{
+                  queues => [<<VHost/binary, "/", Queue/binary>>],
+                  if_empty => not (Missing orelse Append)},
+    rabbit_hot_backup_cli:start(Options, start_restore,
+                                [Backup, Selection, rabbit_hot_backup_cli:actor()]).
+
+-spec output(term(), rabbit_hot_backup_cli:options()) -> term().
+output({ok, Job}, Options) ->
+    case rabbit_hot_backup_cli:is_json(Options) of
+        true -> {ok, rabbit_hot_backup_cli:json(Job)};
+        false -> {ok, iolist_to_binary(report(Job))}
+    end;
+output(Other, Options) ->
+    'Elixir.RabbitMQ.CLI.DefaultOutput':output(Other, Options).
+
+-spec report(map()) -> iodata().
+report(#{state := done, result := #{<<"backup">> := Backup, <<"messages">> := Messages,
+                                    <<"warnings">> := Warnings, <<"source">> := Source}}) ->
+    [[["WARNING: ", Warning, "\n"] || Warning <- Warnings],
+     "Restored ", integer_to_list(Messages), " message", ["s" || Messages =/= 1], " from backup ",
+     Backup, " of ", maps:values(maps:with([<<"node">>, <<"cluster">>], Source))];
+report(#{id := Id}) ->
+    ["Job ", integer_to_list(Id), " was started; see `rabbitmqctl hot_backup_status`"].
