@@ -50,6 +50,7 @@ add_layer(restore restore)
 add_layer(backup backup)
 add_layer(sandbox sandbox)
 add_layer(transfer transfer)
+add_layer(drill drill)
 
 add_executable(rabbitmq-hot-backup)
 add_folders(rabbitmq-hot-backup
@@ -108,7 +109,8 @@ if(HOT_BACKUP_STATIC)
     # such a copy of a function of std::string for the whole program.
     check_c_compiler_flag(-mstringop-strategy=libcall has_stringop_strategy)
     foreach(target rabbitmq-hot-backup
-            hot_backup_object_storage hot_backup_broker hot_backup_restore hot_backup_backup hot_backup_sandbox hot_backup_transfer)
+            hot_backup_object_storage hot_backup_broker hot_backup_restore hot_backup_backup hot_backup_sandbox hot_backup_transfer
+            hot_backup_drill)
         target_compile_options(${target} PRIVATE -Os $<$<BOOL:${has_stringop_strategy}>:-mstringop-strategy=libcall>)
     endforeach()
     target_link_options(rabbitmq-hot-backup PRIVATE LINKER:--gc-sections)

@@ -43,7 +43,7 @@ tests_of() {
         sidecar/capture/* | sidecar/backup/image.* | sidecar/backup/part.*) echo capture backup exactness ;;
         sidecar/broker/* | sidecar/backup/*) echo backup 'integration[.](backup|consistency)' ;;
         sidecar/restore/*) echo restore ;;
-        sidecar/sandbox/*) echo 'sandbox[.](parts|drill)' ;;
+        sidecar/sandbox/* | sidecar/drill/*) echo 'sandbox[.](parts|drill)' ;;
         sidecar/transfer/*) echo 'transfer[.](parts|messages)' ;;
         sidecar/debian/* | docs/man/*) echo 'install[.](layout|package)' ;;
         sidecar/*) echo cli 'integration[.]backup' ;;

@@ -65,7 +65,7 @@ go_on_alone() ->
         [] -> timer:sleep(200), go_on_alone();  % not started yet, or there is none
         [_] -> ok;
         _ ->
-            %% For sidecar/sandbox/restore_drill.cpp.
+            %% For sidecar/drill/restore_drill.cpp.
             ok = file:write_file(os:getenv("RABBITMQ_MNESIA_DIR") ++ "-shrunk", ""),
             _ = rabbit_khepri:force_shrink_member_to_current_member(),
             ok

@@ -5,8 +5,8 @@
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
+#include "sidecar/drill/restore_drill.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
-#include "sidecar/sandbox/restore_drill.hpp"
 
 namespace hot_backup {
 namespace {

@@ -3,9 +3,9 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
+#include "sidecar/drill/restore_drill.hpp"
 #include "sidecar/restore/target.hpp"
 #include "sidecar/sandbox/renaming.hpp"
-#include "sidecar/sandbox/restore_drill.hpp"
 
 namespace hot_backup {
 namespace {

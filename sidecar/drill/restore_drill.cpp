@@ -1,4 +1,4 @@
-#include "sidecar/sandbox/restore_drill.hpp"
+#include "sidecar/drill/restore_drill.hpp"
 
 #include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
