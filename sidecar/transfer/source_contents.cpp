@@ -96,6 +96,16 @@ std::vector<QueueName> queues_to_read(const TransferPlan& plan) {
 
 }  // namespace
 
+TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers) {
+    TransferSource source;
+    for (auto* broker : brokers.all()) {
+        const auto number = source.size();
+        source.push_back({*broker, booted.sandbox().amqp_port(number),
+                          booted.restored()[number].data_directory / "stream"});
+    }
+    return source;
+}
+
 AllContents list_contents(const TransferPlan& plan, const TransferSource& source) {
     return source.empty() ? AllContents() : list_contents(queues_to_read(plan), source);
 }

@@ -1,6 +1,7 @@
 // What the queues of a source hold, from which of its nodes each is read, and the way in.
 #pragma once
 
+#include "sidecar/sandbox/sandbox_brokers.hpp"
 #include "sidecar/transfer/queue_reader.hpp"
 #include "sidecar/transfer/transfer.hpp"
 
@@ -14,6 +15,9 @@
 #include <vector>
 
 namespace hot_backup {
+
+// Both outlive the result.
+TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers);
 
 // What a queue of the source holds.
 struct Contents {

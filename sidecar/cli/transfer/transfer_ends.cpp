@@ -39,14 +39,4 @@ OpenedQueue open_from_files(BackupQueues& files, const QueueName& queue, bool bo
     }
 }
 
-TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers) {
-    TransferSource source;
-    for (auto* broker : brokers.all()) {
-        const auto number = source.size();
-        source.push_back({*broker, booted.sandbox().amqp_port(number),
-                          booted.restored()[number].data_directory / "stream"});
-    }
-    return source;
-}
-
 }  // namespace hot_backup

@@ -4,8 +4,7 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/sandbox/sandbox_brokers.hpp"
-#include "sidecar/transfer/transfer.hpp"
+#include "sidecar/transfer/source_contents.hpp"
 
 #include <string>
 
@@ -24,8 +23,5 @@ struct OpenedQueue {
 };
 // `boot`: --boot was given. Warns of any other reason to boot. Errors name the queue.
 OpenedQueue open_from_files(BackupQueues& files, const QueueName& queue, bool boot, Output& output);
-
-// Both outlive the result.
-TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers);
 
 }  // namespace hot_backup
