@@ -30,6 +30,8 @@ function finding_text(finding) {
     case 'difference':
     case 'note':
         return difference_text(finding);
+    case 'not_compared':
+        return 'the contents of ' + queue_text(finding) + ' were not compared: ' + finding.reason;
     case 'left_out':
         return queue_text(finding) + ' is left out: ' + finding.reason;
     case 'changed':
@@ -86,6 +88,10 @@ function how_it_differs(finding) {
     case 'messages':
         return 'has ' + fmt_plural(found, 'message', 'messages') + ' in the booted broker; ' +
             fmt_count(expected) + ' had been counted';
+    case 'contents':
+        if (!found) return 'lacks message ' + fmt_count(expected.number) + ' in the booted broker';
+        return 'has another message ' + fmt_count(found.number) +
+            ' in the booted broker than in the backup';
     case 'directory':
         return 'has no files in the backup';
     case 'first_offset':

@@ -67,8 +67,45 @@ std::unique_ptr<BackupQueue> BackupQueues::open(const QueueName& queue) {
         last_.second.reset();
         last_ = {queue, open_contents(queue, definition)};
     }
+    return messages_of(queue, last_.second);
+}
+
+std::unique_ptr<BackupQueue> BackupQueues::open_member(const QueueName& queue,
+                                                       const std::string& node) {
+    auto definition = definition_of(queue);
+    definition.placement.members = {node};
+    return messages_of(queue, open_contents(queue, definition));
+}
+
+// A member votes for no log that is behind its own, and one without a log for any.
+std::vector<std::string> BackupQueues::electable_members(const QueueName& queue) {
+    const auto& members = definition_of(queue).placement.members;
+    std::map<std::pair<std::uint64_t, std::uint64_t>, std::vector<std::string>> by_last_entry;
+    std::size_t votes = 0;
+    for (const auto& member : members) {
+        for (auto* node : members_of({member, {member}, {}})) {
+            if (const auto log = node->quorum_queues.open(queue.vhost, queue.name)) {
+                by_last_entry[log->last()].push_back(member);
+            } else {
+                ++votes;
+            }
+        }
+    }
+    std::vector<std::string> electable;
+    for (const auto& [last, nodes] : by_last_entry) {
+        votes += nodes.size();
+        if (is_majority(votes, members.size())) {
+            electable.insert(electable.begin(), nodes.front());
+        }
+    }
+    return electable;
+}
+
+std::unique_ptr<BackupQueue> BackupQueues::messages_of(const QueueName& queue,
+                                                       std::shared_ptr<QueueContents> contents) {
     return std::make_unique<BackupQueue>(
-        last_.second, definition.type == "stream" ? std::optional(queue.name) : std::nullopt,
+        std::move(contents),
+        definition_of(queue).type == "stream" ? std::optional(queue.name) : std::nullopt,
         RabbitmqVersion::of(backup_.rabbitmq_version).value_or(RabbitmqVersion{}));
 }
 

@@ -56,6 +56,11 @@ public:
     // Opens a queue that will be read later, and keeps it for that open() while all kept queues
     // fit into about 32 MiB. Throws like open().
     QueueCounts open_ahead(const QueueName& queue);
+    // A quorum queue or stream as one node has it, whatever the other members have. Errors as
+    // above.
+    std::unique_ptr<BackupQueue> open_member(const QueueName& queue, const std::string& node);
+    // Of a quorum queue: a node for each different log that can win an election, longest first.
+    std::vector<std::string> electable_members(const QueueName& queue);
 
 private:
     struct Definition {
@@ -70,6 +75,8 @@ private:
     };
 
     const Definition& definition_of(const QueueName& queue);
+    std::unique_ptr<BackupQueue> messages_of(const QueueName& queue,
+                                             std::shared_ptr<QueueContents> contents);
     std::vector<Node*> members_of(const Placement& placement);
     std::unique_ptr<QueueContents> open_contents(const QueueName& queue,
                                                  const Definition& definition);

@@ -1,10 +1,13 @@
 #include "sidecar/drill/restore_drill.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/sandbox/queue_startup.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
+
+#include <set>
 
 namespace hot_backup {
 namespace {
@@ -32,11 +35,76 @@ void read_counts(const BackupSet& backup, Snapshot& snapshot, ExpectedQueues& ex
     expected.vhosts = list_queues(snapshot, backup.rabbitmq_version, std::move(statistics));
 }
 
+// Collects what the checks report. A count that proves nothing is held back, since the comparison
+// of the queue's contents may decide the matter.
+class DrillVerdicts {
+public:
+    DrillVerdicts(DrillReport& drill, const ReportDifference& report)
+        : drill_(drill), report_(report) {}
+
+    void add(Difference difference) {
+        if (difference.kind == "queue") {
+            const QueueName queue{difference.vhost, difference.name};
+            if (difference.aspect == "messages" && !difference.excuse.empty()) {
+                stale_counts_.emplace(queue, std::move(difference));
+                return;
+            }
+            if (difference.excuse.empty()) {
+                differing_.insert(queue);
+            }
+        }
+        publish(std::move(difference));
+    }
+
+    // One finding for a queue is enough, and a queue that has one may not serve to its end.
+    void compare_contents(ContentComparison& comparison) {
+        for (const auto& queue : comparison.running_queues()) {
+            const QueueName shown{replace_invalid_utf8(queue.vhost),
+                                  replace_invalid_utf8(queue.name)};
+            if (differing_.contains(shown)) {
+                continue;
+            }
+            const auto result = comparison.compare(queue);
+            if (!result.obstacle.empty()) {
+                drill_.uncompared.push_back({shown, replace_invalid_utf8(result.obstacle)});
+                continue;
+            }
+            stale_counts_.erase(shown);
+            if (result.mismatch) {
+                publish({"queue", shown.vhost, shown.name, "contents", result.mismatch->expected,
+                         result.mismatch->found});
+            } else {
+                ++drill_.compared_queues;
+                drill_.compared_messages += result.messages;
+            }
+        }
+        for (const auto& [queue, difference] : stale_counts_) {
+            publish(difference);
+        }
+    }
+
+private:
+    void publish(Difference difference) {
+        ++(difference.excuse.empty() ? drill_.findings : drill_.not_proven);
+        report_(std::move(difference));
+    }
+
+    DrillReport& drill_;
+    const ReportDifference& report_;
+    std::map<QueueName, Difference> stale_counts_;
+    std::set<QueueName> differing_;
+};
+
 }  // namespace
 
-DrillReport hold_drill(const BackupSet& backup, const SandboxOptions& options,
-                       const BootCallbacks& callbacks, const ReportDifference& report) {
+DrillReport hold_drill(const BackupSet& original, const SandboxOptions& options,
+                       const BootCallbacks& callbacks, const ComparisonProgress& progress,
+                       const ReportDifference& report) {
     using Clock = std::chrono::steady_clock;
+    auto backup = original;
+    if (options.renaming) {
+        backup.nodes.front().summary.node = options.renaming->node;
+    }
     ExpectedQueues expected;
 
     BootCallbacks steps = callbacks;
@@ -51,10 +119,8 @@ DrillReport hold_drill(const BackupSet& backup, const SandboxOptions& options,
     BootedBackup booted(backup, options, steps);
 
     DrillReport drill;
-    const ReportDifference count = [&](Difference difference) {
-        ++(difference.excuse.empty() ? drill.findings : drill.not_proven);
-        report(std::move(difference));
-    };
+    DrillVerdicts verdicts(drill, report);
+    const ReportDifference count = [&](Difference found) { verdicts.add(std::move(found)); };
     const auto begin = Clock::now();
     booted.keep_log_of([&] {
         SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
@@ -70,6 +136,10 @@ DrillReport hold_drill(const BackupSet& backup, const SandboxOptions& options,
         read_counts(backup, in_backup, expected);
         drill.skipped = in_backup.skipped();
         drill.queues = find_queue_differences(expected, served, count);
+
+        ContentComparison contents(original, expected.nodes, source_of(booted, brokers),
+                                   options.rabbitmq.version, callbacks.interrupt, progress);
+        verdicts.compare_contents(contents);
     });
     drill.shrunk =
         std::filesystem::exists(booted.restored().front().data_directory.string() + "-shrunk");

@@ -6,15 +6,16 @@ add_hot_backup_test(sandbox.parts
     LABEL unit
     SOURCES
         last_writes_test.cpp
+        message_matcher_test.cpp
         queue_differences_test.cpp
         resource_guard_test.cpp
         sandbox_configuration_test.cpp
         scratch_directory_test.cpp
-    LIBRARIES hot_backup_sandbox restore_test_support snapshot_builder)
+    LIBRARIES hot_backup_drill restore_test_support snapshot_builder)
 add_hot_backup_test(sandbox.drill
     LABEL integration
     TIMEOUT 900
-    SOURCES drill_test.cpp findings_test.cpp lifetimes_test.cpp
+    SOURCES contents_test.cpp drill_test.cpp findings_test.cpp lifetimes_test.cpp
     LIBRARIES sandbox_support)
 add_hot_backup_test(sandbox.failures
     LABEL integration

@@ -99,6 +99,9 @@ void check_whole(const CliResult& result) {
     CHECK(counts.at("streams") == streams);
     CHECK(counts.at("queues_without_count") == 0);
     CHECK(counts.at("queues_out_of_reach") == 0);
+    if (tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0}) {
+        CHECK(counts.at("queues_compared") == 2 * nodes + streams);
+    }
     CHECK(summary.at("missing").empty());
     REQUIRE(summary.at("nodes").size() == nodes);
     for (std::size_t number = 0; number < nodes; ++number) {

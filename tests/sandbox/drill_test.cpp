@@ -81,6 +81,10 @@ TEST_CASE("a backup of every kind of queue boots and differs in nothing, while i
         messages += count;
     }
     CHECK(counts.at("messages") == messages);
+    if (tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0}) {
+        CHECK(counts.at("queues_compared") == 11 + streams);
+        CHECK(counts.at("messages_compared") == messages + node.load.stream_records);
+    }
     for (const char* key : {"restore_seconds", "boot_seconds", "check_seconds"}) {
         CHECK(summary.at(key) > 0);
     }

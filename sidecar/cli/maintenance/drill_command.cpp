@@ -33,6 +33,17 @@ OrderedJson report_difference(const std::string& id, const Difference& differenc
     return json;
 }
 
+void print_uncompared(const std::string& id, const DrillReport& drill, Output& output) {
+    for (const auto& [queue, reason] : drill.uncompared) {
+        output.line("  contents not compared: " + printable(describe(queue) + ": " + reason));
+        output.message({{"message_type", "not_compared"},
+                        {"backup", id},
+                        {"vhost", queue.vhost},
+                        {"queue", queue.name},
+                        {"reason", reason}});
+    }
+}
+
 NodeTotals totals_of(const DrillReport& drill, const std::string& node) {
     const auto found = drill.queues.nodes.find(node);
     return found == drill.queues.nodes.end() ? NodeTotals{} : found->second;
@@ -60,7 +71,10 @@ OrderedJson summary_of(const BackupSet& backup, const DrillReport& drill,
                        {"messages", drill.queues.messages},
                        {"streams", drill.queues.streams},
                        {"queues_without_count", drill.queues.uncounted},
-                       {"queues_out_of_reach", drill.queues.out_of_reach}};
+                       {"queues_out_of_reach", drill.queues.out_of_reach},
+                       {"queues_compared", drill.compared_queues},
+                       {"messages_compared", drill.compared_messages},
+                       {"queues_not_compared", drill.uncompared.size()}};
     for (const auto& [section, count] : drill.definitions) {
         counts[section] = count;
     }
@@ -120,6 +134,8 @@ void print(const BackupSet& backup, const DrillReport& drill, Output& output) {
     if (backup.of_cluster) {
         print_nodes(backup, drill, output);
     }
+    output.line("  " + plural(drill.compared_messages, "message", "messages") + " in " +
+                plural(drill.compared_queues, "queue", "queues") + " matched the backup's files");
     output.line("  " + format_bytes(drill.bytes) + " in " + plural(drill.files, "file", "files") +
                 " restored in " + format_duration(drill.restore_time.count()) + ", booted in " +
                 format_duration(drill.boot_time.count()) + ", checked in " +
@@ -151,6 +167,7 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
 
     auto callbacks = boot_callbacks(backup, output);
     callbacks.interrupt = throw_if_interrupted;
+    const auto progress = [&](std::uint64_t done) { output.progress("compare " + id, done, 0); };
     const auto begin = std::chrono::steady_clock::now();
     std::vector<OrderedJson> findings;
     DrillReport drill;
@@ -163,7 +180,7 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
                                 output);
     };
     try {
-        drill = hold_drill(backup, options, callbacks, [&](const Difference& found) {
+        drill = hold_drill(backup, options, callbacks, progress, [&](const Difference& found) {
             auto json = report_difference(id, found, output);
             if (findings.size() < most_kept_findings) {
                 findings.push_back(std::move(json));
@@ -178,6 +195,7 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
         }
         throw;
     }
+    print_uncompared(id, drill, output);
     print(backup, drill, output);
     print_skipped(drill.skipped, id, "It was not compared", output);
     std::vector<NamedFile> absent;

@@ -60,22 +60,24 @@ Error no_renaming_in_cluster() {
 Renaming proven_renaming(const Repository& repository, const std::string& id,
                          const Arguments& arguments, Output& output) {
     const std::vector repositories{repository};
-    auto backup = find_backup_set(repositories, id);
+    const auto backup = find_backup_set(repositories, id);
     throw_if_hopeless(backup, repository, arguments);
     auto options = sandbox_options(arguments, backup);
-    const auto old_name = std::exchange(backup.nodes.front().summary.node, arguments.as_node);
+    const auto& old_name = backup.nodes.front().summary.node;
     options.renaming = renaming(old_name, arguments.as_node, options, throw_if_interrupted);
 
     auto callbacks = boot_callbacks(backup, output);
     callbacks.interrupt = throw_if_interrupted;
+    const auto progress = [&](std::uint64_t done) { output.progress("compare " + id, done, 0); };
     std::string finding;
-    const auto drill = hold_drill(backup, options, callbacks, [&](const Difference& difference) {
-        if (!difference.excuse.empty()) {
-            output.line("not proven: " + printable(to_text(difference)));
-        } else if (finding.empty()) {
-            finding = printable(to_text(difference));
-        }
-    });
+    const auto drill =
+        hold_drill(backup, options, callbacks, progress, [&](const Difference& difference) {
+            if (!difference.excuse.empty()) {
+                output.line("not proven: " + printable(to_text(difference)));
+            } else if (finding.empty()) {
+                finding = printable(to_text(difference));
+            }
+        });
     if (drill.shrunk || drill.queues.out_of_reach > 0) {
         throw no_renaming_in_cluster();
     }
