@@ -152,11 +152,12 @@ std::optional<Error> find_obstacle(const Contents& contents) {
 
 void throw_if_dead_letters_stay(const QueueName& queue, std::uint64_t dead_letters) {
     if (dead_letters > 0) {
-        throw Error(ErrorCode::failed,
-                    describe(queue) + " of the backup also has dead letters (" +
-                        std::to_string(dead_letters) +
-                        ") that wait for their target, and a booted broker does not give them",
-                    "Leave out --boot, or restore the node with --target-dir.");
+        throw Error(
+            ErrorCode::failed,
+            describe(queue) + " of the backup also has dead letters (" +
+                std::to_string(dead_letters) +
+                ") that wait for their target, and a booted broker does not give them",
+            "If you gave --boot, leave it out. Otherwise restore the node with --target-dir.");
     }
 }
 
