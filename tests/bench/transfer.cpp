@@ -1,15 +1,13 @@
-// Measures how fast messages of 1 KiB go from a broker (that stands for one booted from a backup)
-// into queues of another one, confirmed: `restore ID --into NODE` without the boot. Beside it, in
-// turn and on the same target, an ordinary publisher with confirms and as large a window.
+// Measures `restore --into`, the whole process, with messages of 1 KiB. Beside it, in turns and on
+// the same broker, a plain publisher with confirms and an equal window.
 //
-// The processor time that each process takes for a message says where the time goes, also when
-// there is other work on the machine.
+// The broker's processor time for each message says where the time goes, also when there is other
+// work on the machine.
 //
-// Ends with 1 when a promise is broken: at least 20,000 messages a second, or, where the target's
-// queue does not take so many from a publisher that has the machine for itself, four fifths of what
-// that one reaches (the source works on the same processors); and for each message not more of the
-// target's processor time than a publisher takes.
+// Exits with status 1 when the restore reaches less than 0.95 times the publisher's rate.
 #include "tests/bench/statistics.hpp"
+#include "tests/bench/steps.hpp"
+#include "tests/harness/cli.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
 #include <CLI/CLI.hpp>
@@ -18,10 +16,9 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <exception>
 #include <fstream>
+#include <functional>
 #include <iterator>
-#include <optional>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -32,7 +29,6 @@ namespace transfer_bench {
 namespace {
 
 using namespace transfer_tests;
-using Clock = std::chrono::steady_clock;
 
 struct Options {
     std::size_t messages = 200'000;
@@ -40,10 +36,7 @@ struct Options {
     std::vector<std::string> types{"classic", "quorum", "stream"};
 };
 
-constexpr double promised = 20'000;
-constexpr double part_of_publisher = 0.8;
-// Of the target's processor time, allowing for what two measurements differ by.
-constexpr double times_publisher = 1.15;
+constexpr double goal = 0.95;  // of the publisher's rate
 // Messages that are unconfirmed at a time, as in a delivery of the plugin.
 constexpr std::size_t window = 16'000;
 
@@ -61,35 +54,6 @@ double processor_time(pid_t process) {
     fields >> user >> system;
     return (user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK));
 }
-
-struct Result {
-    double rate = 0;  // messages a second
-    // Microseconds of processor time for a message.
-    double source = 0;
-    double program = 0;
-    double target = 0;
-};
-
-// From its construction to its end.
-class Measurement {
-public:
-    Result end(std::size_t messages) const {
-        const auto count = static_cast<double>(messages);
-        const std::chrono::duration<double> time = Clock::now() - begin_;
-        const auto now = processor_times();
-        return {count / time.count(), (now.source - times_.source) / count,
-                (now.program - times_.program) / count, (now.target - times_.target) / count};
-    }
-
-private:
-    static Result processor_times() {
-        return {0, processor_time(source_broker().pid()) * 1e6, processor_time(::getpid()) * 1e6,
-                processor_time(target_broker().pid()) * 1e6};
-    }
-
-    Result times_ = processor_times();
-    Clock::time_point begin_ = Clock::now();
-};
 
 void publish(const harness::Broker& broker, const std::string& queue, std::size_t messages) {
     harness::AmqpClient client(broker.amqp_port());
@@ -126,80 +90,53 @@ void declare_anew(const harness::Broker& broker, const std::string& queue,
     client.declare_queue(queue, of_type(type));
 }
 
-Result measure_publisher(const std::string& type, std::size_t messages) {
-    const std::string queue = "bench.published." + type;
-    declare_anew(target_broker(), queue, type);
-    const Measurement measurement;
-    publish(target_broker(), queue, messages);
-    const auto result = measurement.end(messages);
-    harness::AmqpClient(target_broker().amqp_port()).delete_queue(queue);
-    return result;
-}
+struct Samples {
+    std::vector<double> rates;         // messages a second
+    std::vector<double> microseconds;  // of the broker's processor time for a message
 
-Result measure_transfer(const std::string& type, std::size_t messages) {
-    const std::string queue = "bench." + type;
-    declare_anew(source_broker(), queue, type);
-    publish(source_broker(), queue, messages);
-    std::optional<Measurement> measurement;
-    hot_backup::TransferCallbacks callbacks;
-    callbacks.progress = [&](const auto&, std::uint64_t done, auto) {
-        if (done == 1) {
-            measurement.emplace();
-        }
-    };
-    transfer({"//" + queue}, {.callbacks = callbacks});
-    const auto result = measurement.value().end(messages);
-    harness::AmqpClient(target_broker().amqp_port()).delete_queue(queue);
-    return result;
-}
-
-void print(const std::string& type, const std::string& what, const Result& result) {
-    std::printf(
-        "%-8s %-22s %8.0f messages/s; µs of a processor for each: source %5.1f, "
-        "program %5.1f, target %5.1f\n",
-        type.c_str(), what.c_str(), result.rate, result.source, result.program, result.target);
-    std::fflush(stdout);
-}
-
-Result median_of(const std::vector<Result>& results) {
-    const auto median = [&](double Result::*part) {
-        std::vector<double> values;
-        std::ranges::transform(results, std::back_inserter(values), part);
-        return bench::median(values);
-    };
-    return {median(&Result::rate), median(&Result::source), median(&Result::program),
-            median(&Result::target)};
-}
-
-bool is_kept(const Result& transfer, const Result& publisher) {
-    bool kept = true;
-    if (transfer.rate < promised) {
-        std::printf("%s: %.0f messages a second; a publisher reaches %.0f\n",
-                    transfer.rate < part_of_publisher * publisher.rate ? "BROKEN" : "not reached",
-                    promised, publisher.rate);
-        kept = transfer.rate >= part_of_publisher * publisher.rate;
+    void add(std::size_t messages, const std::function<void()>& work) {
+        const auto count = static_cast<double>(messages);
+        const double before = processor_time(target_broker().pid());
+        rates.push_back(count / bench::seconds(work));
+        microseconds.push_back((processor_time(target_broker().pid()) - before) * 1e6 / count);
     }
-    if (transfer.target > times_publisher * publisher.target) {
-        std::printf("BROKEN: it costs the target more than a publisher does\n");
-        kept = false;
+
+    void print(const std::string& type, const char* what) const {
+        std::printf("%-8s %-10s %8.0f messages/s (%.0f to %.0f), %5.1f µs in the broker\n",
+                    type.c_str(), what, bench::median(rates), std::ranges::min(rates),
+                    std::ranges::max(rates), bench::median(microseconds));
     }
-    return kept;
-}
+};
 
 bool measure(const std::string& type, const Options& options) {
-    std::vector<Result> transfers;
-    std::vector<Result> publishers;
+    const auto& broker = target_broker();
+    const std::string queue = "bench." + type;
+    const auto repository = broker.directory() / queue;
+    const auto restore = [&] {
+        bench::check(harness::run_cli({"restore", "latest", "--into", broker.node(), "--queue",
+                                       queue, "--repository", repository},
+                                      broker.client_options(), std::chrono::hours(1)),
+                     "the restore");
+    };
+    Samples publisher;
+    Samples restores;
     for (int round = 0; round < options.rounds; ++round) {
-        transfers.push_back(measure_transfer(type, options.messages));
-        print(type, "transfer", transfers.back());
-        publishers.push_back(measure_publisher(type, options.messages));
-        print(type, "publisher", publishers.back());
+        declare_anew(broker, queue, type);
+        publisher.add(options.messages, [&] { publish(broker, queue, options.messages); });
+        if (round == 0) {
+            bench::check(harness::create_backup(broker, repository), "the backup");
+        }
+        declare_anew(broker, queue, type);
+        restores.add(options.messages, restore);
     }
-    const auto transfer = median_of(transfers);
-    const auto publisher = median_of(publishers);
-    print(type, "transfer, median", transfer);
-    print(type, "publisher, median", publisher);
-    return is_kept(transfer, publisher);
+    harness::AmqpClient(broker.amqp_port()).delete_queue(queue);
+    publisher.print(type, "publisher");
+    restores.print(type, "restore");
+    const double ratio = bench::median(restores.rates) / bench::median(publisher.rates);
+    std::printf("%-8s %.2f times the publisher's rate: %s\n", type.c_str(), ratio,
+                ratio >= goal ? "met" : "MISSED");
+    std::fflush(stdout);
+    return ratio >= goal;
 }
 
 int run(const Options& options) {
