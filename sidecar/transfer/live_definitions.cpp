@@ -1,7 +1,6 @@
 #include "sidecar/transfer/live_definitions.hpp"
 
 #include "erlang_port/external_term.hpp"
-#include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/broker/fields.hpp"
 
 #include <algorithm>
@@ -17,7 +16,6 @@ constexpr std::size_t portion = 512 * 1024;
 // Queues take RabbitMQ milliseconds each, on a slow disk many.
 constexpr std::size_t at_once = 500;
 constexpr auto declaring_time = 10min;
-constexpr auto rules_time = 30s;
 // Each queue has ten seconds to answer, and a hundred are asked at a time.
 constexpr auto looking_time = 2min;
 
@@ -32,23 +30,6 @@ erlang::Map names(const std::vector<QueueName>& queues, std::size_t begin) {
 }
 
 }  // namespace
-
-DefinitionSet read_definitions(Broker& broker, const DefinitionScope& scope) {
-    BrokerSnapshot stored(broker);
-    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    return read_definitions(snapshot, broker.identity().rabbitmq_version, scope);
-}
-
-DefinitionRules read_definition_rules(Broker& broker) {
-    const auto result = broker.call("definition_rules", make_map({}), rules_time);
-    const MapFields fields("answer to definition_rules", result);
-    const auto names = [&](std::string_view key) {
-        const auto all = fields.texts(key);
-        return std::set<std::string>(all.begin(), all.end());
-    };
-    return {"RabbitMQ " + broker.identity().rabbitmq_version, names("policy_keys"),
-            names("refused_arguments"), names("exchange_types"), names("quorum_arguments")};
-}
 
 std::vector<Refusal> declare(Broker& broker, const std::vector<erlang::Term>& declarations) {
     std::vector<Refusal> refusals;

@@ -1,9 +1,8 @@
-// The definitions of a live broker: what it has now, and declaring what it lacks.
+// Live definitions: declares them and looks at queues through the plugin, in a target or a sandbox.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
-#include "sidecar/transfer/definition_set.hpp"
-#include "sidecar/transfer/missing_definitions.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,11 +11,6 @@
 #include <vector>
 
 namespace hot_backup {
-
-// By a checkpoint of the broker's metadata, which is held in memory as a whole.
-DefinitionSet read_definitions(Broker& broker, const DefinitionScope& scope);
-
-DefinitionRules read_definition_rules(Broker& broker);
 
 struct Refusal {
     std::size_t number = 0;  // the place of the declaration

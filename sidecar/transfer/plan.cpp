@@ -3,7 +3,6 @@
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/lifetimes.hpp"
-#include "sidecar/transfer/live_definitions.hpp"
 #include "sidecar/transfer/transfer.hpp"
 #include "sidecar/transfer/version_changes.hpp"
 
@@ -41,14 +40,14 @@ bool is_known_type(const std::string& type) {
     return type == "classic" || type == "quorum" || type == "stream";
 }
 
-void look_at_existing(TransferPlan& plan, Broker& target) {
+void look_at_existing(TransferPlan& plan, TransferTarget& target) {
     std::vector<QueueName> names;
     for (const auto& queue : plan.queues) {
         if (!queue.to_declare) {
             names.push_back(queue.move.to);
         }
     }
-    const auto found = look_at_queues(target, names);
+    const auto found = target.look_at_queues(names);
     auto next = found.begin();
     for (auto& queue : plan.queues) {
         if (!queue.to_declare) {
@@ -97,8 +96,8 @@ void plan_delayed(TransferPlan& plan, Snapshot& backup, const std::string& rabbi
 
 }  // namespace
 
-TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version, Broker& target,
-                           const TransferRequest& request) {
+TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version,
+                           TransferTarget& target, const TransferRequest& request) {
     TransferPlan plan;
     auto chosen = choose_queues(backup, request.selection);
     plan.left_out = std::move(chosen.left_out);
@@ -113,8 +112,15 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     const bool others = wishes.users || wishes.permissions || wishes.parameters;
     auto ours = read_definitions(backup, rabbitmq_version, {vhosts, others, request.to_vhost});
     match_policies(ours);
-    auto theirs =
-        read_definitions(target, {request.to_vhost ? std::set{*request.to_vhost} : vhosts, others});
+    std::vector<QueueMove> candidates;
+    for (const auto& name : chosen.queues) {
+        const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
+        if (ours.queues.contains(moved)) {
+            candidates.push_back({moved, {moved.vhost, request.as.value_or(name.name)}});
+        }
+    }
+    auto theirs = target.read_definitions(
+        {request.to_vhost ? std::set{*request.to_vhost} : vhosts, others}, ours, candidates);
     match_policies(theirs);
 
     // By their names in `ours`, and in the target.
@@ -154,7 +160,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
             to_declare.push_back(moved);
         }
     }
-    const auto rules = read_definition_rules(target);
+    const auto rules = target.definition_rules();
     plan.difference = compare_definitions(ours, theirs, moves, rules, wishes);
     for (const auto& record : backup.skipped()) {
         if (is_concerned(record, chosen.queues, vhosts, wishes)) {
@@ -176,7 +182,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     return plan;
 }
 
-Failures declare_missing(TransferPlan& plan, Broker& target, Journal* journal) {
+Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal) {
     for (const auto& queue : plan.queues) {
         if (journal != nullptr && queue.to_declare && journal->find(queue.move.to).sent > 0) {
             journal->forget(queue.move.to);
@@ -195,7 +201,7 @@ Failures declare_missing(TransferPlan& plan, Broker& target, Journal* journal) {
         declarations.push_back(definition.declaration);
     }
     Failures failures;
-    for (const auto& [number, reason] : declare(target, declarations)) {
+    for (const auto& [number, reason] : target.declare(declarations)) {
         auto& finding = findings[missing[number].finding];
         finding.state = DefinitionFinding::State::refused;
         finding.detail = reason;

@@ -1,12 +1,10 @@
 #include "sidecar/transfer/queue_keeper.hpp"
 
-#include "sidecar/transfer/live_definitions.hpp"
-
 #include <algorithm>
 
 namespace hot_backup {
 
-QueueKeeper::QueueKeeper(Broker& target, const TransferPlan& plan) : target_(target) {
+QueueKeeper::QueueKeeper(TransferTarget& target, const TransferPlan& plan) : target_(target) {
     for (const auto& queue : plan.queues) {
         if (queue.expires) {
             queues_.push_back(queue.move.to);
@@ -17,7 +15,7 @@ QueueKeeper::QueueKeeper(Broker& target, const TransferPlan& plan) : target_(tar
 
 void QueueKeeper::keep() {
     if (pause_ && Clock::now() >= next_) {
-        keep_queues(target_, queues_);
+        target_.keep_queues(queues_);
         next_ = Clock::now() + *pause_;
     }
 }

@@ -1,7 +1,6 @@
 // Keeps queues that expire from doing so while they, and others, get their messages.
 #pragma once
 
-#include "sidecar/broker/broker.hpp"
 #include "sidecar/transfer/transfer.hpp"
 
 #include <chrono>
@@ -13,7 +12,7 @@ namespace hot_backup {
 // RabbitMQ has no means for quorum queues, but to consume from them.
 class QueueKeeper {
 public:
-    QueueKeeper(Broker& target, const TransferPlan& plan);
+    QueueKeeper(TransferTarget& target, const TransferPlan& plan);
 
     // To be called often: asks for the queues a few times before the first would expire.
     void keep();
@@ -21,7 +20,7 @@ public:
 private:
     using Clock = std::chrono::steady_clock;
 
-    Broker& target_;
+    TransferTarget& target_;
     std::vector<QueueName> queues_;
     std::optional<std::chrono::milliseconds> pause_;  // none: there are no such queues
     Clock::time_point next_;

@@ -4,9 +4,7 @@
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rate_limiter.hpp"
-#include "sidecar/broker/fields.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
-#include "sidecar/transfer/delivery.hpp"
 #include "sidecar/transfer/queue_keeper.hpp"
 #include "sidecar/transfer/queue_reader.hpp"
 #include "sidecar/transfer/source_contents.hpp"
@@ -22,7 +20,6 @@ namespace {
 
 // How many messages are skipped between two looks at the target and at interrupts.
 constexpr std::uint64_t poll_every = 1000;
-constexpr std::chrono::seconds withdrawing_time{30};
 
 std::set<std::string> vhosts_to_read(const TransferPlan& plan) {
     std::set<std::string> vhosts;
@@ -66,7 +63,7 @@ private:
 
 class Transfer {
 public:
-    Transfer(const TransferPlan& plan, const TransferSource& source, Broker& target,
+    Transfer(const TransferPlan& plan, const TransferSource& source, TransferTarget& target,
              Journal& journal, const TransferOptions& options, const TransferCallbacks& callbacks)
         : source_(source),
           contents_(list_contents(plan, source)),
@@ -119,7 +116,7 @@ public:
     void give_up(const PlannedQueue& queue) {
         poll();
         if (queue.to_declare && entry_.confirmed == 0) {
-            withdraw(queue.move.to);
+            target_.withdraw_queue(queue.move.to);
         }
     }
 
@@ -130,21 +127,14 @@ private:
         MessageSum sum;
     };
 
-    std::unique_ptr<Delivery> begin_delivery(const QueueName& to) {
+    std::unique_ptr<QueueDelivery> begin_delivery(const QueueName& to) {
         // Each delayed message says which exchange it is of.
         const QueueName queue{to.vhost, kind_ == Destination::queue ? to.name : std::string()};
-        return std::make_unique<Delivery>(
-            target_, entry_.transfer, queue, entry_.confirmed,
+        return target_.begin_delivery(
+            entry_.transfer, queue, entry_.confirmed,
             DeliveryCallbacks{[this, &to](std::uint64_t end) { note_sending(to, end); },
                               [this](std::uint64_t position) { note_confirmed(position); },
                               callbacks_.blocked});
-    }
-
-    void withdraw(const QueueName& queue) {
-        target_.call("withdraw_queue",
-                     make_map({{"vhost", erlang::binary(queue.vhost)},
-                               {"queue", erlang::binary(queue.name)}}),
-                     withdrawing_time);
     }
 
     bool is_other(const std::string& identity) const {
@@ -162,7 +152,7 @@ private:
                                              contents.messages, [this] { poll(); });
     }
 
-    void move_messages(const PlannedQueue& queue, Delivery& delivery) {
+    void move_messages(const PlannedQueue& queue, QueueDelivery& delivery) {
         const auto& to = queue.move.to;
         note_doubt(to, delivery);
         entry_.from_files = queue.from_files;
@@ -204,8 +194,8 @@ private:
         }
     }
 
-    static void check_type(const PlannedQueue& queue, const Delivery& delivery) {
-        if (delivery.type() != queue.type &&
+    static void check_type(const PlannedQueue& queue, const QueueDelivery& delivery) {
+        if (!delivery.type().empty() && delivery.type() != queue.type &&
             !(delivery.type() == "quorum" && queue.may_be_quorum)) {
             throw Error(ErrorCode::failed,
                         describe(queue.move.to) + " is a " + delivery.type() +
@@ -216,7 +206,7 @@ private:
     }
 
     // The target remembers from now on, and a later run hears of no doubt: it is written at once.
-    void note_doubt(const QueueName& queue, const Delivery& delivery) {
+    void note_doubt(const QueueName& queue, const QueueDelivery& delivery) {
         const auto begin = delivery.position();
         const auto end = delivery.remembered() ? begin + delivery.uncertain() : entry_.sent;
         outcome_.earlier = begin;
@@ -296,7 +286,7 @@ private:
     AllContents contents_;
     AmqpAddress address_;
     BackupQueues* files_;
-    Broker& target_;
+    TransferTarget& target_;
     Journal& journal_;
     QueueKeeper keeper_;
     RateLimiter limiter_;
@@ -354,8 +344,8 @@ std::vector<UnreadableQueue> find_unreadable(const TransferPlan& plan,
     return unreadable;
 }
 
-Failures transfer_messages(const TransferPlan& plan, const TransferSource& source, Broker& target,
-                           Journal& journal, const TransferOptions& options,
+Failures transfer_messages(const TransferPlan& plan, const TransferSource& source,
+                           TransferTarget& target, Journal& journal, const TransferOptions& options,
                            const TransferCallbacks& callbacks) {
     Failures failures;
     Transfer transfer(plan, source, target, journal, options, callbacks);

@@ -23,11 +23,11 @@
 #include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/storage/file_system.hpp"
 #include "sidecar/transfer/journal.hpp"
-#include "sidecar/transfer/live_definitions.hpp"
 #include "sidecar/transfer/message_choice.hpp"
 #include "sidecar/transfer/missing_definitions.hpp"
 #include "sidecar/transfer/queue_notice.hpp"
 #include "sidecar/transfer/selection.hpp"
+#include "sidecar/transfer/transfer_target.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -86,8 +86,8 @@ struct TransferPlan {
 
 // Changes nothing. Error usage: the selection matches nothing, or not what the request says of it;
 // a queue of the target has another type.
-TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version, Broker& target,
-                           const TransferRequest& request);
+TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version,
+                           TransferTarget& target, const TransferRequest& request);
 
 // Why each definition or queue is missing afterwards, or a part of it.
 using Failures = std::vector<Error>;
@@ -95,7 +95,7 @@ using Failures = std::vector<Error>;
 // The journal, where there is one, first forgets what went into earlier queues of the names that
 // are declared: a restore that is cut off right after would find the new ones. What the target
 // refuses is `refused` in the plan afterwards, and its queues are not in it any more.
-Failures declare_missing(TransferPlan& plan, Broker& target, Journal* journal);
+Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal);
 
 // A broker booted from the backup.
 struct SourceNode {
@@ -153,8 +153,8 @@ struct TransferCallbacks {
 // Queue by queue. After an Error, also an interrupt, and with failures, it can be called again with
 // the same journal and a source booted anew from the same backup, and goes on. A queue that was
 // declared for this and has got nothing is removed again.
-Failures transfer_messages(const TransferPlan& plan, const TransferSource& source, Broker& target,
-                           Journal& journal, const TransferOptions& options,
+Failures transfer_messages(const TransferPlan& plan, const TransferSource& source,
+                           TransferTarget& target, Journal& journal, const TransferOptions& options,
                            const TransferCallbacks& callbacks);
 
 // Error failed: names the first of them.

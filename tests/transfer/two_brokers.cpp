@@ -2,6 +2,7 @@
 
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/broker/broker_snapshot.hpp"
+#include "sidecar/transfer/plugin_target.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 
@@ -23,17 +24,16 @@ harness::Broker& target_broker() {
     return broker;
 }
 
-hot_backup::Broker attach(const harness::Broker& broker, std::function<void()> interrupt) {
-    // Asking the node anything leads this process to its epmd.
-    broker.eval("ok.");
-    return hot_backup::Broker(std::make_unique<erlang::NodeChannel>(erlang::NodeOptions{
-                                  .node = broker.node(), .cookie = broker.cookie()}),
-                              std::move(interrupt));
-}
-
 namespace {
 
-hot_backup::TransferPlan make_plan(hot_backup::Broker& target,
+std::unique_ptr<erlang::Channel> channel_to(const harness::Broker& broker) {
+    // Asking the node anything leads this process to its epmd.
+    broker.eval("ok.");
+    return std::make_unique<erlang::NodeChannel>(
+        erlang::NodeOptions{.node = broker.node(), .cookie = broker.cookie()});
+}
+
+hot_backup::TransferPlan make_plan(hot_backup::TransferTarget& target,
                                    const hot_backup::TransferRequest& request) {
     auto source = attach(source_broker());
     hot_backup::BrokerSnapshot stored(source);
@@ -60,15 +60,19 @@ hot_backup::TransferCallbacks complete(hot_backup::TransferCallbacks callbacks,
 
 }  // namespace
 
+hot_backup::Broker attach(const harness::Broker& broker, std::function<void()> interrupt) {
+    return hot_backup::Broker(channel_to(broker), std::move(interrupt));
+}
+
 hot_backup::TransferPlan make_plan(const std::vector<std::string>& queues,
                                    const std::optional<std::string>& as) {
-    auto target = attach(target_broker());
+    hot_backup::PluginTarget target(channel_to(target_broker()), {});
     return make_plan(target, request_for(queues, as));
 }
 
 Transferred transfer(const std::vector<std::string>& queues, const Wishes& wishes) {
     Transferred result;
-    auto target = attach(target_broker(), wishes.interrupt);
+    hot_backup::PluginTarget target(channel_to(target_broker()), wishes.interrupt);
     auto source = attach(source_broker());
     const hot_backup::TransferSource sources{
         {source, source_broker().amqp_port(), source_broker().data_directory() / "stream"}};

@@ -4,7 +4,6 @@
 #include "sidecar/cli/transfer/line_reader.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
-#include "sidecar/transfer/delivery.hpp"
 #include "sidecar/transfer/message_json.hpp"
 
 #include <deque>
@@ -30,8 +29,8 @@ public:
           target_(connect_to_target(arguments, arguments.transfer.into.empty()
                                                    ? arguments.node
                                                    : arguments.transfer.into)),
-          queue_(find_queue_of(target_, wanted_)),
-          delivery_(target_, random_uuid(), queue_, 0, callbacks()) {
+          queue_(find_queue_of(*target_->plugin(), wanted_)),
+          delivery_(target_->begin_delivery(random_uuid(), queue_, 0, callbacks())) {
         if (wanted_.body_directory) {
             bodies_.emplace(*wanted_.body_directory);
         }
@@ -47,7 +46,7 @@ public:
         warn_of_conversions();
         output_.line(plural(confirmed_, "message", "messages") + " into " +
                      printable(describe(queue_)));
-        output_.summary({{"node", target_.identity().node},
+        output_.summary({{"node", target_->identity().node},
                          {"vhost", queue_.vhost},
                          {"queue", queue_.name},
                          {"messages", confirmed_}});
@@ -58,7 +57,7 @@ private:
         return {[this](std::uint64_t end) { sent_ = end; },
                 [this](std::uint64_t position) { note_confirmed(position); },
                 [this](const std::vector<std::string>& alarms) {
-                    print_blocked(target_.identity().node, alarms, output_);
+                    print_blocked(target_->identity().node, alarms, output_);
                 }};
     }
 
@@ -71,7 +70,7 @@ private:
         } catch (const std::bad_alloc&) {
             refuse_line(Error(ErrorCode::failed, "it is too long for the available memory", hint));
         }
-        delivery_.finish();
+        delivery_->finish();
     }
 
     void deliver_lines() {
@@ -80,7 +79,7 @@ private:
             if (auto message = read(*line)) {
                 bytes_ += message->size();
                 lines_.push_back(line_);
-                delivery_.add(std::move(*message));
+                delivery_->add(std::move(*message));
                 output_.progress("deliver to " + printable(queue_.name), bytes_, 0);
             }
         }
@@ -88,8 +87,8 @@ private:
 
     // Nobody waits for a message until others have come.
     void idle() {
-        target_.poll();
-        delivery_.flush();
+        target_->poll();
+        delivery_->flush();
     }
 
     std::optional<Message> read(const std::string& line) {
@@ -102,7 +101,7 @@ private:
 
     // What is wrong with a line is told when the queue has all before it.
     [[noreturn]] void refuse_line(const Error& error) {
-        delivery_.finish();
+        delivery_->finish();
         throw Error(error.code(), "line " + std::to_string(line_) + ": " + error.what(),
                     error.hint());
     }
@@ -112,8 +111,8 @@ private:
             output_.warning(plural(edited_, "message was", "messages were") +
                             " edited, and delivered as AMQP 0-9-1 without the stored form");
         }
-        if (delivery_.converted() > 0) {
-            output_.warning(plural(delivery_.converted(), "message was", "messages were") +
+        if (delivery_->converted() > 0) {
+            output_.warning(plural(delivery_->converted(), "message was", "messages were") +
                             " delivered as AMQP 0-9-1, because the node does not accept the "
                             "stored form: what only AMQP 1.0 or MQTT can express is left out");
         }
@@ -148,7 +147,7 @@ private:
 
     const MessagesArguments& wanted_;
     Output& output_;
-    Broker target_;
+    std::unique_ptr<TransferTarget> target_;
     QueueName queue_;
     std::optional<BodyDirectory> bodies_;
     std::uint64_t line_ = 1;  // that is being read
@@ -158,7 +157,7 @@ private:
     std::uint64_t confirmed_ = 0;       // messages that the queue has
     std::uint64_t confirmed_line_ = 0;  // of the last one
     std::deque<std::uint64_t> lines_;   // of messages that are not confirmed
-    Delivery delivery_;
+    std::unique_ptr<QueueDelivery> delivery_;
 };
 
 }  // namespace

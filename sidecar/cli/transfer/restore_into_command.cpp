@@ -31,8 +31,8 @@ namespace {
 constexpr std::chrono::seconds plan_lifetime{1};
 
 RestoreDestination running_destination(const Arguments& arguments) {
-    const Broker target = connect_to_target(arguments, arguments.transfer.into);
-    return {target.identity().node, true, target.identity().data};
+    const auto target = connect_to_target(arguments, arguments.transfer.into);
+    return {target->identity().node, true, target->identity().data};
 }
 
 // One run of the command.
@@ -47,7 +47,8 @@ public:
               repositories_.front(), arguments, [&] { return running_destination(arguments); },
               output)),
           backup_(find_backup_set(repositories_, origin_.id)),
-          target_(connect_to_target(arguments, arguments.transfer.into)),
+          connection_(connect_to_target(arguments, arguments.transfer.into)),
+          target_(*connection_),
           // The target drops a connection that leaves its ticks unanswered.
           files_(backup_, [this](std::uint64_t) { target_.poll(); }) {}
 
@@ -346,7 +347,8 @@ private:
     std::vector<Repository> repositories_;
     BackupOrigin origin_;
     BackupSet backup_;
-    Broker target_;
+    std::unique_ptr<TransferTarget> connection_;
+    TransferTarget& target_;
     BackupQueues files_;
     std::map<QueueName, QueueCounts> readable_;  // from their files
     TransferPlan plan_;

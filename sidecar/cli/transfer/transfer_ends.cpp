@@ -4,14 +4,17 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
+#include "sidecar/transfer/plugin_target.hpp"
 
 #include <memory>
 
 namespace hot_backup {
 
-Broker connect_to_target(const Arguments& arguments, const std::string& node) {
-    return Broker(std::make_unique<erlang::NodeChannel>(node_access(arguments.credentials, node)),
-                  throw_if_interrupted);
+std::unique_ptr<TransferTarget> connect_to_target(const Arguments& arguments,
+                                                  const std::string& node) {
+    return std::make_unique<PluginTarget>(
+        std::make_unique<erlang::NodeChannel>(node_access(arguments.credentials, node)),
+        throw_if_interrupted);
 }
 
 QueueName find_queue(BackupQueues& files, const std::string& name,

@@ -11,7 +11,8 @@
 namespace hot_backup {
 
 // A session with a running node. Errors as of NodeChannel and Broker.
-Broker connect_to_target(const Arguments& arguments, const std::string& node);
+std::unique_ptr<TransferTarget> connect_to_target(const Arguments& arguments,
+                                                  const std::string& node);
 
 // The one queue that VHOST/NAME means. Errors as of choose_queue().
 QueueName find_queue(BackupQueues& files, const std::string& name,

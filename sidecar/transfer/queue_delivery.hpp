@@ -1,0 +1,66 @@
+// Queue delivery: brings messages into one queue of a live broker, in order.
+//
+// Messages are numbered from 0 on, over all attempts of a transfer. They are sent in batches; some
+// batches are unconfirmed at any time.
+#pragma once
+
+#include "sidecar/rabbitmq/message/message.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+struct DeliveryCallbacks {
+    // Before a batch goes out: the position behind its last message. Whoever keeps a journal writes
+    // it down.
+    std::function<void(std::uint64_t end)> sending;
+    // The queue has all messages before this position.
+    std::function<void(std::uint64_t position)> confirmed;
+    // The target blocks its publishers for these reasons ("memory", "disk"); none: no longer.
+    std::function<void(const std::vector<std::string>& alarms)> blocked;
+};
+
+class QueueDelivery {
+public:
+    virtual ~QueueDelivery() = default;
+
+    // Of the queue; empty when the target does not tell.
+    const std::string& type() const noexcept { return type_; }
+    // Tells the queue from another one that has its name later; empty when nothing does.
+    const std::string& identity() const noexcept { return identity_; }
+    // Whether the queue that the target remembers was deleted: this is another one.
+    bool deleted() const noexcept { return deleted_; }
+    // The first message to be added. The queue has all before it.
+    std::uint64_t position() const noexcept { return first_; }
+    // Whether the target remembers the delivery; else the position is the one that was asked for.
+    bool remembered() const noexcept { return remembered_; }
+    // So many messages from the position on the queue was given and has not confirmed.
+    std::uint64_t uncertain() const noexcept { return uncertain_; }
+    // Messages whose stored form the target did not take: it got their AMQP 0-9-1 view.
+    std::uint64_t converted() const noexcept { return converted_; }
+
+    // Adds the next message; sends a batch when it is full. Waits while the target blocks its
+    // publishers. Throws Error failed: the queue was deleted, rejects messages, or confirms none
+    // for five minutes.
+    virtual void add(Message message) = 0;
+    // Sends what waits for its batch to be full.
+    virtual void flush() = 0;
+    // Sends what is left, waits until everything is confirmed and ends the delivery.
+    virtual void finish() = 0;
+    // Ends the delivery: the target forgets it.
+    virtual void end() = 0;
+
+protected:
+    std::string type_;
+    std::string identity_;
+    bool deleted_ = false;
+    std::uint64_t first_ = 0;
+    bool remembered_ = false;
+    std::uint64_t uncertain_ = 0;
+    std::uint64_t converted_ = 0;
+};
+
+}  // namespace hot_backup
