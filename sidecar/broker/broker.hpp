@@ -216,6 +216,10 @@ public:
     // Any other operation: for a layer that types its own.
     erlang::Map call(const std::string& operation, erlang::Map arguments,
                      std::chrono::milliseconds timeout);
+    // Likewise, a stream whose items are maps.
+    using Pairs = std::vector<std::pair<std::string_view, erlang::Term>>;
+    void stream_maps(const std::string& operation, Pairs arguments,
+                     const std::function<void(const erlang::Map&)>& consume);
 
     // The plugin's next request for a backup; nothing when the session is over.
     struct BackupOrder {
@@ -232,13 +236,9 @@ public:
     std::optional<BackupOrder> next_order();
 
 private:
-    using Pairs = std::vector<std::pair<std::string_view, erlang::Term>>;
     StreamCounts stream(const std::string& operation,
                         const std::function<void(std::string_view payload)>& consume,
                         Pairs arguments = {});
-    // Of a stream whose items are maps.
-    void stream_maps(const std::string& operation, Pairs arguments,
-                     const std::function<void(const erlang::Map&)>& consume);
     void hear_notice(const std::string& topic, const erlang::Map& details);
     void capture_now(std::uint64_t stop);
 

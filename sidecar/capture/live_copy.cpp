@@ -1,11 +1,11 @@
 #include "sidecar/capture/live_copy.hpp"
 
+#include "sidecar/base/file_limit.hpp"
 #include "sidecar/capture/cut.hpp"
 #include "sidecar/capture/image_entries.hpp"
 #include "sidecar/capture/readers.hpp"
 
 #include <poll.h>
-#include <sys/resource.h>
 #include <algorithm>
 
 namespace hot_backup {
@@ -21,16 +21,6 @@ constexpr std::uint64_t read_for_each_kept = 8;
 // The front of a Raft segment that was not read yet, with the number of entries that Ra has by
 // default.
 constexpr std::uint64_t usual_raft_index_end = raft_header_size + 4096 * 32;
-
-// The files of a cut are open until their tails are read.
-void raise_file_limit() {
-    struct rlimit limit {};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-        limit.rlim_cur = limit.rlim_max;
-        // Without it the cut says what it lacks.
-        ::setrlimit(RLIMIT_NOFILE, &limit);
-    }
-}
 
 struct EndWork {
     explicit EndWork(std::atomic<bool>& ended) : ended_(ended) { ended = false; }
@@ -113,6 +103,7 @@ public:
           tree_(roots, options) {
         context_.store = std::move(store);
         context_.block_size = options.block_size;
+        // The files of a cut are open until their tails are read.
         raise_file_limit();
         tree_.drain();
     }

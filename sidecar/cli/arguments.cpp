@@ -55,6 +55,9 @@ void add_commands(Parser& parser) {
     // What the plugin starts; not for people, so not in the help.
     app.add_subcommand("port")->group("")->callback(
         [&arguments] { arguments.command = Arguments::Command::port; });
+    auto* fingerprint = app.add_subcommand("fingerprint")->group("");
+    fingerprint->add_flag("--json");
+    fingerprint->callback([&arguments] { arguments.command = Arguments::Command::fingerprint; });
 }
 
 // What there is to ask for, but for what the plugin starts.

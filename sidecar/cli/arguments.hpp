@@ -45,6 +45,7 @@ struct TransferArguments {
     bool delayed = false;
     bool delayed_only = false;
     bool if_empty = false;
+    bool missing = false;
     bool definitions_only = false;
     bool dry_run = false;
     std::optional<std::string> journal;  // none: beside the scratch directory
@@ -144,6 +145,7 @@ struct Arguments {
         key,
         messages,
         import,
+        fingerprint,
         port,
     };
     Command command = Command::list;

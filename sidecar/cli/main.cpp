@@ -56,6 +56,8 @@ ExitCode run(const Arguments& arguments, Output& output) {
             return prune_command(arguments, output);
         case Arguments::Command::key:
             return key_command(arguments, output);
+        case Arguments::Command::fingerprint:
+            return fingerprint_command(output);
         case Arguments::Command::port:
             run_port_program(std::make_unique<erlang::StdioChannel>());
             return exit_done;
@@ -93,7 +95,7 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
         complete_environment(configured_repository().store);
     }
     if (arguments.repository_given || command == Arguments::Command::port ||
-        command == Arguments::Command::import ||
+        command == Arguments::Command::import || command == Arguments::Command::fingerprint ||
         command == Arguments::Command::create) {  // which talks to the node anyway
         return run_with_backup(std::move(arguments), output);
     }

@@ -122,6 +122,12 @@ void add_restore_into(Parser& parser, CLI::App& restore) {
                               "with it the same command goes on where it was cut off. Default: "
                               "a file in the directory of --scratch.")
                   ->type_name("FILE"));
+    with_into(restore
+                  .add_flag("--missing", transfer.missing,
+                            "Only messages that the live queue does not have now. Consumes "
+                            "nothing; a second run adds nothing.")
+                  ->excludes("--if-empty", "--definitions-only", "--delayed", "--delayed-only",
+                             "--journal"));
     add_choice(parser, restore, into);
     parser.add_rate_limit(
         restore,

@@ -19,7 +19,7 @@ constexpr std::size_t batch_limit = 768 * 1024;
 // A longer body goes in parts.
 constexpr std::size_t part_size = batch_limit / 2;
 constexpr std::size_t messages_limit = 1000;
-constexpr std::size_t overhead = 96;  // of a message in a request
+constexpr std::size_t overhead = 112;  // of a message in a request
 constexpr std::size_t longest_in_parts = std::size_t{512} << 20U;
 // The plugin answers in seconds whatever the queue does.
 constexpr auto answer_time = 60s;
@@ -49,6 +49,7 @@ Delivery::Delivery(Broker& target, std::string transfer, QueueName queue, std::u
     if (fields.find("forms") != nullptr) {
         forms_ = fields.texts("forms");
     }
+    takes_received_ = fields.find("takes_received") != nullptr;
 }
 
 std::vector<std::pair<std::string_view, Term>> Delivery::arguments() const {
@@ -86,6 +87,12 @@ Term Delivery::choose_form(Message& message) {
 
 void Delivery::add(Message message) {
     auto form = choose_form(message);
+    if (message.received && takes_received_) {
+        // An initializer list would copy the properties.
+        std::vector<Term> stamped{erlang::integer(*message.received)};
+        stamped.push_back(std::move(form));
+        form = erlang::tuple(std::move(stamped));
+    }
     const auto size = message.size() + overhead;
     // Parts go ahead of the first message of a batch.
     if (!batch_.empty() && (batch_bytes_ + size > batch_limit || message.body.size() > part_size)) {

@@ -53,6 +53,7 @@ private:
     QueueName queue_;
     DeliveryCallbacks callbacks_;
     std::vector<std::string> forms_;  // the stored forms that the target takes
+    bool takes_received_ = false;     // an older plugin does not
     std::uint64_t refused_ = 0;       // of the converted ones, by the target's count
     std::uint64_t next_ = 0;          // the position of the batch's first message
     std::uint64_t confirmed_ = 0;     // the queue has all before this

@@ -113,7 +113,9 @@ Journal::Journal(std::string path, const RestoreIdentity& identity) : path_(std:
 }
 
 Journal::~Journal() {
-    ::close(fd_);
+    if (fd_ >= 0) {
+        ::close(fd_);
+    }
 }
 
 void Journal::read(const RestoreIdentity& identity) {
@@ -196,6 +198,9 @@ void Journal::write(const QueueName& queue, const QueueJournal& entry, Destinati
 }
 
 void Journal::append(const std::string& line) {
+    if (path_.empty()) {
+        return;
+    }
     const auto text = line + "\n";
     std::string_view rest = text;
     while (!rest.empty()) {
@@ -211,7 +216,7 @@ void Journal::append(const std::string& line) {
 }
 
 void Journal::remove() {
-    if (::unlink(path_.c_str()) != 0) {
+    if (!path_.empty() && ::unlink(path_.c_str()) != 0) {
         fail("remove", path_);
     }
 }

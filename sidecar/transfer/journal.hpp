@@ -59,6 +59,8 @@ public:
     // another restore writes it. Error damaged: that is no journal. Error failed: it cannot be
     // written.
     Journal(std::string path, const RestoreIdentity& identity);
+    // One without a file, for a restore that does not resume by position.
+    Journal() = default;
     ~Journal();
     Journal(const Journal&) = delete;
     Journal& operator=(const Journal&) = delete;

@@ -33,13 +33,13 @@ std::optional<std::vector<NumberRange>> parse_numbers(const std::string& text);
 bool has_text(const Message& message, const std::string& text);
 
 // Reads a queue and gives what was chosen of it.
-class ChosenMessages {
+class ChosenMessages final : public MessageSource {
 public:
     // `poll` is called now and then while messages are passed over. All outlive the object.
     ChosenMessages(MessageSource& reader, const MessageChoice& choice, std::function<void()> poll);
 
     // The next one; nothing when there are no more. Errors as of MessageSource::next().
-    std::optional<Message> next();
+    std::optional<Message> next() override;
     // Of the one that next() gave. Behind the end, of the last one of the queue that was read.
     std::uint64_t number() const noexcept { return number_; }
 

@@ -263,6 +263,9 @@ OrderedJson message_json(std::uint64_t number, const Message& message,
     if (message.state != MessageState::ready) {
         json["state"] = message_state_name(message.state);
     }
+    if (message.received) {
+        json["received"] = *message.received;
+    }
     if (message.stored) {
         json["stored"] = stored_form_json(message);
     }
@@ -293,6 +296,8 @@ std::optional<Message> read_message(const std::string& line, const std::string& 
             message.properties = properties_of(value);
         } else if (key == "body") {
             message.body = body_of(value, bodies);
+        } else if (key == "received") {
+            message.received = whole_number_of(value, std::uint64_t{1} << 53U);
         } else if (key != "number" && key != "message_type" && key != "state" && key != "stored") {
             refuse_message("a message has no " + key);
         }

@@ -20,6 +20,7 @@ OrderedJson preview(std::uint64_t number, Message message) {
         message.body.resize(end);
     }
     message.stored.reset();
+    message.received.reset();
     auto json = message_json(number, message, nullptr);
     json["body_bytes"] = bytes;
     json["truncated"] = bytes > shown_of_body;

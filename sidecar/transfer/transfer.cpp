@@ -5,6 +5,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
+#include "sidecar/transfer/live_messages.hpp"
 #include "sidecar/transfer/queue_keeper.hpp"
 #include "sidecar/transfer/queue_reader.hpp"
 #include "sidecar/transfer/source_contents.hpp"
@@ -74,6 +75,7 @@ public:
           journal_(journal),
           keeper_(target, plan),
           limiter_(options.rate_limit),
+          options_(options),
           choice_(options.messages),
           callbacks_(callbacks) {}
 
@@ -85,6 +87,9 @@ public:
             check_numbers(queue.move.from, *count);
         }
         kind_ = queue.type == delaying_type ? Destination::exchange : Destination::queue;
+        if (options_.missing) {
+            lock_live_queue(target_, to);
+        }
         entry_ = journal_.find(to, kind_);
         auto delivery = begin_delivery(to);
         if (delivery->deleted() || is_other(delivery->identity())) {
@@ -157,7 +162,13 @@ private:
         note_doubt(to, delivery);
         entry_.from_files = queue.from_files;
         const auto source = open_source(queue);
-        ChosenMessages messages(*source, choice_, [this] { poll(); });
+        ChosenMessages chosen(*source, choice_, [this] { poll(); });
+        std::optional<MissingMessages> missing;
+        if (options_.missing) {
+            missing.emplace(chosen, read_fingerprints(target_, queue, options_.backup_version),
+                            [this] { poll(); });
+        }
+        auto& messages = missing ? static_cast<MessageSource&>(*missing) : chosen;
         here_ = before_ = {};
         sent_.clear();
         skip(messages, kind_ == Destination::queue ? queue.move.from : to, delivery.position());
@@ -176,11 +187,12 @@ private:
         }
         delivery.finish();
         outcome_.converted = delivery.converted();
+        outcome_.present = missing ? std::optional(missing->present()) : std::nullopt;
         entry_.done = true;
         entry_.sent = entry_.confirmed = outcome_.messages = here_.position;
         entry_.sum = here_.sum;
         journal_.write(to, entry_, kind_);
-        check_numbers(queue.move.from, messages.number());
+        check_numbers(queue.move.from, chosen.number());
     }
 
     // Each place that was named has to be there; the end of a range may be behind the last one.
@@ -221,7 +233,7 @@ private:
 
     // What the target has already. The backup is read again: that it gives the same messages first
     // is seen by their sum.
-    void skip(ChosenMessages& messages, const QueueName& queue, std::uint64_t count) {
+    void skip(MessageSource& messages, const QueueName& queue, std::uint64_t count) {
         while (here_.position < count) {
             check_sum(queue);
             const auto message = messages.next();
@@ -290,6 +302,7 @@ private:
     Journal& journal_;
     QueueKeeper keeper_;
     RateLimiter limiter_;
+    const TransferOptions& options_;
     const MessageChoice& choice_;
     const TransferCallbacks& callbacks_;
     Summer summer_;

@@ -25,6 +25,7 @@
 #include "sidecar/transfer/journal.hpp"
 #include "sidecar/transfer/message_choice.hpp"
 #include "sidecar/transfer/missing_definitions.hpp"
+#include "sidecar/transfer/missing_messages.hpp"
 #include "sidecar/transfer/queue_notice.hpp"
 #include "sidecar/transfer/selection.hpp"
 #include "sidecar/transfer/transfer_target.hpp"
@@ -124,6 +125,9 @@ struct TransferOptions {
     std::uint64_t rate_limit = 0;   // bytes of messages a second; 0: none
     MessageChoice messages = {};    // of the one queue
     BackupQueues* files = nullptr;  // for the queues that are read from them
+    // Only messages that the target's queue lacks. The journal then has to be a new one.
+    bool missing = false;
+    std::string backup_version = {};  // of RabbitMQ; needed with `missing`
 };
 
 // What happened to one queue, in this run and in earlier ones of the same journal.
@@ -139,6 +143,8 @@ struct QueueOutcome {
     bool chosen = false;             // positions are those among the chosen messages
     std::uint64_t dead_letters = 0;  // of this run: they had left the queue for another one
     std::uint64_t converted = 0;     // of this run: the target got their AMQP 0-9-1 form only
+    // With TransferOptions::missing: those that were left out, and are not among `messages`.
+    std::optional<PresentCounts> present = {};
 };
 
 struct TransferCallbacks {

@@ -22,6 +22,7 @@ std::string released_keys(const std::string& output) {
     for (std::string line; std::getline(lines, line);) {
         auto message = nlohmann::ordered_json::parse(line);
         message.erase("state");
+        message.erase("received");
         message.erase("stored");
         text += message.dump() + "\n";
     }

@@ -252,6 +252,7 @@ TEST_CASE("wrong usage is refused at once") {
           {"restore", "--target-dir", "/tmp/x", "--queue", "//a"},
           {"restore", "--into", "rabbit@localhost", "--all", "--message", "1"},
           {"restore", "--into", "rabbit@localhost", "--queue", "//a", "--message", "0"},
+          {"restore", "--into", "rabbit@localhost", "--all", "--missing", "--if-empty"},
           {"messages", "latest"},
           {"import"}}) {
         CHECK(harness::run_cli(arguments).exit_code == 2);

@@ -7,7 +7,7 @@ namespace transfer_tests {
 
 ListedMessage listed_message(nlohmann::json message) {
     const std::string state = message.value("state", "");
-    for (const char* key : {"number", "state", "stored"}) {
+    for (const char* key : {"number", "state", "received", "stored"}) {
         message.erase(key);
     }
     return {state, message.dump()};

@@ -164,6 +164,15 @@ plan(withdraw_queue, #{vhost := VHost, queue := Queue}, _)
     {later, fun() ->
                     {ok, #{withdrawn => rabbit_hot_backup_declaration:withdraw(VHost, Queue)}, #{}}
             end};
+plan(lock_queue, #{vhost := VHost, queue := Queue}, #{session := Session})
+  when is_binary(VHost), is_binary(Queue) ->
+    {later, fun() -> delivered(rabbit_hot_backup_queue_lock:acquire({VHost, Queue}, Session)) end};
+plan(fingerprint_stream, #{stream := Stream, vhost := VHost, queue := Queue,
+                           source_queue := Source, source_version := Version} = Request, _)
+  when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue), is_binary(Source),
+       is_binary(Version) ->
+    Known = maps:with([vhost, queue, source_queue, source_version], Request),
+    {stream, Stream, fun(HandOver) -> rabbit_hot_backup_live_queue:run(Known, HandOver) end};
 plan(Operation, #{queues := Queues}, _)
   when Operation =:= look_at_queues, is_list(Queues);
        Operation =:= keep_queues, is_list(Queues) ->
@@ -188,6 +197,7 @@ plan(Operation, _, _)
        Operation =:= checkpoint_stream; Operation =:= statistics_stream;
        Operation =:= inventory_stream; Operation =:= remember_repository;
        Operation =:= declare; Operation =:= withdraw_queue;
+       Operation =:= lock_queue; Operation =:= fingerprint_stream;
        Operation =:= look_at_queues; Operation =:= keep_queues ->
     bad_arguments(Operation);
 plan({unknown, Name}, _, _) ->
@@ -316,6 +326,9 @@ key(_) ->
     error.
 
 -spec is_message(term()) -> boolean().
+is_message({Exchange, RoutingKey, {Received, Form}, Bytes})
+  when is_integer(Received), Received >= 0, is_binary(Form) orelse tuple_size(Form) > 2 ->
+    is_message({Exchange, RoutingKey, Form, Bytes});
 is_message({Exchange, RoutingKey, {Encoding, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes}) ->
     (Encoding =:= container orelse Encoding =:= record)
         andalso lists:all(fun(Number) -> is_integer(Number) andalso Number >= 0 end,

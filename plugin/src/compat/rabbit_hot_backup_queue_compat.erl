@@ -2,11 +2,12 @@
 %% release. The rules stated in rabbit_hot_backup_compat apply here too.
 -module(rabbit_hot_backup_queue_compat).
 
--export([durable/0, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2]).
+-export([durable/0, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
+         member_uid/3]).
 %% Called by Ra in a queue's own process.
 -export([count/1]).
 
--export_type([numbers/0, occupancy/0]).
+-export_type([numbers/0, occupancy/0, files/0]).
 
 -type numbers() :: #{state := binary(),
                      ready => non_neg_integer(), unacknowledged => non_neg_integer(),
@@ -16,6 +17,10 @@
 %% not: `crashed`, `stopped`, `down`, `no_leader`, `minority` and what a later release may add.
 
 -type occupancy() :: #{messages := non_neg_integer(), consumers := non_neg_integer()}.
+
+-type files() :: #{type => binary(), max_priority => integer(), directory => binary(),
+                   applied_index => non_neg_integer()}.
+%% What the queue readers need to find a queue's files.
 
 -spec durable() -> [term()].
 %% The queues that outlive the node, as their records, whether they serve or not. list_durable/0 is
@@ -95,6 +100,59 @@ keep({VHost, Name}, _) ->
     {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
     {ok, _, _} = rabbit_amqqueue:stat(Queue),
     #{}.
+
+-spec flush(rabbit_hot_backup_compat:queue(), timeout()) ->
+          empty | transient | {Leader :: node(), files()}.
+%% Afterwards the leader's files show all that the queue has done so far, or will when its log has
+%% reached `applied_index`. An absent queue is `empty`; one that does not serve raises an exception.
+flush({VHost, Name}, Timeout) ->
+    case rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)) of
+        {ok, Queue} ->
+            IsStored = amqqueue:is_durable(Queue)
+                andalso amqqueue:get_exclusive_owner(Queue) =:= none,
+            case flush(type(Queue), Queue, amqqueue:get_pid(Queue), Timeout) of
+                empty -> empty;
+                {Node, Files} when IsStored -> {Node, Files#{type => type(Queue)}};
+                {_, _} -> transient
+            end;
+        {error, not_found} ->
+            empty
+    end.
+
+-spec flush(Type :: binary(), term(), Leader :: term(), timeout()) -> empty | {node(), files()}.
+flush(<<"classic">>, Queue, Pid, Timeout) ->
+    %% The index buffers acknowledgements until the queue's sync timer fires. That message overtakes
+    %% the mailbox, as most calls do; the news that a stranger's channel has closed does not.
+    ok = rabbit_amqqueue:notify_down_all([Pid], self(), Timeout),
+    Pid ! sync_timeout,
+    ok = rabbit_amqqueue:notify_down_all([Pid], self(), Timeout),
+    case {classic(Queue), lists:keyfind(<<"x-max-priority">>, 1, amqqueue:get_arguments(Queue))} of
+        {#{ready := 0, unacknowledged := 0}, _} -> empty;
+        {#{ready := Ready}, false} when is_integer(Ready) -> {node(Pid), #{}};
+        {#{ready := Ready}, {_, _, Max}} when is_integer(Ready) -> {node(Pid), #{max_priority => Max}}
+    end;
+flush(<<"quorum">>, Queue, Server, Timeout) ->
+    #{state := <<"running">>} = settled_quorum(Queue, Timeout),
+    case ra:leader_query(Server, {rabbit_fifo, query_messages_total, []}, Timeout) of
+        {ok, {_, 0}, _} ->
+            empty;
+        {ok, {{Index, _}, _}, {Member, Node}} ->
+            {Node, #{directory => member_uid(Member, Node, Timeout), applied_index => Index}}
+    end;
+flush(<<"stream">>, Queue, Writer, Timeout) ->
+    {ok, _} = sys:statistics(Writer, get, Timeout),
+    #{name := Name} = amqqueue:get_type_state(Queue),
+    {node(Writer), #{directory => unicode:characters_to_binary(Name)}}.
+
+-spec member_uid(Member :: atom(), node(), timeout()) -> binary() | undefined.
+%% Ra's name for a member of a quorum queue, and for its directory. Before 3.9 there are no Ra
+%% systems.
+member_uid(Member, Node, Timeout) ->
+    Arguments = case rabbit_hot_backup_compat:has(ra_directory, uid_of, 2) of
+                    true -> [quorum_queues, Member];
+                    false -> [Member]
+                end,
+    erpc:call(Node, ra_directory, uid_of, Arguments, Timeout).
 
 -spec told([{atom(), non_neg_integer()}]) -> occupancy().
 told([{messages, Messages}, {consumers, Consumers}]) ->

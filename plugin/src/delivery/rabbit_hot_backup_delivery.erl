@@ -14,7 +14,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/3, open/3, append_part/4, deliver/4, close/2]).
+-export([start_link/3, open/3, append_part/4, deliver/4, close/2, settle/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -export_type([key/0, memory/0, position/0, progress/0]).
@@ -89,7 +89,7 @@ start_link(Key, Session, Memory) ->
 -spec open(key(), Session :: pid(), position()) ->
           {ok, #{type := binary(), identity := binary(), position := position(),
                  known := boolean(), deleted := boolean(), uncertain := non_neg_integer(),
-                 forms := [binary()]}}
+                 forms := [binary()], takes_received := true}}
         | {error, rabbit_hot_backup_protocol:error()}.
 %% The position counts if no earlier engine has begun this delivery. If one has (`known`) the answer
 %% has the true one, exact but for the messages that are uncertain. If the queue of that one was
@@ -125,7 +125,7 @@ begin_with(#{confirmed := Confirmed, uncertain := Uncertain} = Memory, Earlier, 
         {ok, Pid} ->
             {Type, Identity, Forms} = call(Pid, queue),
             {ok, Earlier#{type => Type, identity => Identity, position => Confirmed,
-                          uncertain => Uncertain, forms => Forms}};
+                          uncertain => Uncertain, forms => Forms, takes_received => true}};
         {error, Error} ->
             {error, Error}
     end.
@@ -157,6 +157,18 @@ deliver(Key, Session, Position, Messages) ->
 %% The transfer is complete and need not be remembered.
 close(Key, Session) ->
     call(Key, {close, Session}).
+
+-spec settle(rabbit_hot_backup_compat:queue()) -> ok | busy.
+%% Waits for the confirms of what interrupted deliveries of this node have handed to the queue.
+%% `busy`: one of them still has its session.
+settle({VHost, Queue}) ->
+    Answers = [call(Pid, leave)
+               || {{_, ItsVHost, ItsQueue}, Pid, _, _} <- supervisor:which_children(?SUPERVISOR),
+                  ItsVHost =:= VHost, ItsQueue =:= Queue, is_pid(Pid)],
+    case [busy || {error, #{code := busy}} <- Answers] of
+        [] -> ok;
+        _ -> busy
+    end.
 
 -spec call(pid() | key(), term()) -> term().
 call(Pid, Request) when is_pid(Pid) ->
@@ -341,9 +353,11 @@ hand_over(_, #state{next = Next, beyond = Beyond} = State) when is_map_key(Next,
 hand_over({Exchange, RoutingKey, Properties, Body}, #state{next = Next, target = Target} = State) ->
     %% A queue that keeps a body must not keep the whole request that it came in.
     {OwnProperties, Size} =
-        case is_binary(Properties) of
-            true -> {binary:copy(Properties), byte_size(Body) + byte_size(Properties)};
-            false -> {Properties, byte_size(Body)}
+        case Properties of
+            <<_/binary>> -> {binary:copy(Properties), byte_size(Body) + byte_size(Properties)};
+            {Received, <<Bytes/binary>>} ->
+                {{Received, binary:copy(Bytes)}, byte_size(Body) + byte_size(Bytes)};
+            _ -> {Properties, byte_size(Body)}
         end,
     Own = {binary:copy(Exchange), binary:copy(RoutingKey), OwnProperties, binary:copy(Body)},
     Handed = State#state{next = Next + 1,

@@ -33,8 +33,13 @@
 
 -type message() :: {Exchange :: binary(), RoutingKey :: binary(), Properties :: binary(),
                     Body :: binary()}
-                 | {Exchange :: binary(), RoutingKey :: binary(), layout(), Bytes :: binary()}.
+                 | {Exchange :: binary(), RoutingKey :: binary(), layout(), Bytes :: binary()}
+                 | {Exchange :: binary(), RoutingKey :: binary(),
+                    {received(), binary() | layout()}, binary()}.
 %% The properties are those of AMQP 0-9-1's content header, encoded, flags first.
+
+-type received() :: non_neg_integer().
+%% When a broker first received the message, in milliseconds since 1970: part of its identity.
 
 -type layout() :: {container | record, FormSize :: non_neg_integer(),
                    PropertiesSize :: non_neg_integer(), BodyAt :: non_neg_integer(),
@@ -126,12 +131,7 @@ members(Nodes) -> Nodes.
 
 -spec member_identity(atom(), node()) -> binary().
 member_identity(Member, Node) ->
-    %% Before 3.9 there are no Ra systems.
-    Arguments = case rabbit_hot_backup_compat:has(ra_directory, uid_of, 2) of
-                    true -> [quorum_queues, Member];
-                    false -> [Member]
-                end,
-    try erpc:call(Node, ra_directory, uid_of, Arguments, ?MEMBER_TIME) of
+    try rabbit_hot_backup_queue_compat:member_uid(Member, Node, ?MEMBER_TIME) of
         Uid when is_binary(Uid) -> base64:encode(Uid);
         _ -> <<>>
     catch
@@ -154,11 +154,18 @@ is_deleted(#target{name = Name, queue = Queue} = Target) ->
           {ok, target(), [outcome()]} | {error, term()}.
 %% What the queue will say of the message names the sequence number. An exchange that delays it has
 %% it when this returns.
-deliver({_, _, {_, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes}, _, _)
+deliver({Exchange, RoutingKey, {Received, Form}, Bytes}, Sequence, Target) ->
+    deliver({Exchange, RoutingKey, Form, Bytes}, Received, Sequence, Target);
+deliver(Message, Sequence, Target) ->
+    deliver(Message, now, Sequence, Target).
+
+-spec deliver(message(), received() | now, Sequence :: non_neg_integer(), target()) ->
+          {ok, target(), [outcome()]} | {error, term()}.
+deliver({_, _, {_, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes}, _, _, _)
   when FormSize + PropertiesSize > byte_size(Bytes); BodyAt + BodySize > byte_size(Bytes) ->
     {error, <<"a message is shorter than its layout says">>};
 deliver({Exchange, RoutingKey, {Encoding, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes},
-        Sequence, #target{queue = Queue, state = State, release = Release} = Target) ->
+        Received, Sequence, #target{queue = Queue, state = State, release = Release} = Target) ->
     <<Form:FormSize/binary, Properties:PropertiesSize/binary, _/binary>> = Bytes,
     case rabbit_hot_backup_stored_form:message(Encoding, Form, {Exchange, RoutingKey},
                                                Target#target.forms) of
@@ -166,18 +173,28 @@ deliver({Exchange, RoutingKey, {Encoding, FormSize, PropertiesSize, BodyAt, Body
             told(hand_over(Release, Queue, Message, Sequence, State), Target);
         refused ->
             deliver({Exchange, RoutingKey, Properties, binary:part(Bytes, BodyAt, BodySize)},
-                    Sequence, Target#target{converted = Target#target.converted + 1})
+                    Received, Sequence, Target#target{converted = Target#target.converted + 1})
     end;
-deliver(Kept, Sequence, #target{queue = delayed} = Target) ->
+deliver(Kept, _, Sequence, #target{queue = delayed} = Target) ->
     case delay(Kept, Target) of
         ok -> {ok, Target, [{settled, [Sequence]}]};
         {error, Reason} -> {error, Reason}
     end;
-deliver(Published, Sequence, #target{queue = Queue, state = State, release = Release} = Target) ->
+deliver(Published, Received, Sequence,
+        #target{queue = Queue, state = State, release = Release} = Target) ->
     case message(Published, Target) of
-        {ok, Message} -> told(hand_over(Release, Queue, Message, Sequence, State), Target);
-        {error, Reason} -> {error, Reason}
+        {ok, Message} ->
+            told(hand_over(Release, Queue, received_at(Received, Message), Sequence, State), Target);
+        {error, Reason} ->
+            {error, Reason}
     end.
+
+-spec received_at(received() | now, tuple()) -> tuple().
+%% Only a container has the annotation.
+received_at(Received, Message) when is_integer(Received), element(1, Message) =:= mc ->
+    mc:set_annotation(rts, Received, Message);
+received_at(_, Message) ->
+    Message.
 
 -spec message(message(), target()) -> {ok, term()} | {error, term()}.
 message({Exchange, RoutingKey, Properties, Body},

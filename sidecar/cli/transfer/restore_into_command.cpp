@@ -12,6 +12,7 @@
 #include "sidecar/sandbox/sandbox_brokers.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
+#include "sidecar/transfer/live_messages.hpp"
 #include "sidecar/transfer/queue_survey.hpp"
 #include "sidecar/transfer/transfer.hpp"
 
@@ -61,10 +62,16 @@ public:
         note(plan_.uninterpretable);
         if (wanted_.dry_run) {
             survey(nullptr);
-            print_expected_messages(plan_, expected_messages(), wanted_.messages, output_);
+            if (wanted_.missing) {
+                print_expected_messages(plan_, expected_missing(), {}, output_);
+            } else {
+                print_expected_messages(plan_, expected_messages(), wanted_.messages, output_);
+            }
             output_.line("nothing was changed");
         } else if (wanted_.definitions_only) {
             declare_only();
+        } else if (wanted_.missing) {
+            restore_missing();
         } else {
             restore_messages();
         }
@@ -76,6 +83,7 @@ public:
                          {"declared", declared_},
                          {"messages", messages_},
                          {"earlier", earlier_},
+                         {"already_present", present_},
                          {"doubtful", doubtful_},
                          {"delayed", delayed_},
                          {"not_restored", failures_.size()},
@@ -100,6 +108,10 @@ private:
         auto snapshot = files_.metadata();
         plan_ = plan_transfer(snapshot, backup_.rabbitmq_version, target_, request());
         planned_at_ = std::chrono::steady_clock::now();
+        // What waits in the target's exchanges cannot be compared.
+        for (auto& delayed : plan_.delayed) {
+            delayed.wanted = delayed.wanted && !wanted_.missing;
+        }
         mark_readable();
     }
 
@@ -111,6 +123,9 @@ private:
 
     // A place says nothing without its queue.
     void check_choice() const {
+        if (wanted_.missing) {
+            require_live_messages(target_);
+        }
         if (!wanted_.messages.is_all() &&
             (plan_.queues.size() != 1 || !plan_.whole_vhosts.empty())) {
             throw Error(ErrorCode::usage,
@@ -153,6 +168,29 @@ private:
             messages[queue] = {counts.messages, false};
         }
         return messages;
+    }
+
+    std::map<QueueName, ExpectedCount> expected_missing() {
+        auto expected = expected_messages();
+        const auto poll = [this] { target_.poll(); };
+        for (const auto& queue : plan_.queues) {
+            if (!queue.from_files) {
+                output_.warning("which messages " + printable(describe(queue.move.to)) +
+                                " lacks is known only after a boot: the number is that of all");
+                continue;
+            }
+            const auto source = files_.open(queue.move.from);
+            ChosenMessages chosen(*source, wanted_.messages, poll);
+            MissingMessages missing(
+                chosen, read_fingerprints(target_, queue, backup_.rabbitmq_version), poll);
+            auto& count = expected[queue.move.from] = {0, false};
+            while (missing.next()) {
+                ++count.messages;
+            }
+            present_ += missing.present().messages;
+            print_matched_by_content(queue.move.to, missing.present(), output_);
+        }
+        return expected;
     }
 
     // A restore with messages that was cut off earlier may be continued later.
@@ -210,6 +248,14 @@ private:
         print_lifetimes(plan_, output_);
     }
 
+    // The live queue itself says how far an interrupted run came.
+    void restore_missing() {
+        remove_abandoned_scratch(scratch_parent(arguments_.sandbox));
+        Journal journal;
+        bring_messages(journal);
+        print_lifetimes(plan_, output_);
+    }
+
     void bring_messages(Journal& journal) {
         check_empty(journal);
         survey(&journal);
@@ -255,7 +301,8 @@ private:
         declare(&journal);
         copy_delayed_messages(plan_, source);
         note(transfer_messages(plan_, source, target_, journal,
-                               {arguments_.rate_limit.value_or(0), wanted_.messages, &files_},
+                               {arguments_.rate_limit.value_or(0), wanted_.messages, &files_,
+                                wanted_.missing, backup_.rabbitmq_version},
                                transfer_callbacks()));
     }
 
@@ -336,6 +383,7 @@ private:
         } else {
             messages_ += outcome.messages;
             earlier_ += outcome.earlier;
+            present_ += outcome.present.value_or(PresentCounts{}).messages;
             doubtful_ += outcome.doubtful_end - outcome.doubtful_begin;
         }
         print_outcome(outcome, output_);
@@ -358,6 +406,7 @@ private:
     std::uint64_t declared_ = 0;
     std::uint64_t messages_ = 0;
     std::uint64_t earlier_ = 0;
+    std::uint64_t present_ = 0;
     std::uint64_t doubtful_ = 0;
     std::uint64_t delayed_ = 0;  // messages, into exchanges; all others are of queues
 };

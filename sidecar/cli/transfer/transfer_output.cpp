@@ -150,14 +150,28 @@ void print_incomplete(const QueueName& queue, const QueueCounts& counts, Output&
     }
 }
 
+void print_matched_by_content(const QueueName& queue, const PresentCounts& present,
+                              Output& output) {
+    if (present.by_content > 0) {
+        output.warning(plural(present.by_content, "message was", "messages were") + " found in " +
+                       printable(describe(queue)) +
+                       " by content alone, without a time of arrival: equal messages cannot be "
+                       "told apart, only counted");
+    }
+}
+
 void print_outcome(const QueueOutcome& outcome, Output& output) {
     const bool is_exchange = outcome.type == delaying_type;
     const auto queue =
         printable(is_exchange ? describe_exchange(outcome.move.to) : describe(outcome.move.to));
-    output.line("  " + plural(outcome.messages, "message", "messages") + " into " + queue +
-                (outcome.earlier == 0
-                     ? std::string()
-                     : ", " + std::to_string(outcome.earlier) + " of them in an earlier run"));
+    const auto present = outcome.present.value_or(PresentCounts{});
+    output.line(
+        "  " + plural(outcome.messages, "message", "messages") + " into " + queue +
+        (outcome.present ? ", " + std::to_string(present.messages) + " already there" : "") +
+        (outcome.earlier == 0
+             ? std::string()
+             : ", " + std::to_string(outcome.earlier) + " of them in an earlier run"));
+    print_matched_by_content(outcome.move.to, present, output);
     if (outcome.doubtful_end > outcome.doubtful_begin) {
         output.warning("messages " + std::to_string(outcome.doubtful_begin + 1) + " to " +
                        std::to_string(outcome.doubtful_end) +
@@ -183,6 +197,8 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
                     {"type", outcome.type},
                     {"messages", outcome.messages},
                     {"earlier", outcome.earlier},
+                    {"already_present", present.messages},
+                    {"matched_by_content", present.by_content},
                     {"doubtful_begin", outcome.doubtful_begin},
                     {"doubtful_end", outcome.doubtful_end},
                     {"dead_letters", outcome.dead_letters},

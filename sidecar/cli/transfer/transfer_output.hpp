@@ -30,6 +30,7 @@ void print_fallback(const QueueName& queue, const std::string& reason, Output& o
 // Names index entries without a message, if there are any.
 void print_incomplete(const QueueName& queue, const QueueCounts& counts, Output& output);
 
+void print_matched_by_content(const QueueName& queue, const PresentCounts& present, Output& output);
 void print_outcome(const QueueOutcome& outcome, Output& output);
 
 // The target takes no messages, for these reasons; none: it does again.

@@ -264,6 +264,9 @@ Amqp10Message Amqp10Message::read(std::string_view bytes) {
             message.has_delivery_annotations |= section == Section::delivery_annotations;
             Amqp10Value::skip(reader);
         }
+        if (section >= Section::properties && message.bare.empty()) {
+            message.bare = before;
+        }
         if (section >= Section::data && section != Section::footer) {
             auto& tail = message.body_and_footer;
             tail = tail.empty() ? before : tail;

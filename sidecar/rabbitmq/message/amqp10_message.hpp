@@ -23,6 +23,7 @@ struct Amqp10Message {
     std::vector<std::string_view> data;  // the content of the data sections
     std::string_view encoded_body;       // all body sections
     std::string_view body_and_footer;
+    std::string_view bare;  // from the properties on: what no broker may change
     bool has_delivery_annotations = false;
 
     // Error failed: the bytes are no message.

@@ -1,0 +1,147 @@
+%% Streams the fingerprints of the messages that a queue holds now: docs/protocol.md, "Reading a
+%% live queue".
+%%
+%% The program reads them from the queue's files, on the node of its leader. This module brings the
+%% files up to date first, and relays what the program prints.
+-module(rabbit_hot_backup_live_queue).
+
+-export([run/2]).
+%% Spawned on the leader's node.
+-export([read/2]).
+
+-export_type([request/0]).
+
+-type request() :: #{vhost := binary(), queue := binary(), source_queue := binary(),
+                     source_version := binary()}.
+
+-type item() :: #{fingerprints := binary()} | #{restart := true}
+              | #{error := rabbit_hot_backup_protocol:error()}.
+
+%% How long the queue may take to answer, in milliseconds.
+-define(ANSWER, 20000).
+%% The engine gives up a stream that is silent for a minute.
+-define(HEARTBEAT, 5000).
+
+-spec run(request(), rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
+run(Request, HandOver) ->
+    Relay = self(),
+    relay(spawn_monitor(fun() -> send(Relay, find(Request)) end), HandOver).
+
+-spec relay({pid(), reference()}, rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
+%% Each step runs in a process of its own, so that none can hold up the heartbeat.
+relay({Worker, Monitor} = Step, HandOver) ->
+    receive
+        {Worker, {read, Node, Description}} ->
+            erlang:demonitor(Monitor, [flush]),
+            relay(spawn_monitor(Node, ?MODULE, read, [self(), Description]), HandOver);
+        {Worker, {item, Item}} ->
+            hand_over(Item, HandOver, fun() -> relay(Step, HandOver) end);
+        {Worker, done} ->
+            HandOver(complete);
+        {Worker, {error, Error}} ->
+            fail(Error, HandOver);
+        {'DOWN', Monitor, process, Worker, Reason} ->
+            fail(rabbit_hot_backup_protocol:error(
+                   failed, "reading it on ~ts failed: ~tp", [node(Worker), Reason],
+                   "Check that the node runs this version of the plugin, and try again."),
+                 HandOver)
+    after ?HEARTBEAT ->
+            hand_over(#{fingerprints => <<>>}, HandOver, fun() -> relay(Step, HandOver) end)
+    end.
+
+-spec fail(rabbit_hot_backup_protocol:error(), rabbit_hot_backup_stream:hand_over()) ->
+          ok | {error, term()}.
+fail(Error, HandOver) ->
+    hand_over(#{error => Error}, HandOver, fun() -> HandOver(complete) end).
+
+-spec hand_over(item(), rabbit_hot_backup_stream:hand_over(), fun(() -> ok | {error, term()})) ->
+          ok | {error, term()}.
+hand_over(Item, HandOver, Continue) ->
+    case HandOver({payload, term_to_binary([Item], [{minor_version, 2}]), 1}) of
+        ok -> Continue();
+        {error, Reason} -> {error, Reason}
+    end.
+
+-spec send(Relay :: pid(), term()) -> ok.
+send(Relay, Message) ->
+    Relay ! {self(), Message},
+    ok.
+
+%% ------------------------------------------------------------------
+%% On the node of the session
+
+-spec find(request()) -> done | {read, node(), map()} | {error, rabbit_hot_backup_protocol:error()}.
+find(#{vhost := VHost, queue := Name} = Request) ->
+    try rabbit_hot_backup_queue_compat:flush({VHost, Name}, ?ANSWER) of
+        empty ->
+            done;
+        transient ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "it is transient or exclusive, so its messages are on no disk", [],
+                      "Restore into a durable queue.")};
+        {Node, Files} ->
+            describe(Node, Files, Request)
+    catch
+        _:_ -> {error, rabbit_hot_backup_protocol:error(
+                         failed, "it is down, or has no leader", [],
+                         "Start its nodes, and run the command again.")}
+    end.
+
+-spec describe(node(), rabbit_hot_backup_queue_compat:files(), request()) ->
+          {read, node(), map()} | {error, rabbit_hot_backup_protocol:error()}.
+describe(Node, Files, #{source_version := Version} = Request) ->
+    case is_pid(rpc:call(Node, erlang, whereis, [rabbit_hot_backup_programs], ?ANSWER)) of
+        true ->
+            Names = maps:map(fun(_, Name) -> base64:encode(Name) end,
+                             maps:with([vhost, queue, source_queue], Request)),
+            {read, Node, maps:merge(Files, Names#{source_version => Version})};
+        false ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "its leader is on ~ts, which does not run the plugin", [Node],
+                      "Enable rabbitmq_hot_backup on that node, and run the command again.")}
+    end.
+
+%% ------------------------------------------------------------------
+%% On the node of the leader
+
+-spec read(Relay :: pid(), Description :: map()) -> ok.
+read(Relay, Description) ->
+    Monitor = erlang:monitor(process, Relay),
+    Roots = [{Role, Path} || #{role := Role, path := Path} <- rabbit_hot_backup_compat:directories()],
+    case rabbit_hot_backup_program:start(["fingerprint"]) of
+        {ok, Program} ->
+            ok = rabbit_hot_backup_program:tell(
+                   Program,
+                   Description#{node => atom_to_binary(node()),
+                                roots => maps:from_list(
+                                           [{<<"data">>, rabbit_hot_backup_compat:data_dir()}
+                                            | Roots])}),
+            follow(Program, Relay, Monitor);
+        {error, Error} ->
+            send(Relay, {error, Error})
+    end.
+
+-spec follow(rabbit_hot_backup_program:program(), Relay :: pid(), reference()) -> ok.
+%% The program ends with this process.
+follow(Program, Relay, Monitor) ->
+    receive
+        {'DOWN', Monitor, process, Relay, _} ->
+            ok;
+        Message ->
+            case rabbit_hot_backup_program:received(Message, Program) of
+                {printed, #{<<"message_type">> := <<"fingerprints">>, <<"data">> := Data}, Next} ->
+                    send(Relay, {item, #{fingerprints => Data}}),
+                    follow(Next, Relay, Monitor);
+                {printed, #{<<"message_type">> := <<"restart">>}, Next} ->
+                    send(Relay, {item, #{restart => true}}),
+                    follow(Next, Relay, Monitor);
+                {printed, #{<<"message_type">> := <<"error">>} = Object, _} ->
+                    send(Relay, {error, rabbit_hot_backup_program:error_of(Object)});
+                {printed, _, Next} -> follow(Next, Relay, Monitor);
+                {more, Next} -> follow(Next, Relay, Monitor);
+                ignored -> follow(Program, Relay, Monitor);
+                {broken, Error} -> send(Relay, {error, Error});
+                {exited, 0} -> send(Relay, done);
+                {exited, Code} -> send(Relay, {error, rabbit_hot_backup_program:exited(Code)})
+            end
+    end.

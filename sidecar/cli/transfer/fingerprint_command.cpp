@@ -1,0 +1,53 @@
+// `fingerprint`: what the plugin runs on the node of a queue's leader. It reads a description of
+// the queue from standard input: docs/protocol.md, "Reading a live queue".
+#include "sidecar/base/text.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/contents/live_queue.hpp"
+#include "sidecar/transfer/fingerprint.hpp"
+
+#include <iostream>
+
+namespace hot_backup {
+
+ExitCode fingerprint_command(Output& output) {
+    constexpr std::size_t batch_size = 4096 * Fingerprint::encoded_size;
+    std::string line;
+    std::getline(std::cin, line);
+    const auto request = Json::parse(line);
+    // Names need not be UTF-8.
+    const auto name = [&](const char* key) {
+        return from_base64(request.at(key).get<std::string>()).value();
+    };
+    const LiveQueue queue{{name("vhost"), name("queue")},
+                          request.at("type").get<std::string>(),
+                          request.at("node").get<std::string>(),
+                          request.at("roots").get<LiveDirectory::Roots>(),
+                          request.contains("max_priority")
+                              ? std::optional(request.at("max_priority").get<std::int64_t>())
+                              : std::nullopt,
+                          request.value("directory", std::string()),
+                          request.value("applied_index", std::uint64_t{0})};
+    const auto version = RabbitmqVersion::of(request.at("source_version").get<std::string>());
+
+    std::string batch;
+    const auto print_batch = [&] {
+        output.message({{"message_type", "fingerprints"}, {"data", to_base64(batch)}});
+        batch.clear();
+    };
+    read_live_queue(
+        queue, {version.value_or(RabbitmqVersion{}), name("source_queue")},
+        [&](Message message) {
+            fingerprint_of(message).append_to(batch);
+            if (batch.size() >= batch_size) {
+                print_batch();
+            }
+        },
+        [&] {
+            batch.clear();
+            output.message({{"message_type", "restart"}});
+        });
+    print_batch();
+    return exit_done;
+}
+
+}  // namespace hot_backup

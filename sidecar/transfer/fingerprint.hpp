@@ -1,0 +1,35 @@
+// Message fingerprint: a message's identity in 24 bytes, without what a restore may change.
+//
+// Between releases and queue types the order of the headers and a default delivery mode differ, and
+// a target that is too old drops the sender's AMQP 1.0 bytes and the time of arrival. So the first
+// two are left out, and the last two are fields of their own, which a comparison can ignore.
+#pragma once
+
+#include "sidecar/rabbitmq/message/message.hpp"
+
+#include <compare>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace hot_backup {
+
+struct Fingerprint {
+    static constexpr std::size_t encoded_size = 24;
+
+    std::uint64_t content_high = 0;  // 96 bits of the digest of the AMQP 0-9-1 view
+    std::uint32_t content_low = 0;
+    std::uint32_t sender = 0;    // of an AMQP 1.0 sender's bytes; 0: there are none
+    std::uint64_t received = 0;  // as in Message; 0: not recorded
+
+    auto operator<=>(const Fingerprint&) const = default;
+
+    void append_to(std::string& bytes) const;
+    // `bytes` has at least encoded_size.
+    static Fingerprint decode(std::string_view bytes);
+};
+
+// Leaves the message as it was; it only borrows its parts, to save a copy.
+Fingerprint fingerprint_of(Message& message);
+
+}  // namespace hot_backup
