@@ -41,6 +41,7 @@ void add_commands(Parser& parser) {
     add_list(parser);
     add_show(parser);
     add_diff(parser);
+    add_history(parser);
     add_verify(parser);
     add_definitions(parser);
     add_restore(parser);

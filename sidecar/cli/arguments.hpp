@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/broker/node_access.hpp"
+#include "sidecar/cli/history_arguments.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/maintenance/retention.hpp"
 #include "sidecar/transfer/message_choice.hpp"
@@ -132,6 +133,7 @@ struct Arguments {
         list,
         show,
         diff,
+        history,
         verify,
         definitions,
         archive,
@@ -186,6 +188,7 @@ struct Arguments {
     std::string source;
     bool all = false;  // verify, copy: backups; show, restore --into: queues
     ShowArguments show;
+    HistoryArguments history;
     std::string output_file;      // definitions, archive; empty: standard output
     bool for_rabbitmq_4 = false;  // definitions
     bool framed = false;          // archive

@@ -13,6 +13,8 @@ ExitCode list_command(const Arguments& arguments, Output& output);
 ExitCode show_command(const Arguments& arguments, Output& output);
 // What came and went between two backups.
 ExitCode diff_command(const Arguments& arguments, Output& output);
+// A queue's depth across backups, or the deleted queues.
+ExitCode history_command(const Arguments& arguments, Output& output);
 ExitCode verify_command(const Arguments& arguments, Output& output);
 // `verify --boot`.
 ExitCode drill_command(const Arguments& arguments, Output& output);

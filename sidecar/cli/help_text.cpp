@@ -17,7 +17,7 @@ struct Examples {
 };
 
 // clang-format off
-constexpr std::array<Examples, 18> all_examples{{
+constexpr std::array<Examples, 19> all_examples{{
     {"", "  sudo rabbitmq-hot-backup create\n"
          "  sudo rabbitmq-hot-backup list\n"
          "  sudo rabbitmq-hot-backup verify latest\n"},
@@ -30,6 +30,8 @@ constexpr std::array<Examples, 18> all_examples{{
              "  sudo rabbitmq-hot-backup show latest --list queues --sort messages --reverse\n"},
     {"diff", "  sudo rabbitmq-hot-backup diff 20261122T073241.512Z latest\n"
              "  sudo rabbitmq-hot-backup diff --at \"2 hours ago\"\n"},
+    {"history", "  sudo rabbitmq-hot-backup history --queue orders --since \"2 hours ago\"\n"
+                "  sudo rabbitmq-hot-backup history --deleted\n"},
     {"verify", "  sudo rabbitmq-hot-backup verify latest\n"
                "  sudo rabbitmq-hot-backup verify latest --boot\n"},
     {"definitions", "  sudo rabbitmq-hot-backup definitions latest --output definitions.json\n"},

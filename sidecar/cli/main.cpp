@@ -29,6 +29,8 @@ ExitCode run(const Arguments& arguments, Output& output) {
             return show_command(arguments, output);
         case Arguments::Command::diff:
             return diff_command(arguments, output);
+        case Arguments::Command::history:
+            return history_command(arguments, output);
         case Arguments::Command::verify:
             return verify_command(arguments, output);
         case Arguments::Command::definitions:

@@ -42,6 +42,7 @@ void add_create(Parser& parser);
 void add_list(Parser& parser);
 void add_show(Parser& parser);
 void add_diff(Parser& parser);
+void add_history(Parser& parser);
 void add_verify(Parser& parser);
 void add_definitions(Parser& parser);
 void add_restore(Parser& parser);

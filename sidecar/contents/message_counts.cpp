@@ -62,7 +62,8 @@ std::string reason_of(const Error& error) {
     return error.what();
 }
 
-void count_queue(StoredQueue& queue, BackupQueues& files, BudgetMeter& meter) {
+// Returns whether the queue is damaged.
+bool count_queue(StoredQueue& queue, BackupQueues& files, BudgetMeter& meter) {
     try {
         meter.spend(0);
         take_counts(queue, files.open({queue.statistics.vhost, queue.statistics.name})->counts());
@@ -70,7 +71,9 @@ void count_queue(StoredQueue& queue, BackupQueues& files, BudgetMeter& meter) {
         queue.estimate_reason = "the read budget is used up; --exact lifts it";
     } catch (const Error& error) {
         queue.estimate_reason = reason_of(error);
+        return error.code() == ErrorCode::damaged;
     }
+    return false;
 }
 
 }  // namespace
@@ -80,25 +83,27 @@ ReadBudget default_read_budget(const Repository& repository) {
             std::chrono::seconds(10)};
 }
 
-void count_messages(const Repository& repository, const std::string& backup_id,
+bool count_messages(const std::vector<Repository>& repositories, const std::string& backup_id,
                     std::vector<StoredQueue*> queues, const std::optional<ReadBudget>& budget) {
     if (queues.empty()) {
-        return;
+        return false;
     }
     std::ranges::stable_sort(queues, {}, expected_effort);
     try {
-        const std::vector<Repository> repositories{repository};
         const auto backup = find_backup_set(repositories, backup_id, WantedParts::available);
         BudgetMeter meter(budget);
         BackupQueues files(backup, [&](std::uint64_t bytes) { meter.spend(bytes); });
+        bool damaged = false;
         for (auto* queue : queues) {
-            count_queue(*queue, files, meter);
+            damaged |= count_queue(*queue, files, meter);
         }
+        return damaged;
     } catch (const Error& error) {
         const auto reason = reason_of(error);
         for (auto* queue : queues) {
             queue->estimate_reason = reason;
         }
+        return error.code() == ErrorCode::damaged;
     }
 }
 

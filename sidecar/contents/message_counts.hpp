@@ -22,10 +22,10 @@ struct ReadBudget {
 ReadBudget default_read_budget(const Repository& repository);
 
 // Makes the counts of `queues` exact, the smallest first. They are from list_queues() of this
-// backup; of a cluster backup, the parts in this repository are read. A queue that is damaged,
-// unsupported or beyond the budget keeps its statistics and gets an `estimate_reason`. Throws only
-// Error interrupted.
-void count_messages(const Repository& repository, const std::string& backup_id,
+// backup; of a cluster backup, the parts in these repositories are read. A queue that is damaged,
+// unsupported or beyond the budget keeps its statistics and gets an `estimate_reason`. Returns
+// whether it found damage. Throws only Error interrupted.
+bool count_messages(const std::vector<Repository>& repositories, const std::string& backup_id,
                     std::vector<StoredQueue*> queues, const std::optional<ReadBudget>& budget);
 
 }  // namespace hot_backup

@@ -3,6 +3,7 @@
 #include "erlang_port/epmd.hpp"
 #include "sidecar/base/name_services.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/base/shell_word.hpp"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -21,20 +22,6 @@ namespace {
 
 constexpr const char* service_user = "rabbitmq";
 constexpr const char* environment_file = "/etc/rabbitmq/rabbitmq-env.conf";
-
-// As a word of a shell's command line.
-std::string quoted(const std::string& text) {
-    constexpr std::string_view plain =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_@%+=:,./-";
-    if (!text.empty() && text.find_first_not_of(plain) == std::string::npos) {
-        return text;
-    }
-    std::string result = "'";
-    for (const char c : text) {
-        result += c == '\'' ? "'\\''" : std::string{c};
-    }
-    return result + "'";
-}
 
 std::string host_of(const std::string& node) {
     return node.substr(node.find('@') + 1);
@@ -131,13 +118,13 @@ private:
 };
 
 std::string append(const std::string& line, const std::string& file) {
-    return "echo " + quoted(line) + " >> " + file;
+    return "echo " + shell_word(line) + " >> " + file;
 }
 
 // What the service has to be told, so that it starts this node.
 void configure(const RestoredNode& node, const Service& service, std::vector<std::string>& steps) {
     const auto set = [&](const std::string& name, const std::string& value) {
-        steps.push_back(append(name + "=" + quoted(value), environment_file));
+        steps.push_back(append(name + "=" + shell_word(value), environment_file));
     };
     if (has_long_name(node) && !service.has_long_names()) {
         set("USE_LONGNAME", "true");
@@ -177,9 +164,9 @@ void give_to_service(const RestoredNode& node, std::vector<std::string>& steps) 
         ::stat(node.data_directory.c_str(), &status) != 0 || status.st_uid == user->pw_uid) {
         return;
     }
-    std::string command = "chown -R rabbitmq: " + quoted(node.data_directory);
+    std::string command = "chown -R rabbitmq: " + shell_word(node.data_directory);
     if (node.feature_flags) {
-        command += " " + quoted(*node.feature_flags);
+        command += " " + shell_word(*node.feature_flags);
     }
     steps.push_back(command);
 }
@@ -236,8 +223,8 @@ StartSteps start_steps(const RestoredNode& node) {
         return steps;
     }
     for (const auto& [name, value] : environment_of(node)) {
-        steps.command.push_back(name + "=" + quoted(value) + " \\");
-        steps.environment += name + "=" + quoted(value) + " ";
+        steps.command.push_back(name + "=" + shell_word(value) + " \\");
+        steps.environment += name + "=" + shell_word(value) + " ";
     }
     steps.command.emplace_back("rabbitmq-server");
     return steps;
@@ -245,7 +232,7 @@ StartSteps start_steps(const RestoredNode& node) {
 
 StartAlone start_alone(const RestoredNode& node, const StartSteps& start,
                        const std::vector<std::string>& others, bool khepri) {
-    const std::string ctl = "rabbitmqctl -n " + quoted(node.node) + " ";
+    const std::string ctl = "rabbitmqctl -n " + shell_word(node.node) + " ";
     const auto version = RabbitmqVersion::of(node.rabbitmq_version);
     StartAlone steps;
     steps.shrinks = version && *version >= RabbitmqVersion{3, 12, 0};
@@ -260,7 +247,7 @@ StartAlone start_alone(const RestoredNode& node, const StartSteps& start,
     }
     if (!khepri) {
         for (const auto& other : others) {
-            steps.after.push_back(ctl + "forget_cluster_node " + quoted(other));
+            steps.after.push_back(ctl + "forget_cluster_node " + shell_word(other));
         }
     }
     return steps;

@@ -48,7 +48,7 @@ add_hot_backup_test(cli.released_messages
     LABEL integration
     SOURCES released_messages_test.cpp)
 
-foreach(name IN ITEMS archive at cluster copy diff identity key list annotations prune relative_paths released)
+foreach(name IN ITEMS archive at cluster copy diff history identity key list annotations prune relative_paths released)
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp

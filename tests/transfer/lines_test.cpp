@@ -369,7 +369,7 @@ TEST_CASE("show and diff have exact counts of a fresh backup") {
         queue.statistics.vhost = "/";
         queue.statistics.name = "fresh.quorum";
         queue.statistics.ready = 2;
-        hot_backup::count_messages(repository, first, {&queue}, budget);
+        hot_backup::count_messages({repository}, first, {&queue}, budget);
         CHECK(queue.exact == (queue.estimate_reason.find("--exact") == std::string::npos));
         return hot_backup::messages_of(queue);
     };

@@ -318,7 +318,7 @@ std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::st
                         "See `show` for the vhosts that it has.");
         }
     }
-    count_messages(repository, backup_id, matching_queues(vhosts, wanted.part),
+    count_messages({repository}, backup_id, matching_queues(vhosts, wanted.part),
                    wanted.exact ? std::nullopt : std::optional(default_read_budget(repository)));
     return vhosts;
 }

@@ -1,0 +1,156 @@
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/inspect/history_output.hpp"
+#include "sidecar/cli/moment.hpp"
+#include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// The wanted backups by lineage, the lineage with the newest backup first.
+std::vector<Lineage> wanted_lineages(const std::vector<BackupOrigin>& origins,
+                                     const Arguments& arguments) {
+    const auto& wanted = arguments.history;
+    std::vector<Lineage> lineages;
+    for (const auto& origin : origins) {
+        if (origin.matches(arguments.source) &&
+            (wanted.identity.empty() || origin.identity == wanted.identity) &&
+            origin.instant >= wanted.since.value_or(Timestamp::min()) &&
+            origin.instant <= wanted.until.value_or(Timestamp::max())) {
+            lineages.resize(std::max(lineages.size(), origin.lineage + 1));
+            lineages[origin.lineage].add(origin);
+        }
+    }
+    std::erase_if(lineages, [](const Lineage& lineage) { return lineage.backups.empty(); });
+    std::ranges::sort(lineages, std::greater{},
+                      [](const Lineage& lineage) { return lineage.newest().id; });
+    return lineages;
+}
+
+// Without a manifest, only the ID tells a backup's time.
+std::vector<UnreadableBackup> unreadable_in_period(std::vector<UnreadableBackup> backups,
+                                                   const HistoryArguments& wanted) {
+    std::erase_if(backups, [&](const UnreadableBackup& backup) {
+        return (wanted.since && backup.id < next_backup_id(*wanted.since, {})) ||
+               (wanted.until && backup.id > next_backup_id(*wanted.until, {}));
+    });
+    return backups;
+}
+
+std::string period_words(const Arguments& arguments) {
+    const auto& wanted = arguments.history;
+    return (arguments.source.empty() ? "" : " of " + arguments.source) +
+           (wanted.identity.empty() ? "" : " with identity " + wanted.identity) +
+           (wanted.since ? " since " + moment_text(*wanted.since) : "") +
+           (wanted.until ? " until " + moment_text(*wanted.until) : "");
+}
+
+// What --queue may mean, in order of preference. Vhosts and names may both have slashes.
+std::vector<QueueName> possible_names(const HistoryArguments& wanted) {
+    const auto& text = wanted.queue;
+    std::vector<QueueName> names;
+    for (std::size_t at = 1; !wanted.vhost && at < text.size(); ++at) {
+        if (text[at] == '/') {
+            names.push_back({text.substr(0, at), text.substr(at + 1)});
+        }
+    }
+    names.push_back({wanted.vhost.value_or("/"), text});
+    return names;
+}
+
+void name_other_lineages(const std::vector<Lineage>& lineages, const Lineage& shown,
+                         Output& output) {
+    for (const auto& other : lineages) {
+        if (&other != &shown) {
+            const auto& newest = other.newest();
+            output.note("left out: " + plural(other.backups.size(), "backup", "backups") + " of " +
+                        source_name(newest) + ", up to " + newest.id + "; see --source " +
+                        (other.shares_name_with(shown) ? other.identity() : newest.name));
+        }
+    }
+}
+
+BackupSeries series_of(const std::vector<Repository>& repositories, const Lineage& lineage,
+                       const HistoryArguments& wanted) {
+    return {repositories, lineage.backups,
+            wanted.exact ? std::nullopt : std::optional(default_read_budget(repositories.front()))};
+}
+
+void show_deleted_queues(const std::vector<Repository>& repositories,
+                         const std::vector<Lineage>& lineages, const Arguments& arguments,
+                         Output& output) {
+    const auto& wanted = arguments.history;
+    const auto& lineage = lineages.front();
+    auto deleted = find_deleted_queues(series_of(repositories, lineage, wanted), arguments.all);
+    std::erase_if(deleted.queues, [&](const LastSeenQueue& seen) {
+        return wanted.vhost && seen.queue.statistics.vhost != *wanted.vhost;
+    });
+    name_other_lineages(lineages, lineage, output);
+    print_unreadable_backups(deleted.unreadable, output);
+    if (deleted.queues.empty() && deleted.unreadable.size() == lineage.backups.size()) {
+        throw Error(ErrorCode::not_found,
+                    "no backup of " + source_name(lineage.newest()) + " can be read",
+                    "The warnings say why. Parts of a cluster's backups may need --with.");
+    }
+    print_deleted_queues(deleted, lineage.newest(), arguments, output);
+}
+
+void show_queue_history(const std::vector<Repository>& repositories,
+                        const std::vector<Lineage>& lineages, const Arguments& arguments,
+                        Output& output) {
+    const auto& wanted = arguments.history;
+    std::size_t unread = 0;
+    std::string similar;
+    for (const auto& lineage : lineages) {
+        const auto history =
+            read_queue_history(series_of(repositories, lineage, wanted), possible_names(wanted));
+        print_unreadable_backups(history.unreadable, output);
+        if (history.queue) {
+            name_other_lineages(lineages, lineage, output);
+            print_history(history, arguments, output);
+            return;
+        }
+        unread += history.unread;
+        similar = similar.empty() ? history.similar : similar;
+    }
+    throw Error(ErrorCode::not_found,
+                "no backup" + period_words(arguments) + " that was read has a durable queue " +
+                    wanted.queue + (wanted.vhost ? " in vhost " + *wanted.vhost : ""),
+                (similar.empty() ? "" : "Did you mean " + similar + "? ") +
+                    (unread > 0 ? plural(unread, "backup was", "backups were") +
+                                      " not read in the time limit: add --exact."
+                                : "`history --deleted --all` lists the queues of all backups."));
+}
+
+}  // namespace
+
+ExitCode history_command(const Arguments& arguments, Output& output) {
+    const auto& wanted = arguments.history;
+    if (wanted.since && wanted.until && *wanted.since > *wanted.until) {
+        throw Error(ErrorCode::usage,
+                    "--since " + moment_text(*wanted.since) + " is after --until " +
+                        moment_text(*wanted.until),
+                    "Swap them.");
+    }
+    const auto repositories = open_repositories(arguments);
+    const auto origins = read_origins(repositories.front());
+    print_unreadable_backups(unreadable_in_period(origins.unreadable, wanted), output);
+    const auto lineages = wanted_lineages(origins.readable, arguments);
+    if (lineages.empty()) {
+        throw Error(ErrorCode::not_found,
+                    "repository " + repositories.front().directory().string() + " has no backup" +
+                        period_words(arguments),
+                    "See `rabbitmq-hot-backup list`.");
+    }
+    if (wanted.deleted) {
+        show_deleted_queues(repositories, lineages, arguments, output);
+    } else {
+        show_queue_history(repositories, lineages, arguments, output);
+    }
+    return exit_done;
+}
+
+}  // namespace hot_backup

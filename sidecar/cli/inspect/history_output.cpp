@@ -1,0 +1,215 @@
+#include "sidecar/cli/inspect/history_output.hpp"
+
+#include "sidecar/base/shell_word.hpp"
+#include "sidecar/cli/moment.hpp"
+#include "sidecar/cli/output/origin_output.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::size_t id_column = 22;
+constexpr std::size_t time_column = 28;
+// In a longer table, a run of backups with the same depth shows only its ends.
+constexpr std::size_t longest_full_table = 50;
+constexpr std::size_t most_commands = 5;
+
+std::string depth_text(const StoredQueue& queue) {
+    const auto messages = messages_of(queue);
+    return messages ? (queue.exact ? "" : "~") + std::to_string(*messages) : "?";
+}
+
+std::string backup_columns(const BackupOrigin& backup) {
+    return pad(backup.id, id_column) + pad(moment_text(backup.instant), time_column);
+}
+
+OrderedJson depth_json(const char* message_type, const BackupOrigin& backup,
+                       const StoredQueue* queue) {
+    OrderedJson json{{"message_type", message_type},
+                     {"backup", backup.id},
+                     {"instant", to_text(backup.instant)}};
+    if (queue != nullptr) {
+        const auto messages = messages_of(*queue);
+        json["type"] = queue->type;
+        json["messages"] = messages ? OrderedJson(*messages) : OrderedJson();
+        json["estimated"] = !queue->exact;
+    }
+    return json;
+}
+
+std::string restore_command_line(const BackupOrigin& backup, const StoredQueue& queue,
+                                 const Arguments& arguments) {
+    const auto& node = backup.of_cluster ? backup.members.front() : backup.name;
+    std::string command = "rabbitmq-hot-backup restore " + backup.id;
+    const auto add = [&](const char* option, const std::string& value) {
+        if (!value.empty()) {
+            command += std::string(" ") + option + ' ' + shell_word(value);
+        }
+    };
+    add("--into", node);
+    if (node.find('.', node.find('@')) != std::string::npos) {
+        command += " --longnames";
+    }
+    add("--queue", queue.statistics.vhost + '/' + queue.statistics.name);
+    command += " --missing";
+    add("--repository", arguments.repository_given ? arguments.repository : "");
+    for (const auto& other : arguments.cluster.with) {
+        add("--with", other);
+    }
+    add("--key-file", arguments.key_file);
+    add("--password-file", arguments.password_file);
+    return command;
+}
+
+// The last column of each row.
+std::vector<std::string> depth_cells(const QueueHistory& history) {
+    std::vector<std::string> cells;
+    for (const auto& depth : history.depths) {
+        cells.push_back((depth.queue ? depth_text(*depth.queue) : "-") +
+                        (depth.damaged ? "  damaged" : ""));
+    }
+    for (const auto& fall : history.falls) {
+        cells[fall.after] += history.depths[fall.after].queue ? "  <- fell" : "  <- deleted";
+    }
+    return cells;
+}
+
+void print_depths(const QueueHistory& history, Output& output) {
+    const auto cells = depth_cells(history);
+    output.line(pad("BACKUP", id_column) + pad("TIME", time_column) + "MESSAGES");
+    std::size_t folded = 0;
+    for (std::size_t row = 0; row < cells.size(); ++row) {
+        const auto& depth = history.depths[row];
+        auto json = depth_json("depth", *depth.backup, depth.queue ? &*depth.queue : nullptr);
+        json["present"] = depth.queue.has_value();
+        json["damaged"] = depth.damaged;
+        output.message(json);
+        if (cells.size() > longest_full_table && row > 0 && row + 1 < cells.size() &&
+            !depth.damaged && cells[row] == cells[row - 1] && cells[row] == cells[row + 1]) {
+            ++folded;
+            continue;
+        }
+        if (folded > 0) {
+            output.line("  ... the same in " + plural(folded, "more backup", "more backups"));
+            folded = 0;
+        }
+        output.line(backup_columns(*depth.backup) + cells[row]);
+    }
+}
+
+void print_fall(const QueueHistory& history, const QueueFall& fall, bool with_text,
+                const Arguments& arguments, Output& output) {
+    const auto& before = history.depths[fall.before];
+    const auto& after = history.depths[fall.after];
+    const auto& source = history.depths[fall.restore_from];
+    const auto command = restore_command_line(*source.backup, *source.queue, arguments);
+    output.message({{"message_type", "fall"},
+                    {"kind", after.queue ? "fell" : "deleted"},
+                    {"before", before.backup->id},
+                    {"after", after.backup->id},
+                    {"restore_from", source.backup->id},
+                    {"command", replace_invalid_utf8(command)}});
+    if (!with_text) {
+        return;
+    }
+    output.line("");
+    output.line(
+        (after.queue ? "Fell from " + depth_text(*before.queue) + " to " + depth_text(*after.queue)
+                     : "Deleted") +
+        " between " + moment_text(before.backup->instant) + " and " +
+        moment_text(after.backup->instant) + ". To restore its messages (" +
+        depth_text(*source.queue) + ')' + (source.damaged ? " from a damaged backup:" : ":"));
+    output.line("  " + printable(command));
+}
+
+void print_limits(std::size_t estimated, std::size_t unread, Output& output) {
+    if (estimated > 0) {
+        output.line("");
+        output.line(plural(estimated, "count is", "counts are") +
+                    " from the broker's statistics (~) or unknown (?). --exact lifts the time "
+                    "limit on counting.");
+    }
+    if (unread > 0) {
+        output.warning(plural(unread, "backup was", "backups were") +
+                       " not read in the time limit: narrow the period with --since and --until, "
+                       "or add --exact");
+    }
+}
+
+}  // namespace
+
+void print_unreadable_backups(std::vector<UnreadableBackup> backups, Output& output) {
+    std::ranges::sort(backups, {}, &UnreadableBackup::id);
+    for (const auto& [id, reason] : backups) {
+        output.warning("backup " + id + " cannot be read: " + reason);
+        output.message({{"message_type", "passed_over"},
+                        {"backup", id},
+                        {"reason", replace_invalid_utf8(reason)}});
+    }
+}
+
+void print_history(const QueueHistory& history, const Arguments& arguments, Output& output) {
+    const auto& newest = history.depths.back();
+    output.line("queue " + printable(history.queue->name) + " in vhost " +
+                printable(history.queue->vhost) + " of " + printable(source_name(*newest.backup)));
+    print_depths(history, output);
+    for (std::size_t number = 0; number < history.falls.size(); ++number) {
+        print_fall(history, history.falls[number], history.falls.size() - number <= most_commands,
+                   arguments, output);
+    }
+    if (history.falls.empty()) {
+        output.line("");
+        output.line("No fall in these backups. If it lost messages since the last one:");
+        output.line("  " +
+                    printable(restore_command_line(*newest.backup, *newest.queue, arguments)));
+    }
+    const auto estimated =
+        static_cast<std::size_t>(std::ranges::count_if(history.depths, [](const QueueDepth& depth) {
+            return depth.queue && !depth.queue->exact;
+        }));
+    print_limits(estimated, history.unread, output);
+    output.summary({{"vhost", history.queue->vhost},
+                    {"name", history.queue->name},
+                    {"source", to_json(*newest.backup)},
+                    {"backups", history.depths.size()},
+                    {"falls", history.falls.size()},
+                    {"estimated", estimated},
+                    {"unread", history.unread}});
+}
+
+void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newest,
+                          const Arguments& arguments, Output& output) {
+    constexpr std::size_t messages_column = 12;
+    if (!deleted.queues.empty()) {
+        output.line(pad("LAST BACKUP", id_column) + pad("TIME", time_column) +
+                    pad("MESSAGES", messages_column) + "QUEUE");
+    }
+    std::size_t estimated = 0;
+    for (const auto& [queue, backup] : deleted.queues) {
+        const auto& names = queue.statistics;
+        estimated += queue.exact ? 0U : 1U;
+        output.line(backup_columns(*backup) + pad(depth_text(queue), messages_column) +
+                    printable(names.vhost + '/' + names.name));
+        auto json = depth_json("queue", *backup, &queue);
+        json["vhost"] = names.vhost;
+        json["name"] = names.name;
+        output.message(json);
+    }
+    if (deleted.queues.empty()) {
+        output.line("No queue of " + printable(source_name(newest)) +
+                    " was deleted between these backups.");
+    } else if (!arguments.all) {
+        const auto& first = deleted.queues.front();
+        output.line("");
+        output.line("To restore the first of them:");
+        output.line("  " + printable(restore_command_line(*first.backup, first.queue, arguments)));
+    }
+    print_limits(estimated, deleted.unread, output);
+    output.summary({{"source", to_json(newest)},
+                    {"queues", deleted.queues.size()},
+                    {"estimated", estimated},
+                    {"unread", deleted.unread}});
+}
+
+}  // namespace hot_backup

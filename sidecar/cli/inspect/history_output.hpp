@@ -1,0 +1,17 @@
+// Output of `history`: docs/json.md.
+#pragma once
+
+#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/output/output.hpp"
+#include "sidecar/contents/deleted_queues.hpp"
+#include "sidecar/contents/queue_history.hpp"
+
+namespace hot_backup {
+
+void print_unreadable_backups(std::vector<UnreadableBackup> backups, Output& output);
+// Of a queue that was found.
+void print_history(const QueueHistory& history, const Arguments& arguments, Output& output);
+void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newest,
+                          const Arguments& arguments, Output& output);
+
+}  // namespace hot_backup

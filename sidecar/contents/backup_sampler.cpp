@@ -1,0 +1,145 @@
+#include "sidecar/contents/backup_sampler.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/parallel.hpp"
+#include "sidecar/repository/maintenance/backup_set.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
+
+#include <algorithm>
+#include <bit>
+
+namespace hot_backup {
+namespace {
+
+// The backups after which `total` dropped, the largest drop first, each with its successor.
+std::vector<std::size_t> largest_drops(const std::vector<const BackupOrigin*>& backups,
+                                       std::size_t limit, const auto& total) {
+    std::vector<std::pair<std::uint64_t, std::size_t>> drops;
+    for (std::size_t index = 0; index + 1 < backups.size(); ++index) {
+        const std::uint64_t before = total(*backups[index]);
+        const std::uint64_t after = total(*backups[index + 1]);
+        if (after < before) {
+            drops.emplace_back(before - after, index);
+        }
+    }
+    std::ranges::sort(drops, std::greater{});
+    drops.resize(std::min(drops.size(), limit));
+    std::vector<std::size_t> indexes;
+    for (const auto& drop : drops) {
+        indexes.insert(indexes.end(), {drop.second, drop.second + 1});
+    }
+    return indexes;
+}
+
+std::vector<std::size_t> sampling_order(const std::vector<const BackupOrigin*>& backups) {
+    constexpr std::size_t of_each_kind = 8;
+    const std::size_t size = backups.size();
+    std::vector<std::size_t> order;
+    std::vector<bool> taken(size);
+    const auto take = [&](std::size_t index) {
+        if (!taken[index]) {
+            taken[index] = true;
+            order.push_back(index);
+        }
+    };
+    for (std::size_t age = 0; age < std::min(size, of_each_kind); ++age) {
+        take(size - 1 - age);
+    }
+    const auto queues = [](const BackupOrigin& origin) { return origin.queues; };
+    const auto messages = [](const BackupOrigin& origin) { return origin.messages.value_or(0); };
+    std::ranges::for_each(largest_drops(backups, of_each_kind, queues), take);
+    std::ranges::for_each(largest_drops(backups, of_each_kind, messages), take);
+    if (size > 0) {
+        take(0);
+    }
+    for (std::size_t stride = std::bit_floor(size); stride > 0; stride /= 2) {
+        for (std::size_t age = 0; age < size; age += stride) {
+            take(size - 1 - age);
+        }
+    }
+    return order;
+}
+
+std::vector<StoredVhost> list_stored_queues(const BackupSet& backup) {
+    std::vector<QueueStatistics> statistics;
+    for (const auto& node : backup.nodes) {
+        read_statistics(*node.repository, node.backup,
+                        [&](QueueStatistics queue) { statistics.push_back(std::move(queue)); });
+    }
+    const auto& holder = backup.with_metadata();
+    StoredSnapshot stored(*holder.repository, holder.backup);
+    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
+    return list_queues(snapshot, holder.summary.rabbitmq_version, std::move(statistics));
+}
+
+}  // namespace
+
+ReadDeadline::ReadDeadline(const std::optional<ReadBudget>& budget) {
+    if (budget) {
+        end_ = std::chrono::steady_clock::now() + std::chrono::milliseconds(budget->time) / 2;
+    }
+}
+
+BackupSampler::BackupSampler(const BackupSeries& series, Consume consume)
+    : series_(series),
+      consume_(std::move(consume)),
+      order_(sampling_order(series.backups)),
+      tried_(series.backups.size()) {}
+
+void BackupSampler::sample(const ReadDeadline& deadline) {
+    for (std::size_t age = 0; age < tried_.size() && unreadable_.size() == age; ++age) {
+        read(tried_.size() - 1 - age);
+    }
+    for_each_index(order_.size(), series_.repositories.front().file_system().reads_at_once(),
+                   [&](std::size_t place) {
+                       if (!deadline.has_passed()) {
+                           read(order_[place]);
+                       }
+                   });
+}
+
+void BackupSampler::read(std::size_t index) {
+    {
+        const std::lock_guard lock(mutex_);
+        if (tried_[index]) {
+            return;
+        }
+        tried_[index] = true;
+    }
+    const auto& id = series_.backups[index]->id;
+    try {
+        auto vhosts =
+            list_stored_queues(find_backup_set(series_.repositories, id, WantedParts::available));
+        const std::lock_guard lock(mutex_);
+        consume_(index, std::move(vhosts));
+    } catch (const Error& error) {
+        throw_if_interrupted();
+        if (series_.repositories.front().has_backup(id)) {  // not pruned since it was listed
+            const std::lock_guard lock(mutex_);
+            unreadable_.push_back(
+                {id, error.what() + (error.hint().empty() ? "" : ". " + error.hint())});
+        }
+    }
+}
+
+bool BackupSampler::count(std::size_t index, const std::vector<StoredQueue*>& queues) const {
+    return count_messages(series_.repositories, series_.backups[index]->id, queues, series_.budget);
+}
+
+std::optional<std::size_t> BackupSampler::unread_between(std::size_t older,
+                                                         std::size_t newer) const {
+    std::vector<std::size_t> indexes;
+    for (std::size_t index = older + 1; index < newer; ++index) {
+        if (!tried_[index]) {
+            indexes.push_back(index);
+        }
+    }
+    return indexes.empty() ? std::nullopt : std::optional(indexes[indexes.size() / 2]);
+}
+
+std::size_t BackupSampler::unread() const {
+    return static_cast<std::size_t>(std::count(tried_.begin(), tried_.end(), false));
+}
+
+}  // namespace hot_backup

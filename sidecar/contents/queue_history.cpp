@@ -1,0 +1,223 @@
+#include "sidecar/contents/queue_history.hpp"
+
+#include "sidecar/base/nearest.hpp"
+#include "sidecar/repository/annotations.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace hot_backup {
+namespace {
+
+std::optional<std::uint64_t> depth_of(const QueueDepth& depth) {
+    return depth.queue ? messages_of(*depth.queue) : std::nullopt;
+}
+
+bool is_sharp_fall(std::uint64_t before, std::uint64_t after, std::uint64_t highest) {
+    constexpr std::uint64_t noticeable = 10;
+    return before > 0 && after <= before / 2 &&
+           (before - after >= noticeable || (before - after) * noticeable >= highest);
+}
+
+// Indexes are those of the series until finish().
+class HistoryReader {
+public:
+    HistoryReader(const BackupSeries& series, const std::vector<QueueName>& names)
+        : series_(series),
+          names_(names),
+          found_(names.size()),
+          sampler_(series, [this](std::size_t index, std::vector<StoredVhost> vhosts) {
+              take(index, std::move(vhosts));
+          }) {}
+
+    QueueHistory read() {
+        sampler_.sample(ReadDeadline(series_.budget));
+        if (choose_name()) {
+            if (const std::size_t newest = points_.rbegin()->first; is_uncounted(newest)) {
+                count(newest);
+            }
+            // The latest fall is what the operator is looking for, so it has a budget of its own.
+            refine_falls(ReadDeadline(series_.budget), 1);
+            const ReadDeadline deadline(series_.budget);
+            refine_falls(deadline, SIZE_MAX);
+            for (const std::size_t index : sampler_.order()) {
+                if (!deadline.has_passed() && is_uncounted(index)) {
+                    count(index);
+                    refine_falls(deadline, SIZE_MAX);
+                }
+            }
+            refine_falls(ReadDeadline(series_.budget), 1);
+        }
+        return finish();
+    }
+
+private:
+    struct Point {
+        QueueDepth depth;
+        bool counted = false;  // or tried to
+    };
+
+    void take(std::size_t index, std::vector<StoredVhost> vhosts) {
+        const bool is_first = points_.empty();
+        auto& point = points_[index];
+        point.depth.backup = series_.backups[index];
+        for (auto& vhost : vhosts) {
+            for (auto& queue : vhost.queues) {
+                if (is_first) {
+                    newest_names_.push_back(vhost.name + '/' + queue.statistics.name);
+                }
+                const auto name = std::ranges::find_if(names_, [&](const QueueName& wanted) {
+                    return wanted.name == queue.statistics.name && wanted.vhost == vhost.name;
+                });
+                if (name == names_.end()) {
+                    continue;
+                }
+                const auto number = static_cast<std::size_t>(name - names_.begin());
+                if (!chosen_) {
+                    found_[number].emplace(index, std::move(queue));
+                } else if (number == *chosen_) {
+                    point.depth.queue = std::move(queue);
+                }
+            }
+        }
+    }
+
+    bool choose_name() {
+        const auto first = std::ranges::find_if(found_, [](const auto& in) { return !in.empty(); });
+        if (first == found_.end()) {
+            return false;
+        }
+        chosen_ = static_cast<std::size_t>(first - found_.begin());
+        for (auto& [index, queue] : *first) {
+            points_.at(index).depth.queue = std::move(queue);
+        }
+        return true;
+    }
+
+    bool is_uncounted(std::size_t index) const {
+        const auto point = points_.find(index);
+        return point != points_.end() && point->second.depth.queue && !point->second.counted;
+    }
+
+    void count(std::size_t index) {
+        auto& point = points_.at(index);
+        point.counted = true;
+        point.depth.damaged =
+            sampler_.count(index, {&*point.depth.queue}) ||
+            was_found_damaged(series_.repositories.front(), point.depth.backup->id);
+    }
+
+    // The nearest backup from `before` back that is not damaged, while the queue has messages.
+    std::size_t restore_point(std::size_t before) const {
+        auto point = std::make_reverse_iterator(points_.upper_bound(before));
+        for (; point != points_.rend(); ++point) {
+            const auto& depth = point->second.depth;
+            if (!depth.queue || depth_of(depth) == 0U) {
+                break;
+            }
+            if (!depth.damaged) {
+                return point->first;
+            }
+        }
+        return before;
+    }
+
+    std::vector<QueueFall> falls() const {
+        std::uint64_t highest = 0;
+        for (const auto& [index, point] : points_) {
+            highest = std::max(highest, depth_of(point.depth).value_or(0));
+        }
+        std::vector<QueueFall> found;
+        std::optional<std::size_t> present;  // the last backup so far, while they have the queue
+        std::size_t known = 0;               // the last of these with a depth,
+        std::uint64_t known_depth = 0;       // and that
+        for (const auto& [index, point] : points_) {
+            if (!point.depth.queue) {
+                if (present) {
+                    found.push_back({*present, index, restore_point(*present)});
+                }
+                present.reset();
+                known_depth = 0;
+                continue;
+            }
+            present = index;
+            if (const auto depth = depth_of(point.depth)) {
+                if (is_sharp_fall(known_depth, *depth, highest)) {
+                    found.push_back({known, index, restore_point(known)});
+                }
+                known = index;
+                known_depth = *depth;
+            }
+        }
+        return found;
+    }
+
+    // Takes one step of a bisection. False: nothing more can be learned about this fall.
+    bool refine(const QueueFall& fall) {
+        if (const auto index = sampler_.unread_between(fall.restore_from, fall.after)) {
+            sampler_.read(*index);
+            return true;
+        }
+        std::vector<std::size_t> uncounted;
+        for (std::size_t index = fall.restore_from; index <= fall.after; ++index) {
+            if (is_uncounted(index)) {
+                uncounted.push_back(index);
+            }
+        }
+        if (!uncounted.empty()) {
+            count(uncounted[(uncounted.size() - 1) / 2]);
+        }
+        return !uncounted.empty();
+    }
+
+    // Refines the `limit` latest falls.
+    void refine_falls(const ReadDeadline& deadline, std::size_t limit) {
+        for (bool refined = true; refined && !deadline.has_passed();) {
+            auto latest = falls();
+            std::ranges::reverse(latest);
+            latest.resize(std::min(latest.size(), limit));
+            refined =
+                std::ranges::any_of(latest, [&](const QueueFall& fall) { return refine(fall); });
+        }
+    }
+
+    QueueHistory finish() {
+        QueueHistory history;
+        history.unreadable = sampler_.unreadable();
+        history.unread = sampler_.unread();
+        if (!chosen_) {
+            history.similar =
+                nearest(names_.back().vhost + '/' + names_.back().name, newest_names_);
+            return history;
+        }
+        history.queue = names_[*chosen_];
+        std::map<std::size_t, std::size_t> places;
+        for (const auto& [index, point] : points_) {
+            if (point.depth.queue || !history.depths.empty()) {
+                places[index] = history.depths.size();
+                history.depths.push_back(point.depth);
+            }
+        }
+        for (const auto& fall : falls()) {
+            history.falls.push_back(
+                {places.at(fall.before), places.at(fall.after), places.at(fall.restore_from)});
+        }
+        return history;
+    }
+
+    const BackupSeries& series_;
+    const std::vector<QueueName>& names_;
+    std::vector<std::map<std::size_t, StoredQueue>> found_;  // for each name, until one is chosen
+    std::optional<std::size_t> chosen_;
+    std::vector<std::string> newest_names_;
+    std::map<std::size_t, Point> points_;  // of the backups that were read
+    BackupSampler sampler_;
+};
+
+}  // namespace
+
+QueueHistory read_queue_history(const BackupSeries& series, const std::vector<QueueName>& names) {
+    return HistoryReader(series, names).read();
+}
+
+}  // namespace hot_backup
