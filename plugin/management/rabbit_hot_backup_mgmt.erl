@@ -21,6 +21,8 @@ dispatcher() ->
      resource("/hot-backup/jobs", jobs, jobs),
      resource("/hot-backup/jobs/:job", jobs, job),
      resource("/hot-backup/timeline", backups, timeline),
+     resource("/hot-backup/history", history, history),
+     resource("/hot-backup/deleted-queues", history, deleted),
      resource("/hot-backup/backups", backups, backups),
      resource(?BACKUP, backups, backup),
      resource(?BACKUP "/queues", backups, queues),
@@ -42,12 +44,15 @@ dispatcher() ->
 web_ui() ->
     [{javascript, <<"hot-backup.js">>}].
 
--spec resource(string(), node | settings | jobs | backups, atom()) -> {string(), module(), term()}.
+-spec resource(string(), node | settings | jobs | history | backups, atom()) ->
+          {string(), module(), term()}.
 resource(Path, node, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_node, Name}};
 resource(Path, settings, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_settings, Name}};
 resource(Path, jobs, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_jobs, Name}};
+resource(Path, history, Name) ->
+    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_history, Name}};
 resource(Path, backups, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_backups, Name}}.

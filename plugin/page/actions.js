@@ -137,6 +137,15 @@ var actions = {
     plan: function() {
         return plan_restore(page);
     },
+    plan_queue: function() {
+        return plan_queue(page);
+    },
+    choose_backup: function(column) {
+        choose_backup(page, column.getAttribute('data-backup'));
+    },
+    reload_history: function() {
+        page.history = undefined;
+    },
     restore: function() {
         return start_restore(page);
     },
@@ -218,6 +227,7 @@ function act(button) {
 function listen() {
     listen_to_sections();
     listen_to_restore();
+    listen_to_queue_page();
     listen_to_messages();
     listen_to_settings();
     $(document).on('click', '#main [data-action], .form-popup-warn [data-action]', function(event) {

@@ -125,6 +125,7 @@ function outcome_text(job, backups) {
     case 'restore':
         return is_number(result.messages) ?
             fmt_plural(result.messages, 'message', 'messages') + ' delivered' +
+            (result.already_present > 0 ? ', ' + fmt_count(result.already_present) + ' already in the queue' : '') +
             (result.earlier > 0 ? ', ' + fmt_count(result.earlier) + ' of an earlier run' : '') +
             (result.doubtful > 0 ? ', ' + fmt_count(result.doubtful) + ' may be there twice' : '') +
             '; ' + fmt_plural(result.declared, 'definition', 'definitions') + ' declared.' : '';

@@ -37,7 +37,7 @@ function load_page(loaded, draw) {
 }
 
 function refresh() {
-    return is_shown(page) ? load_page(page, redraw_page) : Promise.resolve();
+    return is_shown(page) ? load_page(page, page.redraw || redraw_page) : Promise.resolve();
 }
 
 // A second has gone by.
@@ -102,7 +102,8 @@ function report_connection(view) {
 
 function open_list() {
     var backups = make_listing('backups', '/backups', 'instant');
-    open_page('list', {listings: {backups: backups}, range: 'all'}, load_list);
+    var deleted = Object.assign(make_listing('deleted', '/deleted-queues', 'instant'), {page_size: 10});
+    open_page('list', {listings: {backups: backups, deleted: deleted}, range: 'all'}, load_list);
 }
 
 // All that is to be said of the backups: in groups, or as the page of a list.
@@ -123,6 +124,7 @@ function load_list(list) {
         load_backups(list)
     ]).then(function(answers) {
         var status = answers[0].status;
+        if (list.timeline.backups.length > 0) load_deleted_queues(list);
         return with_status(status, {
             jobs: items_of(answers[0].jobs),
             latest: items_of(answers[0].latest).filter(function(backup) {
@@ -132,7 +134,7 @@ function load_list(list) {
             groups: answers[1][0], backups: answers[1][1] || answers[0].latest,
             moment: list.moment, then: answers[1][2],
             timeline: list.timeline.backups, range: list.range,
-            prune: list.prune,
+            prune: list.prune, deleted: list.deleted,
             settings: answers[0].settings, checked: list.checked
         });
     });

@@ -4,9 +4,9 @@
 // here each is something to show.
 
 // Answers {ok, status, body, text, error: {message, hint}}; the status of a broker that cannot be
-// reached is 0.
-function request(method, path, body) {
-    var options = {method: method, headers: {'content-type': 'application/json'}};
+// reached is 0. `signal` may abort it.
+function request(method, path, body, signal) {
+    var options = {method: method, signal: signal, headers: {'content-type': 'application/json'}};
     var authorization = authorization_of_session();
     if (authorization) options.headers.authorization = authorization;
     if (body !== undefined) options.body = JSON.stringify(body);

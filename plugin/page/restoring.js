@@ -25,7 +25,7 @@ function load_restore(restore) {
             id: restore.id, vhost: restore.vhost, which: restore.which, chosen: restore.chosen,
             backup: answers[1], queues: answers[2], listings: restore.listings,
             plan: restore.plan, selection: restore.selection, target: restore.target,
-            source: restore.source,
+            source: restore.source, duplicates: restore.duplicates,
             job: answers[0].job
         });
     });
@@ -116,6 +116,7 @@ function plan_restore(restore) {
 function plan_selection(restore, selection) {
     restore.plan = undefined;
     restore.job = undefined;
+    restore.duplicates = false;
     // The rate makes no difference to what is restored.
     var planned = Object.assign({}, selection);
     delete planned.rate_limit;
@@ -138,16 +139,25 @@ function planned_text(queue, selection) {
         'an unknown number of messages';
 }
 
+// How many messages the restored ones would meet in the queues of a plan.
+function present_messages(queues, selection) {
+    return selection.definitions_only ? 0 : queues.reduce(function(sum, queue) {
+        return sum + (queue.present_messages || 0);
+    }, 0);
+}
+
 // Exactly what was planned, whatever is in the form by now.
 function start_restore(restore) {
-    var present = restore.selection.definitions_only ? 0 :
-        plan_of(restore.plan).queues.reduce(function(sum, queue) {
-            return sum + (queue.present_messages || 0);
-        }, 0);
-    if (present > 0 && !confirm('There are ' + fmt_plural(present, 'message', 'messages') +
-                                ' already. What is restored comes behind them, and is there ' +
-                                'twice if it is the same. Restore?')) return undefined;
-    return send('POST', path_of(restore.id, '/restore'), restore.selection).then(function(answer) {
+    var selection = Object.assign({}, restore.selection);
+    var present = present_messages(plan_of(restore.plan).queues, selection);
+    if (present > 0 && !restore.duplicates) {
+        selection.missing = true;
+    } else if (present > 0 && !confirm('There are ' + fmt_plural(present, 'message', 'messages') +
+                                       ' already. What is restored comes behind them, and is ' +
+                                       'there twice if it is the same. Restore?')) {
+        return undefined;
+    }
+    return send('POST', path_of(restore.id, '/restore'), selection).then(function(answer) {
         if (!answer.ok) return;
         restore.job = answer.body.id;
         restore.target = only_target(restore);
@@ -174,6 +184,9 @@ function listen_to_restore() {
             document.getElementById('hb-restore-form').setAttribute('data-which', page.which);
         }
         changed();
+    });
+    $(document).on('change', '#hb-missing', function() {
+        page.duplicates = !this.checked;
     });
     // Who names a virtual host wants that one.
     $(document).on('input', '#hb-vhost, #hb-pattern', function() {

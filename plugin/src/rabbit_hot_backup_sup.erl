@@ -33,6 +33,7 @@ init([]) ->
                 supervisor(rabbit_hot_backup_task_sup, {rabbit_hot_backup_task, []}),
                 worker(rabbit_hot_backup_catalogue),
                 worker(rabbit_hot_backup_read_limiter),
+                worker(rabbit_hot_backup_history),
                 worker(rabbit_hot_backup_tickets),
                 worker(rabbit_hot_backup_message_browser),
                 worker(rabbit_hot_backup_port),

@@ -1,10 +1,11 @@
-// `history`, on backups made by hand. They have statistics and no queue files that can be counted;
+// `history`, mostly on backups made by hand, which have statistics and no queue files to count;
 // tests/ui/history.test.js has those of a broker.
 #include "sidecar/contents/deleted_queues.hpp"
 #include "sidecar/contents/queue_history.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
+#include "tests/cli/released.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 #include "tests/harness/cli.hpp"
@@ -175,6 +176,17 @@ TEST_CASE("history --deleted has each deleted queue with its last backup") {
     CHECK(backups.column({"--deleted", "--all"}, "queue", "name") ==
           Texts{"back", "late", "early"});
     CHECK(backups.column({"--deleted", "--vhost", "other"}, "queue", "name").empty());
+}
+
+TEST_CASE("history counts a cluster's backups in the queue's files") {
+    const cli_test::ReleasedB058567 cluster("cluster");
+    for (const char* queue : {"classic", "quorum"}) {
+        const auto result = cluster.run({"history", "--queue", queue});
+        REQUIRE(result.lines.size() == 3);
+        CHECK(result.lines[0]["messages"] == 10);
+        CHECK(result.lines[1]["messages"] == 20);
+        CHECK(result.line("summary")["estimated"] == 0);
+    }
 }
 
 TEST_CASE("the sampler starts with the newest backups and with drops, and counts what it skips") {

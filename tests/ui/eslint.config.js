@@ -16,7 +16,7 @@ const declared = fs.readdirSync(page).filter(name => name.endsWith('.js'))
 // What RabbitMQ's management UI has for its plugins, and what compile.escript adds.
 const management = ['dispatcher_add', 'NAVIGATION', 'render', 'show_popup', 'hide_popup_warn', 'update_status', 'timer',
     'timer_interval', 'user_administrator', 'last_successful_connect', 'auth_header', 'authorization_header', 'EJS', 'ejs_cached',
-    'COMPILED_TEMPLATES', 'templates'];
+    'current_template', 'setup_visibility', 'update_counter', 'COMPILED_TEMPLATES', 'templates'];
 
 module.exports = [
     js.configs.recommended,

@@ -2,7 +2,7 @@
 %% release. The rules stated in rabbit_hot_backup_compat apply here too.
 -module(rabbit_hot_backup_queue_compat).
 
--export([durable/0, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
+-export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
          member_uid/3]).
 %% Called by Ra in a queue's own process.
 -export([count/1]).
@@ -33,6 +33,10 @@ durable() ->
             Table = rabbit_durable_queue,
             mnesia:dirty_match_object(Table, mnesia:table_info(Table, wild_pattern))
     end.
+
+-spec exists(rabbit_hot_backup_compat:queue()) -> boolean().
+exists({VHost, Name}) ->
+    rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)) =/= {error, not_found}.
 
 -spec name(term()) -> rabbit_hot_backup_compat:queue().
 name(Queue) ->

@@ -183,7 +183,7 @@ prune(Rules, {remove, LockPatience}) ->
                                   LockPatience + ?REMOVE).
 
 -spec own_backups() -> [iodata()].
-%% The options that restrict `prune` to the backups of this node's present data.
+%% The options that restrict `prune` and `history` to the backups of this node's present data.
 own_backups() ->
     [["--source=", atom_to_binary(node())]
      | [["--identity=", Id] || Id <- [rabbit_hot_backup_identity:id()], Id =/= none]].

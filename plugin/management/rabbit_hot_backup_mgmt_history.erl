@@ -1,0 +1,74 @@
+%% Resources of the API: a queue's depth across backups, and the deleted queues.
+-module(rabbit_hot_backup_mgmt_history).
+
+-export([methods/1, answer/3]).
+
+-type name() :: history | deleted.
+-type objects() :: [rabbit_hot_backup_program:object()].
+
+%% How long a live queue may take to tell its depth, in milliseconds.
+-define(DEPTH, 5000).
+
+-spec methods(name()) -> [binary()].
+methods(_) -> [<<"HEAD">>, <<"GET">>].
+
+-spec answer(get, name(), rabbit_hot_backup_mgmt_resource:request()) ->
+          rabbit_hot_backup_mgmt_reply:answer().
+answer(get, history, #{query := Query}) ->
+    VHost = rabbit_hot_backup_mgmt_page:text(<<"vhost">>, Query, <<"/">>),
+    Name = rabbit_hot_backup_mgmt_page:text(<<"queue">>, Query, <<>>),
+    case is_name(VHost) andalso is_name(Name) of
+        true -> history(VHost, Name);
+        false -> {error, rabbit_hot_backup_protocol:error(
+                           usage, "the request names no queue", [],
+                           "Give queue, and vhost unless it is /, as UTF-8 text.")}
+    end;
+answer(get, deleted, #{query := Query}) ->
+    case rabbit_hot_backup_history:all_queues() of
+        {ok, Objects} ->
+            Deleted = [Queue || #{<<"vhost">> := VHost, <<"name">> := Name} = Queue
+                                    <- of_type(<<"queue">>, Objects),
+                                not rabbit_hot_backup_queue_compat:exists({VHost, Name})],
+            case rabbit_hot_backup_mgmt_page:select(Deleted, <<"name">>,
+                                                    Query ++ [{<<"page">>, <<"1">>}]) of
+                {ok, #{} = Page} -> {ok, maps:merge(Page, gaps(Objects))};
+                {error, Error} -> {error, Error}
+            end;
+        {error, Error} ->
+            {error, Error}
+    end.
+
+-spec is_name(binary()) -> boolean().
+is_name(Text) ->
+    Text =/= <<>> andalso unicode:characters_to_binary(Text) =:= Text.
+
+-spec history(VHost :: binary(), Name :: binary()) -> rabbit_hot_backup_mgmt_reply:answer().
+history(VHost, Name) ->
+    case rabbit_hot_backup_history:of_queue(VHost, Name) of
+        {ok, Objects} ->
+            {ok, (gaps(Objects))#{depths => of_type(<<"depth">>, Objects),
+                                  falls => of_type(<<"fall">>, Objects),
+                                  present_messages => live_depth({VHost, Name})}};
+        {error, Error} ->
+            {error, Error}
+    end.
+
+-spec live_depth(rabbit_hot_backup_compat:queue()) -> non_neg_integer() | null.
+%% From the queue itself: the management API's number lags behind a purge.
+live_depth(Queue) ->
+    case rabbit_hot_backup_queue_compat:exists(Queue)
+         andalso rabbit_hot_backup_inventory:occupancy([Queue], ?DEPTH) of
+        [#{messages := Messages}] -> Messages;
+        _ -> null
+    end.
+
+-spec gaps(objects()) -> #{unreadable := objects(), unread := non_neg_integer()}.
+%% The backups that the answer says nothing about.
+gaps(Objects) ->
+    #{unreadable => of_type(<<"passed_over">>, Objects),
+      unread => lists:sum([Count || #{<<"unread">> := Count} <- Objects])}.
+
+-spec of_type(binary(), objects()) -> objects().
+of_type(Type, Objects) ->
+    rabbit_hot_backup_json:items([Object || #{<<"message_type">> := Its} = Object <- Objects,
+                                            Its =:= Type]).
