@@ -173,6 +173,15 @@ plan(fingerprint_stream, #{stream := Stream, vhost := VHost, queue := Queue,
        is_binary(Version) ->
     Known = maps:with([vhost, queue, source_queue, source_version], Request),
     {stream, Stream, fun(HandOver) -> rabbit_hot_backup_live_queue:run(Known, HandOver) end};
+plan(hash_ring, #{vhost := VHost, exchange := Exchange, order := Order}, _)
+  when is_binary(VHost), is_binary(Exchange), is_list(Order) ->
+    {later, fun() -> {ok, rabbit_hot_backup_hash_ring:arrange(VHost, Exchange, Order), #{}} end};
+plan(retain_messages, #{vhost := VHost, messages := Messages}, _)
+  when is_binary(VHost), is_list(Messages) ->
+    case lists:all(fun({Topic, _, _, _}) -> is_binary(Topic); (_) -> false end, Messages) of
+        true -> {later, fun() -> delivered(rabbit_hot_backup_retained:retain(VHost, Messages)) end};
+        false -> bad_arguments(retain_messages)
+    end;
 plan(Operation, #{queues := Queues}, _)
   when Operation =:= look_at_queues, is_list(Queues);
        Operation =:= keep_queues, is_list(Queues) ->
@@ -198,6 +207,7 @@ plan(Operation, _, _)
        Operation =:= inventory_stream; Operation =:= remember_repository;
        Operation =:= declare; Operation =:= withdraw_queue;
        Operation =:= lock_queue; Operation =:= fingerprint_stream;
+       Operation =:= hash_ring; Operation =:= retain_messages;
        Operation =:= look_at_queues; Operation =:= keep_queues ->
     bad_arguments(Operation);
 plan({unknown, Name}, _, _) ->

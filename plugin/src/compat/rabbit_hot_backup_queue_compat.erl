@@ -16,7 +16,12 @@
 %% `running` is a queue that serves; what it holds is there then. All other states say why it does
 %% not: `crashed`, `stopped`, `down`, `no_leader`, `minority` and what a later release may add.
 
--type occupancy() :: #{messages := non_neg_integer(), consumers := non_neg_integer()}.
+-type occupancy() :: #{messages := non_neg_integer(), consumers := non_neg_integer(),
+                       bytes => non_neg_integer(), type := binary(), limits := limits()}.
+
+-type limits() :: #{max_length | max_length_bytes | message_ttl => integer(),
+                    retention => boolean()}.
+%% The limits by which the queue drops messages that it has confirmed.
 
 -type files() :: #{type => binary(), max_priority => integer(), directory => binary(),
                    applied_index => non_neg_integer()}.
@@ -81,20 +86,58 @@ numbers(Durable, Timeout) ->
     end.
 
 -spec occupancy(rabbit_hot_backup_compat:queue(), timeout()) -> occupancy().
-%% As numbers/2, from any node of the cluster.
+%% Asks the queue itself, from any node of the cluster: RabbitMQ's statistics lag by seconds.
 occupancy({VHost, Name}, Timeout) ->
     {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
-    case type(Queue) of
-        <<"quorum">> ->
-            #{ready := Ready, unacknowledged := Unacknowledged} = quorum(Queue, Timeout),
-            [{consumers, Consumers}] = rabbit_amqqueue:info(Queue, [consumers]),
-            #{messages => Ready + Unacknowledged, consumers => Consumers};
-        <<"stream">> ->
-            %% Only its leader's node counts them.
-            told(erpc:call(node(amqqueue:get_pid(Queue)), rabbit_amqqueue, info,
-                           [Queue, [messages, consumers]], Timeout));
+    Type = type(Queue),
+    (occupancy(Type, Queue, Timeout))#{type => Type, limits => limits(Type, Queue)}.
+
+-spec occupancy(Type :: binary(), term(), timeout()) -> map().
+occupancy(<<"quorum">>, Queue, Timeout) ->
+    %% The leader confirms a message only after it has applied it.
+    Ask = fun(Query) ->
+                  {ok, {_, Answer}, _} =
+                      ra:leader_query(amqqueue:get_pid(Queue), {rabbit_fifo, Query, []}, Timeout),
+                  Answer
+          end,
+    #{num_ready_messages := Ready, num_checked_out := Unacknowledged,
+      enqueue_message_bytes := Bytes} = Ask(overview),
+    #{messages => Ready + Unacknowledged, consumers => Ask(query_consumer_count), bytes => Bytes};
+occupancy(<<"stream">>, Queue, Timeout) ->
+    Leader = node(amqqueue:get_pid(Queue)),
+    [{consumers, Consumers}] = erpc:call(Leader, rabbit_amqqueue, info, [Queue, [consumers]], Timeout),
+    %% Retention runs in a process of its own, which answers after the work that it has queued.
+    _ = sys:statistics({osiris_retention, Leader}, get, Timeout),
+    #{first_offset := First, offset := Last} =
+        maps:get({osiris_writer, amqqueue:get_name(Queue)},
+                 erpc:call(Leader, osiris_counters, overview, [], Timeout)),
+    #{messages => max(0, Last + 1 - max(0, First)), consumers => Consumers};
+occupancy(_, Queue, _) ->
+    [{messages, Messages}, {consumers, Consumers}, {message_bytes_ready, Bytes}] =
+        rabbit_amqqueue:info(Queue, [messages, consumers, message_bytes_ready]),
+    #{messages => Messages, consumers => Consumers, bytes => Bytes}.
+
+-spec limits(Type :: binary(), term()) -> limits().
+%% Of an argument and a policy, the lower limit applies.
+limits(Type, Queue) ->
+    Values = fun(Key) ->
+                     [Value || {<<"x-", Name/binary>>, _, Value} <- amqqueue:get_arguments(Queue),
+                               Name =:= Key]
+                         ++ [Value || Value <- [rabbit_policy:get(Key, Queue)], Value =/= undefined]
+             end,
+    Lowest = fun(Keys) ->
+                     maps:from_list([{Limit, lists:min(Set)}
+                                     || {Limit, Key} <- Keys,
+                                        [_ | _] = Set <- [lists:filter(fun is_integer/1, Values(Key))]])
+             end,
+    Ttl = {message_ttl, <<"message-ttl">>},
+    case {Type, lists:usort(Values(<<"overflow">>))} of
+        {<<"stream">>, _} ->
+            #{retention => Values(<<"max-length-bytes">>) ++ Values(<<"max-age">>) =/= []};
+        {_, [<<"reject-publish", _/binary>>]} ->
+            Lowest([Ttl]);
         _ ->
-            told(rabbit_amqqueue:info(Queue, [messages, consumers]))
+            Lowest([Ttl, {max_length, <<"max-length">>}, {max_length_bytes, <<"max-length-bytes">>}])
     end.
 
 -spec keep(rabbit_hot_backup_compat:queue(), timeout()) -> #{}.
@@ -157,10 +200,6 @@ member_uid(Member, Node, Timeout) ->
                     false -> [Member]
                 end,
     erpc:call(Node, ra_directory, uid_of, Arguments, Timeout).
-
--spec told([{atom(), non_neg_integer()}]) -> occupancy().
-told([{messages, Messages}, {consumers, Consumers}]) ->
-    #{messages => Messages, consumers => Consumers}.
 
 -spec classic(term()) -> numbers().
 classic(Queue) ->

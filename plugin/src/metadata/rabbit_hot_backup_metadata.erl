@@ -48,7 +48,8 @@
 %% retainer of a table that has no replica here would stay on its node for ever), and every other
 %% table that is on this node's disc, for plugins keep durable data of their own (the delayed
 %% message exchange its messages). Tables that are in memory only are no part of it: the broker
-%% builds them anew at each start.
+%% builds them anew at each start. The rings of consistent hash exchanges are the exception, because
+%% a restore into a live broker needs their order.
 tables() ->
     tables([]).
 
@@ -89,6 +90,12 @@ own_tables() ->
 -spec judge(table(), [node()]) -> include | memory_only | {skip, Reason :: string()}.
 judge(rabbit_node_maintenance_states, _) ->
     {skip, "bookkeeping of running nodes, worthless after a restore"};
+judge(rabbit_exchange_type_consistent_hash_ring_state = Table, _) ->
+    %% A backup must not wait for it.
+    case mnesia:table_info(Table, where_to_read) =:= node() of
+        true -> include;
+        false -> memory_only
+    end;
 judge(Table, Nodes) ->
     OnDisc = mnesia:table_info(Table, disc_copies) ++ mnesia:table_info(Table, disc_only_copies),
     IsElsewhere = lists:any(fun(Node) -> lists:member(Node, OnDisc) end, Nodes),
