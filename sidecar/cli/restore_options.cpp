@@ -28,9 +28,9 @@ void add_scope(Parser& parser, CLI::App& restore, CLI::Option* into) {
                   "Also runtime parameters: shovels, federation, operator policies. They take "
                   "effect at once.")
         ->needs(into);
-    auto* everything =
-        restore.add_flag("--everything", transfer.everything,
-                         "All queues, exchanges, policies, users, permissions and parameters.");
+    auto* everything = restore.add_flag("--everything", transfer.everything,
+                                        "All queues, exchanges, policies, users, permissions, "
+                                        "parameters and retained MQTT messages.");
     everything->needs(into);
     for (const auto* selection : {"--queue", "--vhost", "--as", "--to-vhost"}) {
         everything->excludes(restore.get_option(selection));

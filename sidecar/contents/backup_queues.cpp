@@ -148,6 +148,15 @@ std::vector<BackupQueues::Node*> BackupQueues::members_of(const Placement& place
     return members;
 }
 
+std::vector<DataDirectory*> BackupQueues::directories() {
+    std::vector<DataDirectory*> all;
+    for (const auto& node : backup_.nodes) {
+        all.push_back(
+            &nodes_.try_emplace(node.summary.node, node, before_read_).first->second.directory);
+    }
+    return all;
+}
+
 std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queue,
                                                            const Definition& definition) {
     const auto& [type, placement, max_priority] = definition;

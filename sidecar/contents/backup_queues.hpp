@@ -61,6 +61,8 @@ public:
     std::unique_ptr<BackupQueue> open_member(const QueueName& queue, const std::string& node);
     // Of a quorum queue: a node for each different log that can win an election, longest first.
     std::vector<std::string> electable_members(const QueueName& queue);
+    // The data directories of all nodes, in the order of their names. This object outlives them.
+    std::vector<DataDirectory*> directories();
 
 private:
     struct Definition {

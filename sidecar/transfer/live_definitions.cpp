@@ -29,6 +29,24 @@ erlang::Map names(const std::vector<QueueName>& queues, std::size_t begin) {
     return make_map({{"queues", erlang::list(std::move(names))}});
 }
 
+// An older plugin reports only messages and consumers.
+std::optional<Occupancy> occupancy_of(const MapFields& queue) {
+    const auto messages = queue.optional_count("messages");
+    if (!messages) {
+        return {};
+    }
+    Occupancy found{*messages, queue.count("consumers"), queue.optional_count("bytes").value_or(0)};
+    if (queue.find("limits") != nullptr) {
+        const auto limits = queue.object("limits");
+        found.is_stream = queue.text("type") == "stream";
+        found.limits = {limits.optional_count("max_length"),
+                        limits.optional_count("max_length_bytes"),
+                        limits.optional_count("message_ttl"),
+                        found.is_stream && limits.atom("retention") == "true"};
+    }
+    return found;
+}
+
 }  // namespace
 
 std::vector<Refusal> declare(Broker& broker, const std::vector<erlang::Term>& declarations) {
@@ -60,9 +78,7 @@ std::vector<std::optional<Occupancy>> look_at_queues(Broker& broker,
         const auto result =
             broker.call("look_at_queues", names(queues, found.size()), looking_time);
         for (const auto& queue : MapFields("answer to look_at_queues", result).maps("queues")) {
-            const auto messages = queue.optional_count("messages");
-            found.push_back(messages ? std::optional(Occupancy{*messages, queue.count("consumers")})
-                                     : std::nullopt);
+            found.push_back(occupancy_of(queue));
         }
     }
     return found;

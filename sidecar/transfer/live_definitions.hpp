@@ -20,10 +20,21 @@ struct Refusal {
 // Declares one after the other. One that is refused concerns no other, but for what needs it.
 std::vector<Refusal> declare(Broker& broker, const std::vector<erlang::Term>& declarations);
 
+// The limits by which a queue drops messages that it has confirmed, from arguments and policies.
+struct DropLimits {
+    std::optional<std::uint64_t> max_length = {};
+    std::optional<std::uint64_t> max_length_bytes = {};
+    std::optional<std::uint64_t> message_ttl = {};  // milliseconds
+    bool retention = false;                         // of a stream
+};
+
 // What is in a queue now, and who waits for it.
 struct Occupancy {
     std::uint64_t messages = 0;
     std::uint64_t consumers = 0;
+    std::uint64_t bytes = 0;  // of the ready messages' bodies
+    bool is_stream = false;
+    DropLimits limits = {};
 };
 
 // In the order of the queues. Nothing of one that does not say.

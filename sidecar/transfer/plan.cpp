@@ -94,6 +94,29 @@ void plan_delayed(TransferPlan& plan, Snapshot& backup, const std::string& rabbi
     count_in_metadata(plan.delayed, backup, rabbitmq_version);
 }
 
+void plan_plugin_state(TransferPlan& plan, Snapshot& backup, const DefinitionSet& ours,
+                       const DefinitionSet& theirs, const std::set<std::string>& vhosts,
+                       const TransferRequest& request) {
+    plan.rings = plan_hash_rings(plan.difference, backup, ours,
+                                 request.to_vhost ? std::optional(*vhosts.begin()) : std::nullopt);
+    std::set<std::string> whole;
+    for (const auto& vhost : vhosts) {
+        if (request.selection.all ||
+            std::ranges::find(plan.whole_vhosts, vhost) != plan.whole_vhosts.end()) {
+            const auto to = request.to_vhost.value_or(vhost);
+            whole.insert(to);
+            plan.mqtt_vhosts[vhost] = to;
+        }
+    }
+    for (const auto& queue : plan.queues) {
+        if (queue.move.from.name.starts_with("mqtt-subscription-")) {
+            plan.mqtt_vhosts[queue.move.from.vhost] = queue.move.to.vhost;
+        }
+    }
+    plan.state_left_behind =
+        find_state_left_behind(plan.difference, ours, theirs, request.definitions, whole);
+}
+
 }  // namespace
 
 TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version,
@@ -172,6 +195,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     }
     plan.delayed = find_delaying_exchanges(plan.difference, ours, theirs, rules);
     plan_delayed(plan, backup, rabbitmq_version, vhosts, request);
+    plan_plugin_state(plan, backup, ours, theirs, vhosts, request);
     look_at_existing(plan, target);
     plan.changes = find_version_changes(ours, to_declare, rabbitmq_version,
                                         target.identity().rabbitmq_version);

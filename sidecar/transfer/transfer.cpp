@@ -112,6 +112,11 @@ public:
         outcome_.doubtful_begin = entry_.doubtful_begin;
         outcome_.doubtful_end = entry_.doubtful_end;
         callbacks_.finished(outcome_);
+        if (outcome_.audit.lost > 0) {
+            // The next run must not take the queue for complete.
+            journal_.forget(to, kind_);
+            throw_if_lost(to, outcome_.audit, "restore the queue again with --missing");
+        }
         if (!queue.from_files && choice_.numbers.empty()) {
             throw_if_dead_letters_stay(queue.move.from, contents_.at(queue.move.from).dead_letters);
         }
@@ -172,6 +177,7 @@ private:
         here_ = before_ = {};
         sent_.clear();
         skip(messages, kind_ == Destination::queue ? queue.move.from : to, delivery.position());
+        QueueAudit audit(target_, to, queue.type);
         while (auto message = messages.next()) {
             before_ = here_;
             here_.sum.add(summer_.of(*message));
@@ -179,6 +185,7 @@ private:
             const auto size = message->size();
             outcome_.dead_letters += message->state == MessageState::dead_letter ? 1U : 0U;
             throttle(size);
+            audit.add(*message);
             delivery.add(std::move(*message));
             keeper_.keep();
             ++messages_;
@@ -192,6 +199,7 @@ private:
         entry_.sent = entry_.confirmed = outcome_.messages = here_.position;
         entry_.sum = here_.sum;
         journal_.write(to, entry_, kind_);
+        outcome_.audit = audit.finish();
         check_numbers(queue.move.from, chosen.number());
     }
 

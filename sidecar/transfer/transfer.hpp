@@ -22,10 +22,12 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/storage/file_system.hpp"
+#include "sidecar/transfer/hash_rings.hpp"
 #include "sidecar/transfer/journal.hpp"
 #include "sidecar/transfer/message_choice.hpp"
 #include "sidecar/transfer/missing_definitions.hpp"
 #include "sidecar/transfer/missing_messages.hpp"
+#include "sidecar/transfer/queue_audit.hpp"
 #include "sidecar/transfer/queue_notice.hpp"
 #include "sidecar/transfer/selection.hpp"
 #include "sidecar/transfer/transfer_target.hpp"
@@ -33,6 +35,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -83,6 +86,10 @@ struct TransferPlan {
     DefinitionDifference difference;
     std::vector<QueueNotice> changes;    // by the target's version: of queues to be declared
     std::vector<QueueNotice> lifetimes;  // of all
+    std::vector<PlannedRing> rings;
+    std::vector<StateNotice> state_left_behind;
+    // Whose retained MQTT messages are of interest: their names in the backup and in the target.
+    std::map<std::string, std::string> mqtt_vhosts;
 };
 
 // Changes nothing. Error usage: the selection matches nothing, or not what the request says of it;
@@ -145,6 +152,7 @@ struct QueueOutcome {
     std::uint64_t converted = 0;     // of this run: the target got their AMQP 0-9-1 form only
     // With TransferOptions::missing: those that were left out, and are not among `messages`.
     std::optional<PresentCounts> present = {};
+    AuditResult audit = {};  // of this run
 };
 
 struct TransferCallbacks {

@@ -12,6 +12,7 @@ add_hot_backup_test(transfer.parts
         message_choice_test.cpp
         message_json_test.cpp
         message_properties_test.cpp
+        queue_audit_test.cpp
         queue_pages_test.cpp
         selection_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
@@ -42,6 +43,13 @@ add_hot_backup_test(transfer.delayed
     LIBRARIES transfer_support)
 # With Mnesia they are in the checkpoint.
 also_on_debian(transfer.delayed)
+add_hot_backup_test(transfer.protocols
+    LABEL integration
+    TIMEOUT 600
+    SOURCES protocols_test.cpp
+    LIBRARIES transfer_support)
+# It has its hash rings in Mnesia, and an older form of retained messages.
+also_on_debian(transfer.protocols)
 add_hot_backup_test(transfer.differential
     LABEL integration
     TIMEOUT 900

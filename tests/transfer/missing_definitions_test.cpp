@@ -1,5 +1,6 @@
 #include "sidecar/transfer/missing_definitions.hpp"
 #include "sidecar/transfer/lifetimes.hpp"
+#include "sidecar/transfer/plugin_state.hpp"
 #include "sidecar/transfer/version_changes.hpp"
 
 #include "sidecar/base/error.hpp"
@@ -413,6 +414,33 @@ TEST_CASE("users, permissions and parameters come on request") {
                 "differs user ann", "missing user bob", "missing user eve",
                 "missing permission of ann", "missing permission of bob",
                 "missing permission of eve"});
+}
+
+TEST_CASE("state of plugins that a restore leaves behind is named") {
+    const std::string shard = "sharding: images - rabbit@old - 0";
+    Builder backup;
+    backup.queue(shard).queue("mqtt-will-meter").queue("plain");
+    backup.exchange("images", Json::object(), "x-modulus-hash").binding("images", shard);
+    backup.other("parameter", {"v", "shovel s"}, {{"component", "shovel"}});
+    auto with_sharding = rules;
+    with_sharding.exchange_types.insert("x-modulus-hash");
+    std::vector<hot_backup::QueueMove> queues;
+    for (const auto& [name, definition] : backup.matched().queues) {
+        queues.push_back({name, name});
+    }
+    const auto kinds = [&](const Builder& target, const hot_backup::DefinitionWishes& wishes) {
+        const auto difference =
+            compare_definitions(backup.set, target.set, queues, with_sharding, wishes);
+        Lines found;
+        for (const auto& notice :
+             find_state_left_behind(difference, backup.set, target.set, wishes, {"v"})) {
+            found.push_back(notice.kind);
+        }
+        return found;
+    };
+    CHECK(kinds({}, {}) == Lines{"modulus_hash", "mqtt_will", "shard", "parameter"});
+    CHECK(kinds({}, {.parameters = true}) == Lines{"modulus_hash", "mqtt_will", "shard"});
+    CHECK(kinds(backup, {}).empty());
 }
 
 TEST_CASE("queues that will not last are named, with the shorter of two times") {

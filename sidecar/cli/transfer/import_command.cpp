@@ -30,7 +30,8 @@ public:
                                                    ? arguments.node
                                                    : arguments.transfer.into)),
           queue_(find_queue_of(*target_->plugin(), wanted_)),
-          delivery_(target_->begin_delivery(random_uuid(), queue_, 0, callbacks())) {
+          delivery_(target_->begin_delivery(random_uuid(), queue_, 0, callbacks())),
+          audit_(*target_, queue_, delivery_->type()) {
         if (wanted_.body_directory) {
             bodies_.emplace(*wanted_.body_directory);
         }
@@ -46,10 +47,14 @@ public:
         warn_of_conversions();
         output_.line(plural(confirmed_, "message", "messages") + " into " +
                      printable(describe(queue_)));
-        output_.summary({{"node", target_->identity().node},
-                         {"vhost", queue_.vhost},
-                         {"queue", queue_.name},
-                         {"messages", confirmed_}});
+        OrderedJson summary{{"node", target_->identity().node},
+                            {"vhost", queue_.vhost},
+                            {"queue", queue_.name},
+                            {"messages", confirmed_}};
+        const auto audit = audit_.finish();
+        print_audit(queue_, audit, summary, output_);
+        output_.summary(summary);
+        throw_if_lost(queue_, audit, "import the dropped messages again");
     }
 
 private:
@@ -79,6 +84,7 @@ private:
             if (auto message = read(*line)) {
                 bytes_ += message->size();
                 lines_.push_back(line_);
+                audit_.add(*message);
                 delivery_->add(std::move(*message));
                 output_.progress("deliver to " + printable(queue_.name), bytes_, 0);
             }
@@ -158,6 +164,7 @@ private:
     std::uint64_t confirmed_line_ = 0;  // of the last one
     std::deque<std::uint64_t> lines_;   // of messages that are not confirmed
     std::unique_ptr<QueueDelivery> delivery_;
+    QueueAudit audit_;
 };
 
 }  // namespace

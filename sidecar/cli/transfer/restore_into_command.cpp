@@ -14,6 +14,7 @@
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/live_messages.hpp"
 #include "sidecar/transfer/queue_survey.hpp"
+#include "sidecar/transfer/retained_messages.hpp"
 #include "sidecar/transfer/transfer.hpp"
 
 #include <algorithm>
@@ -67,9 +68,11 @@ public:
             } else {
                 print_expected_messages(plan_, expected_messages(), wanted_.messages, output_);
             }
+            retained_messages();
             output_.line("nothing was changed");
         } else if (wanted_.definitions_only) {
             declare_only();
+            retained_messages();
         } else if (wanted_.missing) {
             restore_missing();
         } else {
@@ -221,6 +224,18 @@ private:
         }
         output_.line(plural(declared_, "definition", "definitions") + " declared on " +
                      printable(target_.identity().node));
+        print_plugin_state(restore_hash_rings(plan_.rings, target_), output_);
+    }
+
+    void retained_messages() {
+        auto action = wanted_.dry_run ? RetainedAction::announce : RetainedAction::restore;
+        if (!wanted_.everything || wanted_.definitions_only || wanted_.delayed_only) {
+            action = RetainedAction::leave_behind;
+        }
+        Failures failures;
+        print_plugin_state(transfer_retained_messages(plan_, files_, target_, action, failures),
+                           output_);
+        note(failures);
     }
 
     void restore_messages() {
@@ -235,6 +250,7 @@ private:
                                    [this] { target_.poll(); });
             }
             bring_messages(journal);
+            retained_messages();
         } catch (...) {
             if (!journal.has_entries()) {
                 journal.remove();
@@ -253,6 +269,7 @@ private:
         remove_abandoned_scratch(scratch_parent(arguments_.sandbox));
         Journal journal;
         bring_messages(journal);
+        retained_messages();
         print_lifetimes(plan_, output_);
     }
 

@@ -102,6 +102,7 @@ void print_plan(const TransferPlan& plan, Output& output) {
     for (const auto& delayed : plan.delayed) {
         print_delayed(delayed, output);
     }
+    print_plugin_state(plan.state_left_behind, output);
     print_lifetimes(plan, output);
 }
 
@@ -189,20 +190,23 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
         output.warning(plural(outcome.converted, "message was", "messages were") +
                        " converted to AMQP 0-9-1 for " + queue +
                        ", which cannot take their stored form: fields that only AMQP 1.0 or MQTT "
-                       "has are lost");
+                       "has are lost, such as the subject, group fields, the types of IDs, the "
+                       "boundaries of body sections and the order of MQTT user properties");
     }
-    output.message({{"message_type", is_exchange ? "exchange" : "queue"},
-                    {"vhost", outcome.move.to.vhost},
-                    {is_exchange ? "exchange" : "queue", outcome.move.to.name},
-                    {"type", outcome.type},
-                    {"messages", outcome.messages},
-                    {"earlier", outcome.earlier},
-                    {"already_present", present.messages},
-                    {"matched_by_content", present.by_content},
-                    {"doubtful_begin", outcome.doubtful_begin},
-                    {"doubtful_end", outcome.doubtful_end},
-                    {"dead_letters", outcome.dead_letters},
-                    {"converted", outcome.converted}});
+    OrderedJson json{{"message_type", is_exchange ? "exchange" : "queue"},
+                     {"vhost", outcome.move.to.vhost},
+                     {is_exchange ? "exchange" : "queue", outcome.move.to.name},
+                     {"type", outcome.type},
+                     {"messages", outcome.messages},
+                     {"earlier", outcome.earlier},
+                     {"already_present", present.messages},
+                     {"matched_by_content", present.by_content},
+                     {"doubtful_begin", outcome.doubtful_begin},
+                     {"doubtful_end", outcome.doubtful_end},
+                     {"dead_letters", outcome.dead_letters},
+                     {"converted", outcome.converted}};
+    print_audit(outcome.move.to, outcome.audit, json, output);
+    output.message(json);
 }
 
 void print_blocked(const std::string& node, const std::vector<std::string>& alarms,
@@ -217,6 +221,34 @@ void print_blocked(const std::string& node, const std::vector<std::string>& alar
 void print_lifetimes(const TransferPlan& plan, Output& output) {
     for (const auto& lifetime : plan.lifetimes) {
         print_notice(lifetime, "short_lived", output);
+    }
+}
+
+void print_plugin_state(const std::vector<StateNotice>& notices, Output& output) {
+    for (const auto& notice : notices) {
+        if (notice.restored) {
+            output.line("  " + printable(notice.text));
+        } else {
+            output.warning(printable(notice.text));
+        }
+        output.message({{"message_type", "plugin_state"},
+                        {"kind", notice.kind},
+                        {"vhost", notice.vhost},
+                        {"name", notice.name},
+                        {"restored", notice.restored},
+                        {"text", notice.text}});
+    }
+}
+
+void print_audit(const QueueName& queue, const AuditResult& audit, OrderedJson& json,
+                 Output& output) {
+    if (audit.lost == 0 && !audit.finding.empty()) {
+        output.warning(printable(describe(queue)) + " " + audit.finding);
+    }
+    if (audit.counted) {
+        json["counted"] = *audit.counted;
+        json["shortfall"] = audit.shortfall;
+        json["lost"] = audit.lost;
     }
 }
 

@@ -39,6 +39,13 @@ void print_blocked(const std::string& node, const std::vector<std::string>& alar
 // Queues that are restored and will not last.
 void print_lifetimes(const TransferPlan& plan, Output& output);
 
+// Warns of what is left behind, and lists what was restored.
+void print_plugin_state(const std::vector<StateNotice>& notices, Output& output);
+
+// Warns of a shortfall that is no proven loss, and adds the counts to `json`.
+void print_audit(const QueueName& queue, const AuditResult& audit, OrderedJson& json,
+                 Output& output);
+
 void print_failures(const Failures& failures, Output& output);
 
 }  // namespace hot_backup
