@@ -5,7 +5,8 @@
 
 const vm = require('node:vm');
 
-const names = ['login', 'layout', 'status', 'popup', '404'];
+const names = ['login', 'layout', 'status', 'popup', '404', 'queue', 'consumers', 'bindings',
+               'add-binding', 'publish', 'msg-detail-publishes', 'msg-detail-deliveries'];
 
 async function serve_compiled_templates(page, url) {
     const text = async file => (await fetch(url + 'js/' + file)).text();
