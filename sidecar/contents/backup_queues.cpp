@@ -48,13 +48,16 @@ std::uint64_t BackupQueue::skip(std::uint64_t count) {
     return count;
 }
 
-BackupQueues::Node::Node(const BackedUpNode& node, const BackupDirectory::BeforeRead& before_read)
-    : directory(*node.repository, node.backup, before_read),
+BackupQueues::Node::Node(const BackedUpNode& node, const BackupDirectory::BeforeRead& before_read,
+                         NodeCache* cache)
+    : directory(*node.repository, node.backup, before_read, cache),
       quorum_queues(directory, node.summary.node) {}
 
-BackupQueues::BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read)
+BackupQueues::BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read,
+                           NodeCaches* caches)
     : backup_(backup),
       before_read_(std::move(before_read)),
+      caches_(caches),
       stored_metadata_(*backup.with_metadata().repository, backup.with_metadata().backup),
       metadata_index_(SnapshotIndex::scan(stored_metadata_)) {}
 
@@ -119,7 +122,34 @@ QueueCounts BackupQueues::open_ahead(const QueueName& queue) {
     return counts;
 }
 
-const BackupQueues::Definition& BackupQueues::definition_of(const QueueName& queue) {
+bool BackupQueues::is_stream(const QueueName& queue) {
+    const auto definition = definitions().find(queue);
+    return definition != definitions().end() && definition->second.type == "stream";
+}
+
+Digest BackupQueues::fingerprint(const QueueName& queue) {
+    const auto& [type, placement, max_priority] = definition_of(queue);
+    Checksum sum;
+    sum.update(type);
+    const auto members = members_of(
+        type == "classic" ? Placement{placement.leader, {placement.leader}, {}} : placement);
+    for (auto* member : members) {
+        sum.update("\n");
+        if (type == "quorum") {
+            member->quorum_queues.add_fingerprint(sum, queue.vhost, queue.name);
+        } else if (type == "stream") {
+            add_fingerprint(sum, member->directory, "stream/" + placement.directory);
+        } else {
+            for (const auto& directory :
+                 classic_queue_directories(queue.vhost, queue.name, max_priority)) {
+                add_fingerprint(sum, member->directory, directory);
+            }
+        }
+    }
+    return sum.digest();
+}
+
+const std::map<QueueName, BackupQueues::Definition>& BackupQueues::definitions() {
     if (!definitions_) {
         std::map<QueueName, Definition> all;
         metadata().for_each(Category::queues, [&](const erlang::Term& record) {
@@ -130,8 +160,12 @@ const BackupQueues::Definition& BackupQueues::definition_of(const QueueName& que
         });
         definitions_ = std::move(all);
     }
-    const auto definition = definitions_->find(queue);
-    if (definition == definitions_->end()) {
+    return *definitions_;
+}
+
+const BackupQueues::Definition& BackupQueues::definition_of(const QueueName& queue) {
+    const auto definition = definitions().find(queue);
+    if (definition == definitions().end()) {
         throw UnsupportedQueue("its definition cannot be interpreted");
     }
     return definition->second;
@@ -142,7 +176,7 @@ std::vector<BackupQueues::Node*> BackupQueues::members_of(const Placement& place
     for (const auto& node : backup_.nodes) {
         const auto& name = node.summary.node;
         if (std::ranges::find(placement.members, name) != placement.members.end()) {
-            members.push_back(&nodes_.try_emplace(name, node, before_read_).first->second);
+            members.push_back(&open_node(node));
         }
     }
     return members;
@@ -151,10 +185,15 @@ std::vector<BackupQueues::Node*> BackupQueues::members_of(const Placement& place
 std::vector<DataDirectory*> BackupQueues::directories() {
     std::vector<DataDirectory*> all;
     for (const auto& node : backup_.nodes) {
-        all.push_back(
-            &nodes_.try_emplace(node.summary.node, node, before_read_).first->second.directory);
+        all.push_back(&open_node(node).directory);
     }
     return all;
+}
+
+BackupQueues::Node& BackupQueues::open_node(const BackedUpNode& node) {
+    const auto& name = node.summary.node;
+    auto* cache = caches_ != nullptr ? &(*caches_)[name] : nullptr;
+    return nodes_.try_emplace(name, node, before_read_, cache).first->second;
 }
 
 std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queue,

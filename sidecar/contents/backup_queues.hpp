@@ -30,6 +30,8 @@ public:
     const QueueCounts& counts() const noexcept { return counts_; }
     // `position` counts from 0. Nothing behind the end. Error damaged: names the file.
     std::optional<Message> read(std::uint64_t position);
+    // `position` is below counts().messages.
+    MessageLocation locate(std::uint64_t position) { return contents_->locate(position); }
 
     std::optional<Message> next() override { return read(position_++); }
     std::uint64_t skip(std::uint64_t count) override;
@@ -44,8 +46,10 @@ private:
 
 class BackupQueues {
 public:
-    // Scans the metadata. The backup outlives it.
-    BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read);
+    // Scans the metadata. The backup outlives it, and so do `caches`, which serve successive
+    // backups.
+    BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read,
+                 NodeCaches* caches = nullptr);
 
     // The backup's metadata, without another scan. This object outlives the result.
     Snapshot metadata() { return {stored_metadata_, metadata_index_}; }
@@ -64,6 +68,11 @@ public:
     // The data directories of all nodes, in the order of their names. This object outlives them.
     std::vector<DataDirectory*> directories();
 
+    bool is_stream(const QueueName& queue);
+    // Equal in two backups only if the queue has the same messages in both, apart from incomplete
+    // ones. Cheaper than open(), and throws like it.
+    Digest fingerprint(const QueueName& queue);
+
 private:
     struct Definition {
         std::string type;
@@ -73,18 +82,22 @@ private:
     struct Node {
         BackupDirectory directory;
         RaSystem quorum_queues;
-        Node(const BackedUpNode& node, const BackupDirectory::BeforeRead& before_read);
+        Node(const BackedUpNode& node, const BackupDirectory::BeforeRead& before_read,
+             NodeCache* cache);
     };
 
+    const std::map<QueueName, Definition>& definitions();
     const Definition& definition_of(const QueueName& queue);
     std::unique_ptr<BackupQueue> messages_of(const QueueName& queue,
                                              std::shared_ptr<QueueContents> contents);
+    Node& open_node(const BackedUpNode& node);
     std::vector<Node*> members_of(const Placement& placement);
     std::unique_ptr<QueueContents> open_contents(const QueueName& queue,
                                                  const Definition& definition);
 
     const BackupSet& backup_;
     BackupDirectory::BeforeRead before_read_;
+    NodeCaches* caches_;
     StoredSnapshot stored_metadata_;
     SnapshotIndex metadata_index_;
     std::optional<std::map<QueueName, Definition>> definitions_;  // from the first open() on

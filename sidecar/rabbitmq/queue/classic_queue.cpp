@@ -4,6 +4,7 @@
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/rabbitmq/queue/classic_index.hpp"
+#include "sidecar/rabbitmq/queue/scan_cache.hpp"
 #include "sidecar/rabbitmq/stored_messages.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
@@ -42,6 +43,44 @@ bool is_queue_store_record(std::string_view record, std::uint32_t size) {
                                 (crc32_of(record.substr(queue_store_header)) & 0xFFFFU);
 }
 
+// The records of a .qs file that were found valid.
+struct QueueStoreScan {
+    struct Record {
+        std::uint64_t offset;
+        std::uint64_t size;
+        std::uint64_t end() const { return offset + queue_store_header + size; }
+    };
+    std::vector<Record> records;
+};
+
+// The messages of an .rdq file.
+struct SharedStoreScan {
+    struct Record {
+        ClassicMessageId id;
+        std::uint64_t offset;  // of the term, which a marker byte follows
+        std::uint32_t size;
+        std::uint64_t end() const { return offset + size + 1; }
+    };
+    std::vector<Record> records;
+
+    // Goes on behind the last record.
+    void complete(DataDirectory& data, const DataFile& file) {
+        constexpr std::size_t length_size = 8;
+        const std::uint64_t begin = records.empty() ? 0 : records.back().end();
+        const std::string_view content = data.read(file, begin, file.size - begin);
+        for (const FilePart& run : stored_messages(content)) {
+            for (std::uint64_t at = run.offset; at < run.offset + run.size;) {
+                ClassicMessageId id{};
+                content.copy(id.data(), id.size(), at + length_size);
+                const std::uint64_t length = stored_length(&content[at]);
+                records.push_back({id, begin + at + length_size + id.size(),
+                                   static_cast<std::uint32_t>(length - id.size())});
+                at += length_size + length + 1;
+            }
+        }
+    }
+};
+
 class ClassicQueue final : public QueueContents {
 public:
     // `directories` are in the order of delivery.
@@ -55,7 +94,7 @@ public:
                                [&](const ClassicIndexEntry& entry) { add(entry, shared); });
             check_newest_records(first);
         }
-        locate(shared, vhost_directory + "/msg_store_persistent");
+        locate_shared(shared, vhost_directory + "/msg_store_persistent");
         incomplete_ =
             std::erase_if(locations_, [](const Location& place) { return place.file == absent; });
     }
@@ -76,6 +115,13 @@ public:
         } catch (const Error&) {
             throw corrupt_file(file, location.offset, "a message is no Erlang term");
         }
+    }
+
+    MessageLocation locate(std::uint64_t position) override {
+        const Location& location = locations_.at(position);
+        const auto& [file, is_queue_store] = files_[location.file];
+        return {&data_, &file, location.offset,
+                location.size + (is_queue_store ? queue_store_header : 0)};
     }
 
 private:
@@ -134,19 +180,41 @@ private:
     void check_newest_records(std::size_t first) {
         constexpr std::size_t newest = 16384;
         const std::size_t end = locations_.size();
+        std::uint32_t scanned = absent;
+        QueueStoreScan* scan = nullptr;
         for (std::size_t position = end - std::min(end - first, newest); position < end;
              ++position) {
             Location& location = locations_[position];
-            if (location.file != absent && files_[location.file].is_queue_store &&
-                !bytes_at(location)) {
+            if (location.file == absent || !files_[location.file].is_queue_store) {
+                continue;
+            }
+            if (auto* cache = data_.scan_cache(); cache != nullptr && scanned != location.file) {
+                scanned = location.file;
+                scan = &cache->resume<QueueStoreScan>(data_, files_[scanned].file);
+            }
+            if (!(scan != nullptr ? is_valid(location, *scan) : bytes_at(location).has_value())) {
                 location.file = absent;
             }
         }
     }
 
+    bool is_valid(const Location& location, QueueStoreScan& scan) {
+        const auto known = std::ranges::lower_bound(scan.records, location.offset, {},
+                                                    &QueueStoreScan::Record::offset);
+        if (known != scan.records.end()) {
+            return (known->offset == location.offset && known->size == location.size) ||
+                   bytes_at(location);
+        }
+        if (!bytes_at(location)) {
+            return false;
+        }
+        scan.records.push_back({location.offset, location.size});
+        return true;
+    }
+
     // The shared store has no index on disk, so its files are scanned. Any copy of a message will
     // do.
-    void locate(std::deque<SharedMessage>& shared, const std::string& store) {
+    void locate_shared(std::deque<SharedMessage>& shared, const std::string& store) {
         std::ranges::sort(shared, {}, &SharedMessage::id);
         std::size_t missing = shared.size();
         for (const auto& numbered : numbered_files(data_, store, ".rdq")) {
@@ -159,25 +227,18 @@ private:
 
     // Returns the number of entries that got a location.
     std::size_t locate_in(const DataFile& file, const std::deque<SharedMessage>& shared) {
-        constexpr std::size_t length_size = 8;
+        SharedStoreScan uncached;
+        auto* cache = data_.scan_cache();
+        auto& scan = cache != nullptr ? cache->resume<SharedStoreScan>(data_, file) : uncached;
+        scan.complete(data_, file);
         std::size_t found = 0;
-        const std::string_view content = data_.read(file, 0, file.size);
-        for (const FilePart& run : stored_messages(content)) {
-            for (std::uint64_t at = run.offset; at < run.offset + run.size;) {
-                ClassicMessageId id{};
-                content.copy(id.data(), id.size(), at + length_size);
-                const std::uint64_t length = stored_length(&content[at]);
-                for (const auto& message :
-                     std::ranges::equal_range(shared, id, {}, &SharedMessage::id)) {
-                    if (Location& location = locations_[message.position];
-                        location.file == absent) {
-                        location = {at + length_size + id.size(),
-                                    static_cast<std::uint32_t>(length - id.size()),
-                                    number_of(file, false)};
-                        ++found;
-                    }
+        for (const auto& record : scan.records) {
+            for (const auto& message :
+                 std::ranges::equal_range(shared, record.id, {}, &SharedMessage::id)) {
+                if (Location& location = locations_[message.position]; location.file == absent) {
+                    location = {record.offset, record.size, number_of(file, false)};
+                    ++found;
                 }
-                at += length_size + length + 1;
             }
         }
         return found;
@@ -189,19 +250,19 @@ private:
     std::uint64_t incomplete_ = 0;
 };
 
+std::string directory_of_vhost(std::string_view vhost) {
+    return "msg_stores/vhosts/" + hashed_directory_name(vhost);
+}
+
 }  // namespace
 
-std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::string_view vhost,
-                                                  std::string_view name,
-                                                  std::optional<std::int64_t> max_priority) {
-    const std::string vhost_directory = "msg_stores/vhosts/" + hashed_directory_name(vhost);
-    if (!data.has_directory(vhost_directory)) {
-        throw UnsupportedQueue("the directory of its vhost, " + vhost_directory + ", is missing");
-    }
+std::vector<std::string> classic_queue_directories(std::string_view vhost, std::string_view name,
+                                                   std::optional<std::int64_t> max_priority) {
+    const std::string parent = directory_of_vhost(vhost) + "/queues/";
     std::vector<std::string> directories;
     const auto add_directory = [&](const std::string& suffix) {
         const std::string key = std::string("queue").append(vhost).append(name).append(suffix);
-        directories.push_back(vhost_directory + "/queues/" + hashed_directory_name(key));
+        directories.push_back(parent + hashed_directory_name(key));
     };
     if (max_priority) {
         for (auto level = std::clamp<std::int64_t>(*max_priority, 1, 255); level >= 0; --level) {
@@ -210,7 +271,18 @@ std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::stri
     } else {
         add_directory("");
     }
-    return std::make_unique<ClassicQueue>(data, vhost_directory, directories);
+    return directories;
+}
+
+std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::string_view vhost,
+                                                  std::string_view name,
+                                                  std::optional<std::int64_t> max_priority) {
+    const std::string vhost_directory = directory_of_vhost(vhost);
+    if (!data.has_directory(vhost_directory)) {
+        throw UnsupportedQueue("the directory of its vhost, " + vhost_directory + ", is missing");
+    }
+    return std::make_unique<ClassicQueue>(data, vhost_directory,
+                                          classic_queue_directories(vhost, name, max_priority));
 }
 
 }  // namespace hot_backup

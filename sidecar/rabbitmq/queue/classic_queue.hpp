@@ -13,4 +13,8 @@ std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::stri
                                                   std::string_view name,
                                                   std::optional<std::int64_t> max_priority);
 
+// In the order of delivery: one for each priority.
+std::vector<std::string> classic_queue_directories(std::string_view vhost, std::string_view name,
+                                                   std::optional<std::int64_t> max_priority);
+
 }  // namespace hot_backup

@@ -1,9 +1,22 @@
 #include "sidecar/rabbitmq/queue/data_directory.hpp"
 
+#include "sidecar/base/big_endian.hpp"
+
 #include <algorithm>
 #include <charconv>
 
 namespace hot_backup {
+
+void add_fingerprint(Checksum& sum, DataDirectory& data, std::string_view directory) {
+    for (const auto& file : data.list(directory)) {
+        std::string bytes = file.path + '\0';
+        append_big_endian(bytes, file.size, 8);
+        for (const auto& block : data.blocks(file)) {
+            bytes.append(block.digest.bytes.begin(), block.digest.bytes.end());
+        }
+        sum.update(bytes);
+    }
+}
 
 std::vector<NumberedFile> numbered_files(const DataDirectory& data, std::string_view directory,
                                          std::string_view suffix) {

@@ -1,8 +1,11 @@
 // Data directory: the queue readers' only access to a node's files, wherever those are kept.
 #pragma once
 
+#include "sidecar/base/checksum.hpp"
+
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +16,15 @@ struct DataFile {
     std::string path;  // relative, as in a restored node: "stream/NAME/00000000000000000000.index"
     std::uint64_t size = 0;
 };
+
+// A part of a file, from the end of the previous one.
+struct FileBlock {
+    std::uint64_t end = 0;
+    Digest digest;
+    bool operator==(const FileBlock&) const = default;
+};
+
+class ScanCache;
 
 // Not thread-safe.
 class DataDirectory {
@@ -32,7 +44,15 @@ public:
     // damaged: the bytes are not what was backed up.
     virtual std::string_view read(const DataFile& file, std::uint64_t offset,
                                   std::uint64_t size) = 0;
+
+    // Only where successive backups of a node are read: the digests of a file, which are known
+    // without reading it, and what was found in the files of the earlier backups.
+    virtual std::span<const FileBlock> blocks(const DataFile& /*file*/) { return {}; }
+    virtual ScanCache* scan_cache() { return nullptr; }
 };
+
+// Adds the names and the blocks of the files below `directory`.
+void add_fingerprint(Checksum& sum, DataDirectory& data, std::string_view directory);
 
 // The files directly in `directory` that are named by a number and `suffix`, ordered by number.
 struct NumberedFile {

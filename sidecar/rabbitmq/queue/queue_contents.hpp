@@ -46,6 +46,15 @@ struct StoredMessage {
     std::optional<StreamPlace> in_stream = {};
 };
 
+// Where a message is stored. Valid as long as its QueueContents.
+struct MessageLocation {
+    DataDirectory* data = nullptr;
+    const DataFile* file = nullptr;  // null: it is in a stream, or not in one piece
+    std::uint64_t offset = 0;
+    std::uint64_t size = 0;
+    std::optional<StreamPlace> in_stream = {};
+};
+
 // Its DataDirectory outlives it.
 class QueueContents {
 public:
@@ -61,6 +70,8 @@ public:
     // positions are fastest. The bytes are valid until the next call, or the next read of the
     // DataDirectory. Error damaged: names the file.
     virtual StoredMessage read(std::uint64_t position) = 0;
+    // Reads at most an index.
+    virtual MessageLocation locate(std::uint64_t position) = 0;
 };
 
 }  // namespace hot_backup

@@ -4,8 +4,10 @@
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
 #include "sidecar/rabbitmq/queue/fifo_dispatch.hpp"
+#include "sidecar/rabbitmq/queue/scan_cache.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace hot_backup {
 namespace {
@@ -41,14 +43,34 @@ fifo::State first_state(const RaLog& log) {
     });
 }
 
+// The state at the end of the log in an earlier backup.
+struct EarlierReplay {
+    fifo::State state;
+    Digest last_entry;  // has the leader's time, so no other log has the same
+
+    bool is_continued_by(const RaLog& log) const {
+        return (!log.snapshot() || log.snapshot()->index < state.index) && log.has(state.index) &&
+               checksum(log.read(state.index)) == last_entry;
+    }
+};
+
 // Every entry counts: a member that is elected commits all that it has.
 fifo::State replay_log(const RaLog& log) {
-    auto state = first_state(log);
+    auto* cache = log.data().scan_cache();
+    auto* kept = cache != nullptr
+                     ? &cache->value_of<std::optional<EarlierReplay>>(log.directory() + "/config")
+                     : nullptr;
+    auto earlier = kept != nullptr ? std::exchange(*kept, std::nullopt) : std::nullopt;
+    auto state =
+        earlier && earlier->is_continued_by(log) ? std::move(earlier->state) : first_state(log);
     for (const auto last = log.last().second; state.index < last;) {
         const auto bytes = log.read(state.index + 1);
         decode_or_decline([&] {
             fifo::apply_entry(state, state.index + 1, erlang::TermView::of_message(bytes));
         });
+    }
+    if (kept != nullptr && log.has(state.index)) {
+        *kept = EarlierReplay{state, checksum(log.read(state.index))};
     }
     return state;
 }
@@ -114,6 +136,11 @@ public:
                        : position < delayed_begin_      ? MessageState::ready
                        : position < dead_letters_begin_ ? MessageState::delayed
                                                         : MessageState::dead_letter};
+    }
+
+    MessageLocation locate(std::uint64_t position) override {
+        const auto index = indexes_.at(position);
+        return annotations_.contains(index) ? MessageLocation() : log_.locate(index);
     }
 
 private:

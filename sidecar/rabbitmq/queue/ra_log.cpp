@@ -3,6 +3,7 @@
 #include "erlang_port/term_view.hpp"
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
+#include "sidecar/rabbitmq/queue/scan_cache.hpp"
 #include "sidecar/rabbitmq/wal_record.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
@@ -33,6 +34,18 @@ bool is_whole_snapshot(std::string_view content) {
            ra_number(content, 5, 4) == crc32_of(content.substr(9)) &&
            ra_number(content, 9, 4) < content.size() - ra_snapshot_header;
 }
+
+struct WriteAheadScan {
+    struct Record {
+        RaEntry entry;
+        std::uint64_t term;
+        std::uint32_t writer;
+        std::uint32_t uid;  // in `uids`
+        std::uint64_t end() const { return std::uint64_t{entry.offset} + entry.size; }
+    };
+    std::deque<Record> records;
+    std::vector<std::string> uids;
+};
 
 }  // namespace
 
@@ -103,6 +116,11 @@ std::string_view RaLog::read(std::uint64_t index) const {
     return bytes;
 }
 
+MessageLocation RaLog::locate(std::uint64_t index) const {
+    const auto& entry = *entries_.find(index);
+    return {data_, &files_[entry.file], entry.offset, entry.size};
+}
+
 // An entry that is not whole was being written: the write-ahead log still has it.
 void RaLog::add_segment(const DataFile& file) {
     constexpr std::uint64_t header_size = 8;
@@ -162,6 +180,47 @@ RaSystem::RaSystem(DataDirectory& data, std::string_view node)
     : data_(data), directory_("quorum/" + std::string(node)) {}
 
 std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string& queue) {
+    const auto* member = find_member(vhost, queue);
+    if (member == nullptr) {
+        return std::nullopt;
+    }
+    const auto& newest = written_ahead(*member);
+    RaLog log(data_);
+    log.directory_ = member->directory;
+    log.config_ = member->config;
+    log.find_snapshot(member->directory);
+    log.files_ = write_ahead_logs_;
+    for (const auto& segment : numbered_files(data_, member->directory, ".segment")) {
+        log.add_segment(segment.file);
+    }
+    for (const auto& entry : newest.all()) {
+        log.entries_.add(entry, newest.term_of(entry.index));
+    }
+    return log;
+}
+
+// Logs of one member that end in the same entry are equal. The block in which that entry begins has
+// the leader's time, which tells apart the logs of a node that was restored and went on
+// differently.
+void RaSystem::add_fingerprint(Checksum& sum, const std::string& vhost, const std::string& queue) {
+    const auto* member = find_member(vhost, queue);
+    if (member == nullptr) {
+        return;
+    }
+    hot_backup::add_fingerprint(sum, data_, member->directory);
+    if (const auto& newest = written_ahead(*member); !newest.all().empty()) {
+        const auto& last = newest.all().back();
+        const auto blocks = data_.blocks(write_ahead_logs_[last.file]);
+        const auto block =
+            std::ranges::upper_bound(blocks, std::uint64_t{last.offset}, {}, &FileBlock::end);
+        std::string bytes = block != blocks.end() ? block->digest.hex() : std::string();
+        append_big_endian(bytes, last.index, 8);
+        append_big_endian(bytes, newest.term_of(last.index), 8);
+        sum.update(bytes);
+    }
+}
+
+const RaSystem::Member* RaSystem::find_member(const std::string& vhost, const std::string& queue) {
     if (!members_) {
         find_members();
     }
@@ -170,27 +229,19 @@ std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string&
         if (unreadable_member_) {
             std::rethrow_exception(unreadable_member_);
         }
-        return std::nullopt;
+        return nullptr;
     }
     if (std::next(member) != end) {
         throw UnsupportedQueue("a deleted queue of the same name has left its files");
     }
+    return &member->second;
+}
+
+const RaEntries& RaSystem::written_ahead(const Member& member) {
     if (!scanned_) {
         scan_write_ahead_logs();
     }
-    const auto& directory = member->second.directory;
-    RaLog log(data_);
-    log.config_ = member->second.config;
-    log.find_snapshot(directory);
-    log.files_ = write_ahead_logs_;
-    for (const auto& segment : numbered_files(data_, directory, ".segment")) {
-        log.add_segment(segment.file);
-    }
-    const auto& newest = written_ahead_[directory.substr(directory.rfind('/') + 1)];
-    for (const auto& entry : newest.all()) {
-        log.entries_.add(entry, newest.term_of(entry.index));
-    }
-    return log;
+    return written_ahead_[member.directory.substr(member.directory.rfind('/') + 1)];
 }
 
 void RaSystem::find_members() {
@@ -239,30 +290,54 @@ void RaSystem::scan_write_ahead_logs() {
 void RaSystem::scan_write_ahead_log(std::size_t number) {
     constexpr std::uint64_t zeros_at_end = 24;
     const auto& file = write_ahead_logs_[number];
-    if (const auto magic = data_.read(file, 0, 5); magic.size() == 5 && magic != wal_magic) {
-        unknown_ra_format(file);
+    WriteAheadScan uncached;
+    auto* cache = data_.scan_cache();
+    auto& scan = cache != nullptr ? cache->resume<WriteAheadScan>(data_, file) : uncached;
+    if (scan.records.empty()) {
+        if (const auto magic = data_.read(file, 0, 5); magic.size() == 5 && magic != wal_magic) {
+            unknown_ra_format(file);
+        }
     }
-    std::map<std::uint64_t, RaEntries*> writers;
+    struct Writer {
+        RaEntries* entries = nullptr;
+        std::uint32_t uid = 0;
+    };
+    std::map<std::uint64_t, Writer> writers;
+    for (const auto& [entry, term, id, uid] : scan.records) {
+        auto& writer = writers[id];
+        if (writer.entries == nullptr || writer.uid != uid) {
+            writer = {&written_ahead_[scan.uids[uid]], uid};
+        }
+        writer.entries->add(ra_entry(entry.index, number, entry.offset, entry.size, 0), term);
+    }
     const auto read = [&](std::uint64_t at, std::uint64_t size) {
         return data_.read(file, at, size);
     };
-    for (auto record = read_wal_record(read, wal_magic.size()); record && record->end <= file.size;
+    const auto begin = scan.records.empty() ? wal_magic.size() : scan.records.back().end();
+    for (auto record = read_wal_record(read, begin); record && record->end <= file.size;
          record = read_wal_record(read, record->end)) {
-        auto*& writer = writers[record->writer];
+        auto& writer = writers[record->writer];
         if (record->uid_size) {
-            writer = &written_ahead_[std::string(read(record->uid_offset, *record->uid_size))];
+            scan.uids.emplace_back(read(record->uid_offset, *record->uid_size));
+            writer = {&written_ahead_[scan.uids.back()],
+                      static_cast<std::uint32_t>(scan.uids.size() - 1)};
         }
         const auto checked = read(record->checked_offset, record->end - record->checked_offset);
-        if (writer == nullptr || (record->adler32 != 0 && record->adler32 != adler32_of(checked))) {
+        if (writer.entries == nullptr ||
+            (record->adler32 != 0 && record->adler32 != adler32_of(checked))) {
             if (read(record->end, zeros_at_end).find_first_not_of('\0') != std::string::npos) {
                 throw corrupt_file(file, record->checked_offset - 8,
                                    "a record does not match its checksum");
             }
             return;
         }
-        writer->add(ra_entry(record->index, number, record->entry_offset,
-                             record->end - record->entry_offset, 0),
-                    record->term);
+        const auto entry = ra_entry(record->index, number, record->entry_offset,
+                                    record->end - record->entry_offset, 0);
+        writer.entries->add(entry, record->term);
+        if (cache != nullptr) {
+            scan.records.push_back(
+                {entry, record->term, static_cast<std::uint32_t>(record->writer), writer.uid});
+        }
     }
 }
 

@@ -66,6 +66,11 @@ public:
     // UnsupportedQueue if the log lacks the entry.
     std::string_view read_snapshot() const;
     std::string_view read(std::uint64_t index) const;
+    // Of an entry that is there.
+    MessageLocation locate(std::uint64_t index) const;
+
+    DataDirectory& data() const noexcept { return *data_; }
+    const std::string& directory() const noexcept { return directory_; }
 
 private:
     friend class RaSystem;
@@ -75,6 +80,7 @@ private:
     void find_snapshot(const std::string& directory);
 
     DataDirectory* data_;
+    std::string directory_;
     std::string config_;
     std::optional<RaSnapshot> snapshot_;
     std::vector<DataFile> files_;
@@ -88,6 +94,8 @@ public:
 
     // Nothing if the node has no member of the queue. Throws UnsupportedQueue, and Error damaged.
     std::optional<RaLog> open(const std::string& vhost, const std::string& queue);
+    // Adds what changes whenever the member's log does. Errors as of open().
+    void add_fingerprint(Checksum& sum, const std::string& vhost, const std::string& queue);
 
 private:
     struct Member {
@@ -95,6 +103,8 @@ private:
         std::string config;
     };
 
+    const Member* find_member(const std::string& vhost, const std::string& queue);
+    const RaEntries& written_ahead(const Member& member);
     void find_members();
     void scan_write_ahead_logs();
     void scan_write_ahead_log(std::size_t number);

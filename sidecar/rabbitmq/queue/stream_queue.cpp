@@ -93,12 +93,19 @@ public:
     QueueCounts counts() const override { return counts_; }
 
     StoredMessage read(std::uint64_t position) override {
-        if (!records_ || position - chunk_.first_position >= chunk_.records) {
-            load_chunk_of(position);
+        const auto place = locate(position).in_stream;
+        if (!records_) {
+            load_chunk();
+        }
+        return {.bytes = records_->at(position - chunk_.first_position), .in_stream = place};
+    }
+
+    MessageLocation locate(std::uint64_t position) override {
+        if (position - chunk_.first_position >= chunk_.records) {
+            find_chunk_of(position);
         }
         const std::uint64_t record = position - chunk_.first_position;
-        return {.bytes = records_->at(record),
-                .in_stream = StreamPlace{chunk_.first_offset + record, chunk_.time}};
+        return {.in_stream = StreamPlace{chunk_.first_offset + record, chunk_.time}};
     }
 
 private:
@@ -144,8 +151,9 @@ private:
         }
     }
 
-    void load_chunk_of(std::uint64_t position) {
+    void find_chunk_of(std::uint64_t position) {
         records_.reset();
+        chunk_ = {};
         const StreamSegment& segment = *std::prev(
             std::ranges::upper_bound(segments_, position, {}, &StreamSegment::first_position));
         if (indexed_ != &segment) {
@@ -157,6 +165,10 @@ private:
         }
         chunk_ =
             *std::prev(std::ranges::upper_bound(chunks_, position, {}, &Chunk::first_position));
+    }
+
+    void load_chunk() {
+        const StreamSegment& segment = *indexed_;
         const auto whole =
             read_stream_chunk(data_, segment.file, chunk_.place, chunk_.first_offset);
         if (!whole) {
