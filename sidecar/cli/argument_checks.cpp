@@ -59,6 +59,18 @@ void check_prune(const PruneArguments& prune) {
     }
 }
 
+void check_period(const Arguments& arguments) {
+    const auto& [since, until, typed] = arguments.period;
+    if (since && until && *since > *until) {
+        throw Error(ErrorCode::usage, "the period ends before it begins: " + typed,
+                    "--since is the earlier moment, --until the later one.");
+    }
+    if (since && arguments.backups != std::vector<std::string>{"latest"}) {
+        throw Error(ErrorCode::usage, "--since and an ID do not go together",
+                    "Leave out the ID: the period says which backups are meant.");
+    }
+}
+
 void check_restore(const Arguments& arguments) {
     const auto& transfer = arguments.transfer;
     if (arguments.target_dir.empty() && transfer.into.empty()) {

@@ -32,6 +32,7 @@ std::string time_problem(const std::string& text);
 
 // Options that only make sense together. Error usage.
 void check_prune(const PruneArguments& prune);
+void check_period(const Arguments& arguments);
 void check_restore(const Arguments& arguments);
 
 }  // namespace hot_backup

@@ -46,6 +46,7 @@ void add_commands(Parser& parser) {
     add_definitions(parser);
     add_restore(parser);
     add_messages(parser);
+    add_search(parser);
     add_import(parser);
     add_archive(parser);
     add_copy(parser);
@@ -118,6 +119,7 @@ std::optional<Arguments> parse_arguments(int argc, const char* const* argv) {
         throw Error(ErrorCode::usage, "a moment and an ID do not go together",
                     "Leave out the ID: the moment says which backup is meant.");
     }
+    check_period(arguments);
     if (arguments.command == Arguments::Command::prune) {
         check_prune(arguments.prune);
     }

@@ -66,6 +66,13 @@ struct MessagesArguments {
     std::string file;                 // import; empty: standard input
 };
 
+// Of `search` and `restore --since`.
+struct PeriodArguments {
+    std::optional<Timestamp> since;
+    std::optional<Timestamp> until;
+    std::string typed;  // both as they were given: "2 hours ago" is another moment in each run
+};
+
 // Which part of a long list is wanted, and in which order.
 struct ListArguments {
     std::string filter;  // empty: everything
@@ -148,6 +155,7 @@ struct Arguments {
         messages,
         import,
         fingerprint,
+        search,
         port,
     };
     Command command = Command::list;
@@ -211,6 +219,8 @@ struct Arguments {
     bool force = false;
     bool salvage = false;
     std::optional<std::string> owner;
+    PeriodArguments
+        period;  // also search, which has its text in `messages`, its queues in `transfer`
     TransferArguments transfer;
     MessagesArguments messages;  // import: the node is transfer.into
 };

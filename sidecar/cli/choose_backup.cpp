@@ -7,6 +7,7 @@
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace hot_backup {
@@ -96,6 +97,15 @@ Error no_such_source(const Repository& repository, const std::string& source) {
             "See `rabbitmq-hot-backup list` for the nodes that it has backups of."};
 }
 
+void require_source(const Repository& repository, const std::vector<BackupOrigin>& origins,
+                    const std::string& source) {
+    if (!source.empty() && std::ranges::none_of(origins, [&](const BackupOrigin& origin) {
+            return origin.matches(source);
+        })) {
+        throw no_such_source(repository, source);
+    }
+}
+
 // An ID, or `latest` where no backup can be read: reading it says why.
 BackupOrigin named_backup(const Repository& repository, const Arguments& arguments) {
     auto origin = read_origin(repository, repository.resolve(arguments.backups.front()));
@@ -169,12 +179,7 @@ BackupOrigin choose_backup_to_restore(const Repository& repository, const Argume
     if (readable.empty() && !arguments.moment) {
         return named_backup(repository, arguments);
     }
-    if (!arguments.source.empty() &&
-        std::ranges::none_of(readable, [&](const BackupOrigin& origin) {
-            return origin.matches(arguments.source);
-        })) {
-        throw no_such_source(repository, arguments.source);
-    }
+    require_source(repository, readable, arguments.source);
     const auto choice = choose_for_restore(
         readable, {arguments.moment, arguments.source,
                    has_several_sources(readable) ? destination() : RestoreDestination()});
@@ -192,6 +197,54 @@ BackupOrigin choose_backup_to_restore(const Repository& repository, const Argume
     }
     warn_of_other_identities(readable, *choice.chosen, output);
     return *choice.chosen;
+}
+
+Period choose_period(const Repository& repository, const Arguments& arguments,
+                     const std::function<RestoreDestination()>& destination, Output& output) {
+    const auto origins = read_origins(repository);
+    const auto& readable = origins.readable;
+    require_source(repository, readable, arguments.source);
+    Period period{arguments.period.since, arguments.period.until};
+    const bool several = has_several_sources(readable);
+    ChoiceRequest request{period.until, arguments.source,
+                          several ? destination() : RestoreDestination()};
+    auto choice = choose_for_restore(readable, request);
+    if (choice.chosen == nullptr && choice.candidates.empty()) {
+        request.moment.reset();
+        choice = choose_for_restore(readable, request);
+    }
+    if (!choice.candidates.empty()) {
+        throw ambiguous_choice(choice.candidates, output);
+    }
+    std::map<std::string, Timestamp> instants;
+    for (const auto& origin : readable) {
+        if (choice.chosen != nullptr && origin.lineage == choice.chosen->lineage &&
+            origin.matches(arguments.source)) {
+            instants[origin.id] = origin.instant;
+        }
+    }
+    for (const auto& backup : origins.unreadable) {
+        instants[backup.id] = time_of_backup(backup.id);
+    }
+    for (const auto& [id, instant] : instants) {
+        if (instant >= period.since.value_or(instant)) {
+            (instant <= period.until.value_or(instant) ? period.backups : period.later)
+                .push_back(id);
+        }
+    }
+    if (period.backups.empty() && period.later.empty()) {
+        throw Error(ErrorCode::not_found,
+                    "there is no backup" +
+                        (several && choice.chosen ? " of " + source_name(*choice.chosen) : "") +
+                        (period.since ? " from " + moment_text(*period.since) + " on" : "") +
+                        " in " + repository.directory().string(),
+                    "See `rabbitmq-hot-backup list`.");
+    }
+    if (several && choice.chosen != nullptr) {
+        output.note("only backups of " + printable(source_name(*choice.chosen)) + " are read");
+        warn_of_other_identities(readable, *choice.chosen, output);
+    }
+    return period;
 }
 
 std::vector<Repository> open_repositories(const Arguments& arguments) {

@@ -3,6 +3,7 @@
 
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/contents/period.hpp"
 #include "sidecar/repository/maintenance/backup_choice.hpp"
 #include "sidecar/repository/repository.hpp"
 
@@ -31,6 +32,12 @@ std::string choose_backup_at(const Repository& repository, Timestamp moment, Out
 BackupOrigin choose_backup_to_restore(const Repository& repository, const Arguments& arguments,
                                       const std::function<RestoreDestination()>& destination,
                                       Output& output);
+
+// The backups that --since and --until stand for. All are of the lineage from which a restore at
+// the end of the period would take its backup. Those that cannot be read may be of it, and are
+// included. Errors as of choose_backup_to_restore().
+Period choose_period(const Repository& repository, const Arguments& arguments,
+                     const std::function<RestoreDestination()>& destination, Output& output);
 
 // Where the repository has backups of several sources, says which one this backup is of, and warns
 // if its node has had other data.

@@ -17,7 +17,7 @@ struct Examples {
 };
 
 // clang-format off
-constexpr std::array<Examples, 19> all_examples{{
+constexpr std::array<Examples, 20> all_examples{{
     {"", "  sudo rabbitmq-hot-backup create\n"
          "  sudo rabbitmq-hot-backup list\n"
          "  sudo rabbitmq-hot-backup verify latest\n"},
@@ -40,9 +40,12 @@ constexpr std::array<Examples, 19> all_examples{{
              "  sudo rabbitmq-hot-backup copy latest --to /mnt/offsite\n"},
     {"restore", "  sudo rabbitmq-hot-backup restore latest "
                 "--target-dir /var/lib/rabbitmq/mnesia/rabbit@HOST\n"
-                "  sudo rabbitmq-hot-backup restore latest --queue orders\n"},
+                "  sudo rabbitmq-hot-backup restore latest --queue orders\n"
+                "  sudo rabbitmq-hot-backup restore --since 14:05 --queue orders\n"},
     {"messages", "  sudo rabbitmq-hot-backup messages latest --queue //orders --count 20\n"
                  "  sudo rabbitmq-hot-backup messages latest --queue //orders --grep 4711\n"},
+    {"search", "  sudo rabbitmq-hot-backup search 4711\n"
+               "  sudo rabbitmq-hot-backup search 4711 --queue //orders --since \"2 hours ago\"\n"},
     {"import", "  sudo rabbitmq-hot-backup import --queue //orders messages.jsonl\n"},
     {"delete", "  sudo rabbitmq-hot-backup delete 20261122T073241.512Z\n"},
     {"protect", "  sudo rabbitmq-hot-backup protect latest --reason \"before the upgrade\"\n"},

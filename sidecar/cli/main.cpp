@@ -46,6 +46,8 @@ ExitCode run(const Arguments& arguments, Output& output) {
             return messages_command(arguments, output);
         case Arguments::Command::import:
             return import_command(arguments, output);
+        case Arguments::Command::search:
+            return search_command(arguments, output);
         case Arguments::Command::remove:
             return delete_command(arguments, output);
         case Arguments::Command::protect:

@@ -47,6 +47,9 @@ void add_verify(Parser& parser);
 void add_definitions(Parser& parser);
 void add_restore(Parser& parser);
 void add_messages(Parser& parser);
+// --since and --until, after all other options of `restore`.
+void add_restore_period(Parser& parser, CLI::App& restore);
+void add_search(Parser& parser);
 void add_import(Parser& parser);
 void add_archive(Parser& parser);
 void add_copy(Parser& parser);

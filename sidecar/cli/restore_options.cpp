@@ -183,6 +183,7 @@ void add_restore(Parser& parser) {
                                         "Another name for a node without a cluster, such as "
                                         "rabbit@NEW. A restore drill under that name comes first.");
     add_restore_into(parser, *restore);
+    add_restore_period(parser, *restore);
     as_node->type_name("NODE")->excludes("--into", "--salvage", "--part", "--beside-cluster");
 }
 

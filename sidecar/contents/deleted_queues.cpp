@@ -9,11 +9,11 @@
 namespace hot_backup {
 namespace {
 
-struct Sighting {
+struct QueueSighting {
     std::size_t index = 0;
     StoredQueue queue = {};
 };
-using Sightings = std::map<QueueName, Sighting>;
+using Sightings = std::map<QueueName, QueueSighting>;
 
 // The next backup to read so that the most recent uncertain sighting becomes the last one.
 std::optional<std::size_t> next_to_bisect(const Sightings& sightings,

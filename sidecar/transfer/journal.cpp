@@ -74,6 +74,23 @@ OrderedJson to_json(const QueueName& queue, const QueueJournal& entry, Destinati
             {"from_files", entry.from_files}};
 }
 
+OrderedJson to_json(const Period& period) {
+    const auto text = [](const std::optional<Timestamp>& time) {
+        return time ? to_text(*time) : "";
+    };
+    return {{"since", text(period.since)},
+            {"until", text(period.until)},
+            {"backups", period.backups},
+            {"later", period.later}};
+}
+
+Period period_of(const OrderedJson& line) {
+    return {parse_timestamp(line.at("since").get<std::string>()),
+            parse_timestamp(line.at("until").get<std::string>()),
+            line.at("backups").get<std::vector<std::string>>(),
+            line.at("later").get<std::vector<std::string>>()};
+}
+
 QueueJournal new_entry() {
     QueueJournal entry;
     entry.transfer = random_uuid();
@@ -146,6 +163,14 @@ void Journal::read(const RestoreIdentity& identity) {
                 }
                 continue;
             }
+            if (line.contains("backups")) {
+                period_ = period_of(line);
+                continue;
+            }
+            if (line.contains("left_out")) {
+                left_out_ = line.at("left_out").get<std::string>();
+                continue;
+            }
             const bool is_queue = line.contains("queue");
             entries_[{is_queue ? Destination::queue : Destination::exchange,
                       {line.at("vhost"), line.at(is_queue ? "queue" : "exchange")}}] = {
@@ -195,6 +220,16 @@ void Journal::forget(const QueueName& queue, Destination kind) {
 void Journal::write(const QueueName& queue, const QueueJournal& entry, Destination kind) {
     append(to_line(to_json(queue, entry, kind)));
     entries_[{kind, queue}] = entry;
+}
+
+void Journal::write_period(const Period& period) {
+    append(to_line(to_json(period)));
+    period_ = period;
+}
+
+void Journal::write_left_out(const std::string& reason) {
+    append(to_line(OrderedJson{{"left_out", reason}}));
+    left_out_ = reason;
 }
 
 void Journal::append(const std::string& line) {

@@ -2,11 +2,13 @@
 // off.
 //
 // JSON lines. The first names the restore; each further one is the state of a queue, the last one
-// of a queue counts. An exchange that gets delayed messages has such lines, too. A line is on
-// stable storage before the batch that it announces is sent. A line that was cut off by a crash is
-// the last one, and ignored.
+// of a queue counts. An exchange that gets delayed messages has such lines, too. The restore of a
+// period has a line with its backups, and one if it could not read all of them. A line is on stable
+// storage before the batch that it announces is sent. A line that was cut off by a crash is the
+// last one, and ignored.
 #pragma once
 
+#include "sidecar/contents/period.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <compare>
@@ -77,6 +79,11 @@ public:
     // Durable when it returns.
     void write(const QueueName& queue, const QueueJournal& entry,
                Destination kind = Destination::queue);
+    // Of `restore --since`: its backups, and the first thing that a run could not read (or empty).
+    const std::optional<Period>& period() const noexcept { return period_; }
+    void write_period(const Period& period);
+    const std::string& left_out() const noexcept { return left_out_; }
+    void write_left_out(const std::string& reason);
     // Everything is delivered: the file goes.
     void remove();
 
@@ -88,6 +95,8 @@ private:
     std::string path_;
     int fd_ = -1;
     bool resumed_ = false;
+    std::optional<Period> period_;
+    std::string left_out_;
     std::map<std::pair<Destination, QueueName>, QueueJournal> entries_;
 };
 

@@ -71,6 +71,7 @@ public:
           address_(source.empty() ? AmqpAddress()
                                   : admit(source.front().broker, vhosts_to_read(plan))),
           files_(options.files),
+          open_(options.open),
           target_(target),
           journal_(journal),
           keeper_(target, plan),
@@ -82,8 +83,7 @@ public:
     void run(const PlannedQueue& queue) {
         const auto& to = queue.move.to;
         entry_ = {};
-        if (const auto count = queue.from_files ? files_->open(queue.move.from)->counts().messages
-                                                : contents_.at(queue.move.from).messages) {
+        if (const auto count = count_of(queue)) {
             check_numbers(queue.move.from, *count);
         }
         kind_ = queue.type == delaying_type ? Destination::exchange : Destination::queue;
@@ -151,9 +151,18 @@ private:
         return !identity.empty() && !entry_.identity.empty() && identity != entry_.identity;
     }
 
+    // None: it is not known before the messages are read.
+    std::optional<std::uint64_t> count_of(const PlannedQueue& queue) {
+        if (!queue.from_files) {
+            return contents_.at(queue.move.from).messages;
+        }
+        return open_ ? std::nullopt
+                     : std::optional(files_->open(queue.move.from)->counts().messages);
+    }
+
     std::unique_ptr<MessageSource> open_source(const PlannedQueue& queue) {
         if (queue.from_files) {
-            return files_->open(queue.move.from);
+            return open_ ? open_(queue) : files_->open(queue.move.from);
         }
         const auto& contents = contents_.at(queue.move.from);
         address_.port = contents.node->amqp_port;
@@ -306,6 +315,7 @@ private:
     AllContents contents_;
     AmqpAddress address_;
     BackupQueues* files_;
+    const decltype(TransferOptions::open)& open_;
     TransferTarget& target_;
     Journal& journal_;
     QueueKeeper keeper_;

@@ -135,6 +135,9 @@ struct TransferOptions {
     // Only messages that the target's queue lacks. The journal then has to be a new one.
     bool missing = false;
     std::string backup_version = {};  // of RabbitMQ; needed with `missing`
+    // If it is set, it gives the messages of these queues in the place of `files`, which is then
+    // only one of the backups that they come from.
+    std::function<std::unique_ptr<MessageSource>(const PlannedQueue&)> open = {};
 };
 
 // What happened to one queue, in this run and in earlier ones of the same journal.

@@ -20,7 +20,7 @@ namespace {
 const std::vector<std::string> commands{"create",      "list",    "show",    "diff",   "verify",
                                         "definitions", "archive", "restore", "delete", "protect",
                                         "unprotect",   "note",    "prune",   "copy",   "key",
-                                        "messages",    "import",  "history"};
+                                        "messages",    "import",  "history", "search"};
 
 struct Refusal {
     std::string message;

@@ -5,6 +5,7 @@
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/occupied_queues.hpp"
+#include "sidecar/cli/transfer/period_restore.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -45,9 +46,11 @@ public:
           wanted_(arguments.transfer),
           output_(output),
           repositories_(open_repositories(arguments)),
-          origin_(choose_backup_to_restore(
-              repositories_.front(), arguments, [&] { return running_destination(arguments); },
-              output)),
+          period_(choose_period_restore()),
+          origin_(period_ ? period_->origin()
+                          : choose_backup_to_restore(
+                                repositories_.front(), arguments,
+                                [&] { return running_destination(arguments); }, output)),
           backup_(find_backup_set(repositories_, origin_.id)),
           connection_(connect_to_target(arguments, arguments.transfer.into)),
           target_(*connection_),
@@ -55,6 +58,9 @@ public:
           files_(backup_, [this](std::uint64_t) { target_.poll(); }) {}
 
     void run() {
+        if (period_) {
+            period_->print();
+        }
         output_.line(printable(describe_origin(origin_)));
         make_plan();
         check_choice();
@@ -66,7 +72,8 @@ public:
             if (wanted_.missing) {
                 print_expected_messages(plan_, expected_missing(), {}, output_);
             } else {
-                print_expected_messages(plan_, expected_messages(), wanted_.messages, output_);
+                print_expected_messages(plan_, expected_messages(),
+                                        period_ ? MessageChoice() : wanted_.messages, output_);
             }
             retained_messages();
             output_.line("nothing was changed");
@@ -95,6 +102,46 @@ public:
     }
 
 private:
+    // Called before the target is connected, which would not wait for the backups to be listed.
+    std::optional<PeriodRestore> choose_period_restore() const {
+        if (!arguments_.period.since) {
+            return std::nullopt;
+        }
+        std::optional<Period> period;
+        const auto cluster = connect_to_target(arguments_, wanted_.into)->identity().cluster;
+        if (const auto path = journal_path(cluster);
+            !wanted_.dry_run && !wanted_.missing && std::filesystem::exists(path)) {
+            period = Journal(path, restore_identity(cluster)).period();
+        }
+        if (!period) {
+            period = choose_period(
+                repositories_.front(), arguments_, [&] { return running_destination(arguments_); },
+                output_);
+        }
+        return PeriodRestore(repositories_, std::move(*period), arguments_, output_);
+    }
+
+    std::unique_ptr<MessageSource> open_period(const PlannedQueue& queue) {
+        return period_->open(
+            queue, [this] { target_.poll(); }, [this](const Error& error) { note({error}); });
+    }
+
+    // Only a dry run has to know how many messages a period has.
+    void survey_period(Journal* journal) {
+        if (journal != nullptr) {
+            note(period_->record_in(*journal, plan_));
+        }
+        for (const auto& queue : plan_.queues) {
+            auto& counts = readable_[queue.move.from];
+            if (wanted_.dry_run && !wanted_.missing) {
+                for (const auto source = open_period(queue); source->next();) {
+                    ++counts.messages;
+                }
+            }
+        }
+        mark_readable();
+    }
+
     TransferRequest request() const {
         const bool everything = wanted_.everything;
         return {{wanted_.queues, wanted_.vhosts, arguments_.all || everything},
@@ -182,7 +229,7 @@ private:
                                 " lacks is known only after a boot: the number is that of all");
                 continue;
             }
-            const auto source = files_.open(queue.move.from);
+            const auto source = period_ ? open_period(queue) : files_.open(queue.move.from);
             ChosenMessages chosen(*source, wanted_.messages, poll);
             MissingMessages missing(
                 chosen, read_fingerprints(target_, queue, backup_.rabbitmq_version), poll);
@@ -291,7 +338,11 @@ private:
         });
     }
 
-    void survey(const Journal* journal) {
+    void survey(Journal* journal) {
+        if (period_) {
+            survey_period(journal);
+            return;
+        }
         if (arguments_.boot) {
             if (journal != nullptr) {
                 require_none_from_files(plan_, *journal);
@@ -317,10 +368,12 @@ private:
         check_empty(journal);
         declare(&journal);
         copy_delayed_messages(plan_, source);
-        note(transfer_messages(plan_, source, target_, journal,
-                               {arguments_.rate_limit.value_or(0), wanted_.messages, &files_,
-                                wanted_.missing, backup_.rabbitmq_version},
-                               transfer_callbacks()));
+        TransferOptions options{arguments_.rate_limit.value_or(0), wanted_.messages, &files_,
+                                wanted_.missing, backup_.rabbitmq_version};
+        if (period_) {
+            options.open = [this](const PlannedQueue& queue) { return open_period(queue); };
+        }
+        note(transfer_messages(plan_, source, target_, journal, options, transfer_callbacks()));
     }
 
     void check_empty(const Journal& journal) const {
@@ -348,25 +401,29 @@ private:
     }
 
     RestoreIdentity restore_identity() const {
-        return {origin_.id, backup_.name, target_.identity().cluster, wanted_.as.value_or(""),
+        return restore_identity(target_.identity().cluster);
+    }
+    std::string journal_path() const { return journal_path(target_.identity().cluster); }
+
+    // Of a period, it is needed before a backup is chosen.
+    RestoreIdentity restore_identity(const std::string& cluster) const {
+        const auto& period = arguments_.period;
+        return {period.since ? period.typed : origin_.id,
+                period.since ? arguments_.source : backup_.name, cluster, wanted_.as.value_or(""),
                 to_text(wanted_.messages)};
     }
 
     // The same restore finds it again, through whichever node of the cluster; another one has
     // another.
-    std::string journal_path() const {
+    std::string journal_path(const std::string& cluster) const {
         if (wanted_.journal) {
             return *wanted_.journal;
         }
         const Path& place = repositories_.front().directory();
         const auto repository =
             is_in_store(place) ? place.string() : std::filesystem::canonical(place).string();
-        Json all{target_.identity().cluster,
-                 wanted_.as.value_or(""),
-                 wanted_.queues,
-                 wanted_.vhosts,
-                 arguments_.all,
-                 repository};
+        Json all{cluster,        wanted_.as.value_or(""), wanted_.queues,
+                 wanted_.vhosts, arguments_.all,          repository};
         if (wanted_.to_vhost) {
             all.push_back(*wanted_.to_vhost);
         }
@@ -377,8 +434,12 @@ private:
         if (wanted_.delayed_only) {
             all.push_back("delayed");
         }
+        const auto& period = arguments_.period;
+        if (period.since) {
+            all.push_back({{"period", period.typed}, {"source", arguments_.source}});
+        }
         return scratch_parent(arguments_.sandbox) /
-               ("rabbitmq-hot-backup-restore-" + origin_.id + "-" +
+               ("rabbitmq-hot-backup-restore-" + (period.since ? "period" : origin_.id) + "-" +
                 checksum(to_line(all)).hex().substr(0, 16) + ".journal");
     }
 
@@ -410,6 +471,7 @@ private:
     const TransferArguments& wanted_;
     Output& output_;
     std::vector<Repository> repositories_;
+    std::optional<PeriodRestore> period_;
     BackupOrigin origin_;
     BackupSet backup_;
     std::unique_ptr<TransferTarget> connection_;

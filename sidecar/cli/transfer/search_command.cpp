@@ -1,0 +1,101 @@
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/moment.hpp"
+#include "sidecar/transfer/message_search.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+std::string sighting_text(const PeriodReader::Backup& backup) {
+    return moment_text(backup.instant) + "  backup " + backup.id;
+}
+
+void print_found(const FoundMessage& found, const SearchResult& result, Output& output) {
+    const auto& first = result.backups[found.first_backup];
+    const auto& last = result.backups[found.last.backup];
+    const auto number = found.last.position + 1;
+    const auto excerpt = replace_invalid_utf8(found.excerpt);
+    output.line(printable(describe(found.queue)));
+    output.line("  first seen  " + sighting_text(first));
+    output.line("  last seen   " + sighting_text(last) + ", message " + std::to_string(number));
+    output.line("  body        " + printable(excerpt) +
+                (found.excerpt.size() < found.body_bytes
+                     ? " (of " + std::to_string(found.body_bytes) + " bytes)"
+                     : ""));
+    output.message({{"message_type", "match"},
+                    {"vhost", replace_invalid_utf8(found.queue.vhost)},
+                    {"queue", replace_invalid_utf8(found.queue.name)},
+                    {"first_backup", first.id},
+                    {"first_seen", to_text(first.instant)},
+                    {"last_backup", last.id},
+                    {"last_seen", to_text(last.instant)},
+                    {"number", number},
+                    {"exchange", replace_invalid_utf8(found.exchange)},
+                    {"routing_key", replace_invalid_utf8(found.routing_key)},
+                    {"body_bytes", found.body_bytes},
+                    {"excerpt", excerpt}});
+}
+
+void throw_if_not_all_searched(const std::vector<Error>& errors) {
+    if (errors.empty()) {
+        return;
+    }
+    const bool damaged =
+        std::ranges::find(errors, ErrorCode::damaged, &Error::code) != errors.end();
+    throw Error(
+        damaged ? ErrorCode::damaged : ErrorCode::failed,
+        std::string("the search is incomplete: ") + errors.front().what() +
+            (errors.size() > 1 ? "; and " + std::to_string(errors.size() - 1) + " more" : ""),
+        errors.front().hint());
+}
+
+}  // namespace
+
+ExitCode search_command(const Arguments& arguments, Output& output) {
+    const auto repositories = open_repositories(arguments);
+    const auto period = choose_period(
+        repositories.front(), arguments, [] { return RestoreDestination(); }, output);
+    const auto& wanted = arguments.transfer;
+    PeriodSelection selection(
+        {wanted.queues, wanted.vhosts, wanted.queues.empty() && wanted.vhosts.empty()});
+    if (period.backups.empty()) {
+        output.warning("there is no backup in the period, so only streams are searched");
+    }
+    std::vector<Error> errors;
+    std::uint64_t bytes = 0;
+    const auto left_out = [&](const Error& error) {
+        errors.push_back(error);
+        output.warning(printable(error.what()));
+        output.message(
+            {{"message_type", "not_searched"}, {"reason", error.what()}, {"hint", error.hint()}});
+    };
+    const auto before_read = [&](std::uint64_t size) {
+        throw_if_interrupted();
+        output.progress("search", bytes += size, 0);
+    };
+    const auto result = search_messages(repositories, period, selection, arguments.messages.text,
+                                        {left_out, before_read});
+    for (const auto& found : result.messages) {
+        throw_if_interrupted();
+        if (Output::reader_left()) {
+            return exit_failed;
+        }
+        print_found(found, result, output);
+    }
+    if (errors.empty()) {
+        selection.throw_if_unmatched();
+    }
+    output.line(plural(result.messages.size(), "message", "messages") + " found in " +
+                plural(result.backups.size(), "backup", "backups"));
+    output.summary({{"messages", result.messages.size()},
+                    {"backups", result.backups.size()},
+                    {"bytes", bytes},
+                    {"not_searched", errors.size()}});
+    throw_if_not_all_searched(errors);
+    return exit_done;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,232 @@
+#include "sidecar/contents/distinct_messages.hpp"
+
+#include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/message/message_identity.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::uint64_t golden_ratio = 0x9E37'79B9'7F4A'7C15;
+
+}  // namespace
+
+std::size_t DistinctMessages::KeyIndex::start_of(const Key& key) const {
+    return (key.high * golden_ratio + key.low) * golden_ratio >>
+           (64 - std::countr_zero(places_.size()));
+}
+
+void DistinctMessages::KeyIndex::clear(std::size_t expected) {
+    places_.assign(std::bit_ceil(expected + expected / 2 + 16), none);
+    used_ = 0;
+}
+
+template <class Elements>
+std::uint32_t DistinctMessages::KeyIndex::find(const Elements& elements, const Key& key) const {
+    if (empty()) {
+        return none;
+    }
+    auto at = start_of(key);
+    while (places_[at] != none && elements[places_[at]].key != key) {
+        at = (at + 1) & (places_.size() - 1);
+    }
+    return places_[at];
+}
+
+template <class Elements>
+void DistinctMessages::KeyIndex::insert(const Elements& elements, std::uint32_t place) {
+    if (4 * used_ >= 3 * places_.size()) {
+        const auto old = std::exchange(places_, {});
+        clear(used_);
+        for (const auto other : old) {
+            if (other != none) {
+                insert(elements, other);
+            }
+        }
+    }
+    auto at = start_of(elements[place].key);
+    while (places_[at] != none) {
+        at = (at + 1) & (places_.size() - 1);
+    }
+    places_[at] = place;
+    ++used_;
+}
+
+void DistinctMessages::begin(BackupQueue& queue, std::size_t backup) {
+    passes_.push_back(backup);
+    queue_ = &queue;
+    next_position_ = 0;
+    newest_before_ = newest_;
+    current_ = nullptr;
+    file_ = nullptr;
+}
+
+std::optional<Message> DistinctMessages::next() {
+    while (next_position_ < queue_->counts().messages) {
+        position_ = next_position_++;
+        const auto location = queue_->locate(position_);
+        if (auto message = location.in_stream ? visit_in_stream(*location.in_stream)
+                                              : visit_stored(location)) {
+            return message;
+        }
+    }
+    previous_ = std::vector<Stored>();
+    previous_index_ = KeyIndex();
+    return std::nullopt;
+}
+
+Sighting DistinctMessages::last_seen(std::size_t number) const {
+    const auto& message = distinct_.at(number);
+    return {passes_[message.pass], message.position};
+}
+
+std::optional<Message> DistinctMessages::visit_stored(const MessageLocation& location) {
+    const auto key = key_of(location);
+    if (key && current_ == nullptr) {
+        current_ = &stored_[location.data->scan_cache()];
+        previous_ = std::exchange(*current_, {});
+        current_->reserve(queue_->counts().messages);
+        previous_index_ = KeyIndex();
+        expected_ = 0;
+    }
+    if (const auto* known = key ? find_previous(*key) : nullptr) {
+        current_->push_back(*known);
+        // There may be more equal ones than ever before.
+        if (known->first == none || count_equal(known->first)) {
+            return std::nullopt;
+        }
+        auto message = queue_->read(position_);
+        add(distinct_[known->first].key);
+        return message;
+    }
+    auto message = queue_->read(position_);
+    auto first = none;
+    bool is_new = false;
+    if (!filter_.accepts || filter_.accepts(*message)) {
+        const auto [content, received] = identity_of(*message);
+        const Key identity{load_big_endian<8>(content.data()),
+                           load_big_endian<8>(content.data() + 8) ^ received};
+        first = identities_.find(distinct_, identity);
+        is_new = first == none || !count_equal(first);
+        if (is_new) {
+            first = add(identity);
+        }
+    }
+    if (key) {
+        current_->push_back({*key, first});
+    }
+    if (!is_new) {
+        message.reset();
+    }
+    return message;
+}
+
+// A stream that was declared anew, or cut back, uses offsets again, but at later times.
+std::optional<Message> DistinctMessages::visit_in_stream(const StreamPlace& place) {
+    if (place.time < filter_.earliest || place.time > filter_.latest) {
+        return std::nullopt;
+    }
+    const Key identity{place.time, place.offset};
+    if (place.offset <= newest_before_.offset && place.time <= newest_before_.time) {
+        if (const auto number = identities_.find(distinct_, identity); number != none) {
+            see(number);
+        }
+        return std::nullopt;
+    }
+    auto message = queue_->read(position_);
+    newest_ = {place.offset, std::max(newest_.time, place.time)};
+    if (filter_.accepts && !filter_.accepts(*message)) {
+        return std::nullopt;
+    }
+    add(identity);
+    return message;
+}
+
+// The digests of the blocks that hold the message, and where it is in them.
+std::optional<DistinctMessages::Key> DistinctMessages::key_of(const MessageLocation& location) {
+    if (location.file == nullptr) {
+        return std::nullopt;
+    }
+    if (location.file != file_) {
+        file_ = location.file;
+        blocks_ = location.data->blocks(*file_);
+    }
+    auto block = std::ranges::upper_bound(blocks_, location.offset, {}, &FileBlock::end);
+    if (block == blocks_.end()) {
+        return std::nullopt;
+    }
+    Key key{location.size, block->end - location.offset};
+    for (; block != blocks_.end(); ++block) {
+        const auto* digest = block->digest.bytes.data();
+        key = {key.high * golden_ratio ^ load_big_endian<8>(digest),
+               key.low * golden_ratio ^ load_big_endian<8>(digest + 8)};
+        if (block->end >= location.offset + location.size) {
+            break;
+        }
+    }
+    return key;
+}
+
+// Most messages follow the one that they followed before.
+const DistinctMessages::Stored* DistinctMessages::find_previous(const Key& key) {
+    if (expected_ < previous_.size() && previous_[expected_].key == key) {
+        return &previous_[expected_++];
+    }
+    if (previous_index_.empty()) {
+        previous_index_.clear(previous_.size());
+        for (std::uint32_t place = 0; place < previous_.size(); ++place) {
+            previous_index_.insert(previous_, place);
+        }
+    }
+    const auto place = previous_index_.find(previous_, key);
+    if (place == none) {
+        return nullptr;
+    }
+    expected_ = place + std::size_t{1};
+    return &previous_[place];
+}
+
+// Returns the first of those that are equal to it.
+std::uint32_t DistinctMessages::add(const Key& identity) {
+    if (distinct_.size() == none) {
+        throw Error(ErrorCode::usage, "a queue has more than 4 billion messages in the period",
+                    "Choose a shorter period with --since and --until.");
+    }
+    const auto number = static_cast<std::uint32_t>(distinct_.size());
+    auto first = identities_.find(distinct_, identity);
+    distinct_.push_back({identity});
+    if (first == none) {
+        identities_.insert(distinct_, number);
+        first = number;
+    } else {
+        distinct_[distinct_[first].last_equal].next_equal = number;
+    }
+    distinct_[first].last_equal = number;
+    see(number);
+    return first;
+}
+
+// Takes the message at hand for the next of the equal ones that this pass has not seen. False:
+// there is none left.
+bool DistinctMessages::count_equal(std::uint32_t first) {
+    auto& head = distinct_[first];
+    const auto number = head.pass + std::size_t{1} == passes_.size()
+                            ? distinct_[head.last_equal].next_equal
+                            : first;
+    if (number == none) {
+        return false;
+    }
+    head.last_equal = number;
+    see(number);
+    return true;
+}
+
+void DistinctMessages::see(std::uint32_t number) {
+    distinct_[number].pass = static_cast<std::uint32_t>(passes_.size() - 1);
+    distinct_[number].position = position_;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,78 @@
+// Period reader: the messages that queues had in any backup of a period, each once, by backup, then
+// by queue, then by position. A stream's messages are chosen by their own time.
+//
+// It costs about what the backups store: a queue whose files have not changed is not opened, the
+// readers scan only what has changed (NodeCache), and so does DistinctMessages.
+#pragma once
+
+#include "sidecar/contents/distinct_messages.hpp"
+#include "sidecar/contents/period.hpp"
+
+namespace hot_backup {
+
+class PeriodReader final : public MessageSource {
+public:
+    struct Callbacks {
+        // The queues to read of a backup.
+        std::function<std::vector<QueueName>(Snapshot& metadata)> choose;
+        std::function<bool(const Message&)> accepts;  // none: all messages
+        // A backup, a queue of it or some of its messages cannot be read. The error names them.
+        std::function<void(const Error&)> left_out;
+        // As in BackupDirectory; also called with 0 for each queue.
+        BackupDirectory::BeforeRead before_read;
+    };
+    struct Backup {
+        std::string id;
+        Timestamp instant;
+    };
+
+    // The repositories outlive it.
+    PeriodReader(const std::vector<Repository>& repositories, Period period, Callbacks callbacks);
+
+    std::optional<Message> next() override;
+    // Of the message that next() gave.
+    const QueueName& queue() const { return chosen_.at(next_queue_ - 1); }
+    // Those that were opened so far. The last has the message that next() gave.
+    const std::vector<Backup>& backups() const noexcept { return backups_; }
+    // Of the `number`th message, counted from 0, that next() gave of the queue.
+    Sighting last_seen(const QueueName& name, std::size_t number) const {
+        return followed_.at(name).messages.last_seen(number);
+    }
+
+private:
+    struct Followed {
+        explicit Followed(const MessageFilter& filter) : messages(filter) {}
+        DistinctMessages messages;
+        std::optional<Digest> fingerprint;  // of its files, if its last pass read all of them
+    };
+
+    bool open_next_backup();
+    void open_next_queue();
+    std::optional<Message> read_queue();
+    void report(const Error& error, const std::string& what);
+    void report_queue(const Error& error);
+
+    const std::vector<Repository>& repositories_;
+    Period period_;
+    Callbacks callbacks_;
+    MessageFilter filter_;
+    NodeCaches caches_;
+    std::map<QueueName, Followed> followed_;
+    std::vector<Backup> backups_;
+    std::size_t next_backup_ = 0;
+
+    // Of the backup at hand.
+    std::optional<BackupSet> backup_;
+    std::optional<BackupQueues> files_;
+    std::vector<QueueName> chosen_;
+    std::size_t next_queue_ = 0;
+    bool complete_ = false;
+
+    // Of the queue at hand.
+    std::unique_ptr<BackupQueue> open_;
+    Followed* following_ = nullptr;
+    std::optional<Digest> fingerprint_;
+    bool damaged_ = false;
+};
+
+}  // namespace hot_backup
