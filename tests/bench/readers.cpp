@@ -43,6 +43,7 @@ struct Task {
     std::vector<std::string> arguments;
     Cost goal;
     std::function<void()> clean_up = [] {};
+    std::function<void()> prepare = [] {};
 };
 
 // The kernel adds what a child has read to the counter of the shell that waits for it.
@@ -63,6 +64,7 @@ Cost measure(const Task& task, const std::vector<std::string>& arguments, int ro
     std::vector<double> read;
     std::vector<double> peak;
     for (int round = 0; round < rounds; ++round) {
+        task.prepare();
         const auto cost = run_once(arguments, target);
         task.clean_up();
         seconds.push_back(cost.seconds);
@@ -91,7 +93,28 @@ void make_backup(const Options& options, const std::filesystem::path& repository
                  "the backup");
 }
 
-std::vector<Task> tasks_for(const std::string& type, const harness::Broker& target) {
+// Each round finds the queue complete but for its first ten messages.
+Task missing_task(const std::string& type, const harness::Broker& target,
+                  const std::filesystem::path& repository) {
+    const std::string large = "large." + type;
+    const std::vector<std::string> restore{"restore",     "latest",  "--into",
+                                           target.node(), "--queue", "//" + large};
+    Task task{"--missing, 10 of " + large, restore, {.seconds = 10}};
+    task.arguments.emplace_back("--missing");
+    task.prepare = [&target, restore, repository] {
+        auto all_but_ten = restore;
+        all_but_ten.insert(all_but_ten.end(),
+                           {"--message", "11-4000000000", "--repository", repository});
+        run_once(all_but_ten, target);
+    };
+    task.clean_up = [&target, large] {
+        harness::AmqpClient(target.amqp_port()).delete_queue(large);
+    };
+    return task;
+}
+
+std::vector<Task> tasks_for(const std::string& type, const harness::Broker& target,
+                            const std::filesystem::path& repository) {
     const std::string small = "small." + type;
     return {
         {"first message of " + small,
@@ -104,6 +127,7 @@ std::vector<Task> tasks_for(const std::string& type, const harness::Broker& targ
         {"--grep through large." + type,
          {"messages", "latest", "--queue", "//large." + type, "--grep", "in no message"},
          {.seconds = 5}},
+        missing_task(type, target, repository),
     };
 }
 
@@ -115,7 +139,7 @@ int run(const Options& options) {
     }
     bool all_met = true;
     for (const std::string type : {"classic", "quorum", "stream"}) {
-        for (const auto& task : tasks_for(type, target)) {
+        for (const auto& task : tasks_for(type, target, repository)) {
             auto arguments = task.arguments;
             arguments.insert(arguments.end(), {"--repository", repository});
             const auto cost = measure(task, arguments, options.rounds, target);

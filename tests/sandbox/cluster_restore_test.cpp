@@ -125,6 +125,19 @@ TEST_CASE("a restore into another cluster that is cut off goes on, and brings no
     CHECK(names_in(scratch.path()).empty());
     check_contents(other.at(1));
 
+    // The leaders are on the node that declared the queues; the other one is asked.
+    const auto restore_missing = [&] {
+        const auto result = run_cli(
+            arguments(filled.shared(), filled.backup, other.at(1), scratch.path(), {"--missing"}),
+            {other.at(1).client_environment()}, 5min);
+        INFO(result.output << result.error_output);
+        REQUIRE(result.exit_code == 0);
+        return result.line("summary").at("messages");
+    };
+    // Consumers remove nothing from the streams.
+    CHECK(restore_missing() == 2 * NamedCluster::nodes * cluster_messages);
+    CHECK(restore_missing() == 0);
+
     // The nodes of this cluster have one host, and share its epmd in a sandbox, too.
     const auto created =
         run_cli({"create", "--node", target.node(), "--cookie-file", target.cookie_file(),

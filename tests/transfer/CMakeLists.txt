@@ -8,7 +8,9 @@ add_hot_backup_test(transfer.parts
     LABEL unit
     SOURCES
         missing_definitions_test.cpp
+        missing_messages_test.cpp
         journal_test.cpp
+        live_directory_test.cpp
         message_choice_test.cpp
         message_json_test.cpp
         message_properties_test.cpp
