@@ -36,7 +36,7 @@ check '[.](c|cpp)$' cppcheck --quiet --error-exitcode=1 --std=c++20 -I . -j "$(n
     --suppress=returnDanglingLifetime --suppress=invalidLifetime \
     --suppress=syntaxError --suppress=cppcheckError --suppress=passedByValue
 
-page='^(plugin/page|tests/ui)/[^/]*[.]js$'
+page='^(plugin/page|tests/ui|tests/transfer)/[^/]*[.]js$'
 if echo "$files" | grep -Eq "$page"; then
     mkdir -p build/lint
     cp tests/ui/package.json tests/ui/package-lock.json build/lint/

@@ -28,6 +28,7 @@ public:
           version_(version) {}
 
     const QueueCounts& counts() const noexcept { return counts_; }
+    StreamTracking tracking() { return contents_->tracking(); }
     // `position` counts from 0. Nothing behind the end. Error damaged: names the file.
     std::optional<Message> read(std::uint64_t position);
     // `position` is below counts().messages.

@@ -26,7 +26,8 @@ StreamIndexRecord::StreamIndexRecord(std::string_view bytes)
       time(load_big_endian<8>(&bytes[8])),
       epoch(load_big_endian<8>(&bytes[16])),
       place(load_big_endian<4>(&bytes[24])),
-      has_messages(bytes[28] == 0) {}
+      has_messages(bytes[28] == 0),
+      is_snapshot(bytes[28] == 2) {}
 
 // `Magic:4, Version:4, Type:8, Entries:16, Records:32, Timestamp:64, Epoch:64, Id:64, Crc:32,
 // DataSize:32, TrailerSize:32, FilterSize:8, _:24`, where Magic is 5 and Type is 0 for messages.

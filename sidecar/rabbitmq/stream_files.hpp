@@ -28,6 +28,7 @@ struct StreamIndexRecord {
     std::uint64_t epoch;
     std::uint64_t place;  // in the segment
     bool has_messages;    // other chunks track consumers, and also use up an offset
+    bool is_snapshot;     // of all tracking, at the beginning of a segment
 };
 
 inline std::uint64_t place_in_stream_index(std::uint64_t chunk) {

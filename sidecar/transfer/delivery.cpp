@@ -50,6 +50,24 @@ Delivery::Delivery(Broker& target, std::string transfer, QueueName queue, std::u
         forms_ = fields.texts("forms");
     }
     takes_received_ = fields.find("takes_received") != nullptr;
+    note_marks(result);
+}
+
+bool Delivery::accepts(std::string_view form) const {
+    return std::ranges::find(forms_, form) != forms_.end();
+}
+
+void Delivery::note_marks(const erlang::Map& reply) const {
+    const auto* found = reply.find("marks");
+    if (const auto* marks = found ? found->as<erlang::Map>() : nullptr;
+        marks && callbacks_.marked) {
+        for (const auto& [key, offset] : marks->pairs) {
+            if (!key.as_unsigned() || !offset.as_unsigned()) {
+                MapFields::throw_unexpected("answer to deliver", "marks");
+            }
+            callbacks_.marked(*key.as_unsigned(), *offset.as_unsigned());
+        }
+    }
 }
 
 std::vector<std::pair<std::string_view, Term>> Delivery::arguments() const {
@@ -67,8 +85,7 @@ Term Delivery::choose_form(Message& message) {
     auto& [encoding, bytes] = *message.stored;
     const auto found = find_body(*message.stored, message.body);
     const auto total = bytes.size() + message.properties.size() + (found ? 0 : message.body.size());
-    if (total > longest_in_parts ||
-        std::ranges::find(forms_, form_name(*message.stored)) == forms_.end()) {
+    if (total > longest_in_parts || !accepts(form_name(*message.stored))) {
         ++converted_;
         return erlang::Binary{message.properties};
     }
@@ -93,13 +110,38 @@ void Delivery::add(Message message) {
         stamped.push_back(std::move(form));
         form = erlang::tuple(std::move(stamped));
     }
-    const auto size = message.size() + overhead;
+    append(std::move(message), std::move(form), overhead, 1);
+}
+
+void Delivery::add(OutgoingChunk chunk) {
+    std::vector<Term> gaps;
+    for (const auto gap : chunk.gaps) {
+        gaps.push_back(erlang::integer(gap));
+    }
+    std::vector<Term> marks;
+    for (const auto& [key, record] : chunk.marks) {
+        marks.push_back(erlang::tuple({erlang::integer(key), erlang::integer(record)}));
+    }
+    // More than a gap takes in a request: each one costs the target a write.
+    const auto form_size = overhead + 32 * (gaps.size() + marks.size());
+    auto form =
+        erlang::tuple({erlang::atom("chunk"), erlang::integer(chunk.records),
+                       erlang::integer(chunk.filters.size()), erlang::integer(chunk.padding),
+                       erlang::list(std::move(gaps)), erlang::list(std::move(marks))});
+    Message message;
+    message.body = std::move(chunk.entries.insert(0, chunk.filters));
+    append(std::move(message), std::move(form), form_size, chunk.records);
+}
+
+void Delivery::append(Message message, Term form, std::size_t form_size, std::uint64_t count) {
+    const auto size = message.size() + form_size;
     // Parts go ahead of the first message of a batch.
     if (!batch_.empty() && (batch_bytes_ + size > batch_limit || message.body.size() > part_size)) {
         send_batch();
     }
     send_parts(message.body);
-    batch_bytes_ += message.size() + overhead;
+    batch_bytes_ += message.size() + form_size;
+    batch_messages_ += count;
     batch_.push_back(erlang::tuple({erlang::Binary{std::move(message.exchange)},
                                     erlang::Binary{std::move(message.routing_key)}, std::move(form),
                                     erlang::Binary{std::move(message.body)}}));
@@ -123,7 +165,7 @@ void Delivery::send_parts(std::string& body) {
 }
 
 void Delivery::send_batch() {
-    const auto end = next_ + batch_.size();
+    const auto end = next_ + std::exchange(batch_messages_, 0);
     callbacks_.sending(end);
     const auto messages = erlang::list(std::exchange(batch_, {}));
     batch_bytes_ = 0;
@@ -156,6 +198,7 @@ Delivery::Progress Delivery::deliver(const Term& messages) {
     }
     const auto refused = fields.optional_count("converted").value_or(0);
     converted_ += refused - std::exchange(refused_, refused);
+    note_marks(result);
     note(fields.count("confirmed"));
     return progress;
 }
@@ -195,13 +238,17 @@ void Delivery::flush() {
     }
 }
 
-void Delivery::finish() {
+void Delivery::settle() {
     flush();
     progressed_ = Clock::now();
     while (confirmed_ < next_) {
         deliver(erlang::list({}));
         throw_if_stalled();
     }
+}
+
+void Delivery::finish() {
+    settle();
     end();
 }
 

@@ -6,6 +6,7 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/transfer/chunk_builder.hpp"
 #include "sidecar/transfer/queue_delivery.hpp"
 
 #include <chrono>
@@ -30,6 +31,13 @@ public:
     void finish() override;
     void end() override;
 
+    // Whether the target takes this stored form, or "chunk".
+    bool accepts(std::string_view form) const;
+    // Adds the next messages of a stream.
+    void add(OutgoingChunk chunk);
+    // Sends what is left, and waits until everything is confirmed.
+    void settle();
+
 private:
     using Clock = std::chrono::steady_clock;
 
@@ -41,6 +49,8 @@ private:
 
     std::vector<std::pair<std::string_view, erlang::Term>> arguments() const;
     erlang::Term choose_form(Message& message);
+    void append(Message message, erlang::Term form, std::size_t form_size, std::uint64_t count);
+    void note_marks(const erlang::Map& reply) const;
     void send_batch();
     void send_parts(std::string& body);
     Progress deliver(const erlang::Term& messages);
@@ -59,6 +69,7 @@ private:
     std::uint64_t confirmed_ = 0;     // the queue has all before this
     Clock::time_point progressed_ = Clock::now();
     std::vector<erlang::Term> batch_;
+    std::uint64_t batch_messages_ = 0;  // a chunk has several
     std::size_t batch_bytes_ = 0;
     bool blocked_ = false;
 };

@@ -71,7 +71,9 @@ OrderedJson to_json(const QueueName& queue, const QueueJournal& entry, Destinati
             {"doubtful_begin", entry.doubtful_begin},
             {"doubtful_end", entry.doubtful_end},
             {"identity", entry.identity},
-            {"from_files", entry.from_files}};
+            {"from_files", entry.from_files},
+            {"start_offset", entry.stream.start_offset},
+            {"marks", entry.stream.marks}};
 }
 
 OrderedJson to_json(const Period& period) {
@@ -182,7 +184,8 @@ void Journal::read(const RestoreIdentity& identity) {
                 line.at("doubtful_begin"),
                 line.at("doubtful_end"),
                 line.at("identity"),
-                line.value("from_files", false)};
+                line.value("from_files", false),
+                {line.value("start_offset", std::uint64_t{0}), line.value("marks", StreamMarks{})}};
         }
     } catch (const OrderedJson::exception&) {
         damaged(path_);

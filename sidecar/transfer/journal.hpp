@@ -31,6 +31,14 @@ struct MessageSum {
 // What an entry is about, which is called like a queue.
 enum class Destination { queue, exchange };
 
+// The new offsets of some messages of a stream, by their offsets in the backup.
+using StreamMarks = std::map<std::uint64_t, std::uint64_t>;
+
+struct StreamJournal {
+    std::uint64_t start_offset = 0;  // the target's next offset before the first message
+    StreamMarks marks = {};
+};
+
 struct QueueJournal {
     std::string transfer;         // names the delivery to the target
     std::uint64_t sent = 0;       // messages that may have been handed over
@@ -43,6 +51,7 @@ struct QueueJournal {
     std::string identity = {};  // of the queue that has them, where it has one
     // The queue readers and a booted broker may number the same messages differently.
     bool from_files = false;
+    StreamJournal stream = {};
 };
 
 // Of what the journal is. Another restore needs another journal.

@@ -21,6 +21,8 @@ struct DeliveryCallbacks {
     std::function<void(std::uint64_t position)> confirmed;
     // The target blocks its publishers for these reasons ("memory", "disk"); none: no longer.
     std::function<void(const std::vector<std::string>& alarms)> blocked;
+    // The offset that a marked record of a chunk got. Comes before its confirmation.
+    std::function<void(std::uint64_t key, std::uint64_t offset)> marked = {};
 };
 
 class QueueDelivery {

@@ -9,6 +9,7 @@
 #include "sidecar/transfer/queue_keeper.hpp"
 #include "sidecar/transfer/queue_reader.hpp"
 #include "sidecar/transfer/source_contents.hpp"
+#include "sidecar/transfer/stream_delivery.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -144,7 +145,10 @@ private:
             entry_.transfer, queue, entry_.confirmed,
             DeliveryCallbacks{[this, &to](std::uint64_t end) { note_sending(to, end); },
                               [this](std::uint64_t position) { note_confirmed(position); },
-                              callbacks_.blocked});
+                              callbacks_.blocked,
+                              [this](std::uint64_t key, std::uint64_t offset) {
+                                  entry_.stream.marks[key] = offset;
+                              }});
     }
 
     bool is_other(const std::string& identity) const {
@@ -171,6 +175,23 @@ private:
                                              contents.messages, [this] { poll(); });
     }
 
+    // None: the messages go one by one.
+    std::unique_ptr<StreamDelivery> begin_stream(const PlannedQueue& queue,
+                                                 QueueDelivery& delivery) {
+        auto* const to_plugin = dynamic_cast<Delivery*>(&delivery);
+        if (queue.type != "stream" || to_plugin == nullptr) {
+            return nullptr;
+        }
+        Broker& broker = *target_.plugin();
+        if (queue.from_files &&
+            StreamDelivery::is_possible(broker, *to_plugin, options_.backup_version)) {
+            return std::make_unique<StreamDelivery>(broker, queue.move.to, *to_plugin, *files_,
+                                                    queue.move.from, entry_);
+        }
+        outcome_.stream = StreamDelivery::without_chunks(queue.from_files);
+        return nullptr;
+    }
+
     void move_messages(const PlannedQueue& queue, QueueDelivery& delivery) {
         const auto& to = queue.move.to;
         note_doubt(to, delivery);
@@ -183,7 +204,8 @@ private:
                             [this] { poll(); });
         }
         auto& messages = missing ? static_cast<MessageSource&>(*missing) : chosen;
-        here_ = before_ = {};
+        const auto stream = begin_stream(queue, delivery);
+        here_ = before_ = chunk_start_ = {};
         sent_.clear();
         skip(messages, kind_ == Destination::queue ? queue.move.from : to, delivery.position());
         QueueAudit audit(target_, to, queue.type);
@@ -195,11 +217,18 @@ private:
             outcome_.dead_letters += message->state == MessageState::dead_letter ? 1U : 0U;
             throttle(size);
             audit.add(*message);
-            delivery.add(std::move(*message));
+            if (!stream) {
+                delivery.add(std::move(*message));
+            } else if (stream->add(message->in_stream.value())) {
+                chunk_start_ = before_;
+            }
             keeper_.keep();
             ++messages_;
             bytes_ += size;
             callbacks_.progress(queue, messages_, bytes_);
+        }
+        if (stream) {
+            outcome_.stream = stream->finish(here_.position);
         }
         delivery.finish();
         outcome_.converted = delivery.converted();
@@ -282,8 +311,10 @@ private:
     }
 
     void note_sending(const QueueName& queue, std::uint64_t end) {
-        // A batch ends before the message at hand, or with it.
-        sent_.push_back(end == here_.position ? here_ : before_);
+        // A batch ends before the message at hand, or with it, or before a stream's open chunk.
+        sent_.push_back(end == here_.position     ? here_
+                        : end == before_.position ? before_
+                                                  : chunk_start_);
         // Behind a run that was cut off, messages are sent that were sent before.
         entry_.sent = std::max(entry_.sent, end);
         journal_.write(queue, entry_, kind_);
@@ -329,6 +360,7 @@ private:
     QueueOutcome outcome_;
     Boundary here_;              // behind the message at hand
     Boundary before_;            // before it
+    Boundary chunk_start_;       // before the chunk that a stream's delivery is filling
     std::deque<Boundary> sent_;  // ends of batches that are not confirmed
     std::uint64_t messages_ = 0;
     std::uint64_t bytes_ = 0;

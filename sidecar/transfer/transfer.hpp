@@ -30,6 +30,7 @@
 #include "sidecar/transfer/queue_audit.hpp"
 #include "sidecar/transfer/queue_notice.hpp"
 #include "sidecar/transfer/selection.hpp"
+#include "sidecar/transfer/stream_outcome.hpp"
 #include "sidecar/transfer/transfer_target.hpp"
 
 #include <chrono>
@@ -134,7 +135,7 @@ struct TransferOptions {
     BackupQueues* files = nullptr;  // for the queues that are read from them
     // Only messages that the target's queue lacks. The journal then has to be a new one.
     bool missing = false;
-    std::string backup_version = {};  // of RabbitMQ; needed with `missing`
+    std::string backup_version = {};  // of RabbitMQ; needed with `missing` and streams
     // If it is set, it gives the messages of these queues in the place of `files`, which is then
     // only one of the backups that they come from.
     std::function<std::unique_ptr<MessageSource>(const PlannedQueue&)> open = {};
@@ -155,7 +156,8 @@ struct QueueOutcome {
     std::uint64_t converted = 0;     // of this run: the target got their AMQP 0-9-1 form only
     // With TransferOptions::missing: those that were left out, and are not among `messages`.
     std::optional<PresentCounts> present = {};
-    AuditResult audit = {};  // of this run
+    AuditResult audit = {};                    // of this run
+    std::optional<StreamOutcome> stream = {};  // none if an earlier run has finished it
 };
 
 struct TransferCallbacks {

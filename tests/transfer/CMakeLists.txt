@@ -7,6 +7,7 @@ set_target_properties(transfer_support PROPERTIES UNITY_BUILD OFF)
 add_hot_backup_test(transfer.parts
     LABEL unit
     SOURCES
+        chunk_builder_test.cpp
         missing_definitions_test.cpp
         missing_messages_test.cpp
         journal_test.cpp
@@ -38,6 +39,15 @@ add_hot_backup_test(transfer.lines
     TIMEOUT 600
     SOURCES lines_test.cpp
     LIBRARIES transfer_support)
+add_hot_backup_test(transfer.streams
+    LABEL integration
+    TIMEOUT 600
+    SOURCES streams_test.cpp
+    LIBRARIES transfer_support)
+# Its Osiris is much older.
+also_on_debian(transfer.streams)
+# That installs the client of the stream protocol.
+set_tests_properties(transfer.streams transfer.streams.debian PROPERTIES FIXTURES_REQUIRED ui_packages)
 add_hot_backup_test(transfer.delayed
     LABEL integration
     TIMEOUT 600

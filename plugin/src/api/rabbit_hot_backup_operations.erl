@@ -182,6 +182,18 @@ plan(retain_messages, #{vhost := VHost, messages := Messages}, _)
         true -> {later, fun() -> delivered(rabbit_hot_backup_retained:retain(VHost, Messages)) end};
         false -> bad_arguments(retain_messages)
     end;
+plan(stream_info, #{vhost := VHost, queue := Queue}, _) when is_binary(VHost), is_binary(Queue) ->
+    {later, fun() -> delivered(rabbit_hot_backup_osiris:info(VHost, Queue)) end};
+plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries}, _)
+  when is_binary(VHost), is_binary(Queue), is_list(Entries) ->
+    case lists:all(fun is_tracking/1, Entries) of
+        true ->
+            {later, fun() ->
+                            delivered(rabbit_hot_backup_osiris:store_tracking(VHost, Queue, Entries))
+                    end};
+        false ->
+            bad_arguments(store_tracking)
+    end;
 plan(Operation, #{queues := Queues}, _)
   when Operation =:= look_at_queues, is_list(Queues);
        Operation =:= keep_queues, is_list(Queues) ->
@@ -208,6 +220,7 @@ plan(Operation, _, _)
        Operation =:= declare; Operation =:= withdraw_queue;
        Operation =:= lock_queue; Operation =:= fingerprint_stream;
        Operation =:= hash_ring; Operation =:= retain_messages;
+       Operation =:= stream_info; Operation =:= store_tracking;
        Operation =:= look_at_queues; Operation =:= keep_queues ->
     bad_arguments(Operation);
 plan({unknown, Name}, _, _) ->
@@ -335,10 +348,27 @@ key(#{transfer := Transfer, vhost := VHost, queue := Queue})
 key(_) ->
     error.
 
+-spec is_tracking(term()) -> boolean().
+is_tracking({Type, Name, Value}) when Type =:= offset; Type =:= sequence ->
+    is_binary(Name) andalso byte_size(Name) < 256 andalso is_between(0, Value, 1 bsl 64 - 1);
+is_tracking(_) ->
+    false.
+
+-spec is_between(integer(), term(), integer()) -> boolean().
+is_between(Least, Number, Most) ->
+    is_integer(Number) andalso Least =< Number andalso Number =< Most.
+
 -spec is_message(term()) -> boolean().
 is_message({Exchange, RoutingKey, {Received, Form}, Bytes})
-  when is_integer(Received), Received >= 0, is_binary(Form) orelse tuple_size(Form) > 2 ->
+  when is_integer(Received), Received >= 0, is_binary(Form) orelse tuple_size(Form) =:= 5 ->
     is_message({Exchange, RoutingKey, Form, Bytes});
+is_message({<<>>, <<>>, {chunk, Records, FiltersSize, Padding, Gaps, Marks}, Bytes})
+  when is_list(Gaps), is_list(Marks), is_binary(Bytes), is_integer(FiltersSize) ->
+    is_between(1, Records, 1 bsl 31)
+        andalso lists:all(fun(Size) -> is_between(0, Size, 1 bsl 24) end, [Padding | Gaps])
+        andalso lists:all(fun({Key, Record}) -> is_integer(Key) andalso is_between(0, Record, Records - 1);
+                             (_) -> false
+                          end, Marks);
 is_message({Exchange, RoutingKey, {Encoding, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes}) ->
     (Encoding =:= container orelse Encoding =:= record)
         andalso lists:all(fun(Number) -> is_integer(Number) andalso Number >= 0 end,

@@ -26,12 +26,12 @@
 %% A message's place in the transfer, from 0.
 
 -type progress() :: #{taken := non_neg_integer(), confirmed := position(), alarms := [binary()],
-                      converted := non_neg_integer()}.
+                      converted := non_neg_integer(), marks := rabbit_hot_backup_osiris:marks()}.
 %% `confirmed`: the queue has all messages before this position. `converted`: so many stored forms
 %% were refused since the delivery was opened.
 
 -type memory() :: #{confirmed := position(), beyond := #{position() => true},
-                    uncertain := non_neg_integer()}.
+                    uncertain := non_neg_integer(), marks := rabbit_hot_backup_osiris:marks()}.
 %% What an earlier process leaves: `beyond` are confirmed although one before them is not. So many
 %% messages from `confirmed` on are `uncertain`: those that the queue was given and has not
 %% confirmed are among them.
@@ -70,6 +70,9 @@
                 %% The first that is not confirmed.
                 confirmed = 0 :: position(),
                 unconfirmed = #{} :: #{position() => Bytes :: non_neg_integer()},
+                %% A chunk of a stream is confirmed under its first position: the one after it.
+                ends = #{} :: #{position() => position()},
+                marks = #{} :: rabbit_hot_backup_osiris:marks(),
                 bytes = 0 :: non_neg_integer(),
                 beyond = #{} :: #{position() => true},
                 %% The end of what was uncertain when an earlier process left.
@@ -89,7 +92,8 @@ start_link(Key, Session, Memory) ->
 -spec open(key(), Session :: pid(), position()) ->
           {ok, #{type := binary(), identity := binary(), position := position(),
                  known := boolean(), deleted := boolean(), uncertain := non_neg_integer(),
-                 forms := [binary()], takes_received := true}}
+                 forms := [binary()], takes_received := true,
+                 marks := rabbit_hot_backup_osiris:marks()}}
         | {error, rabbit_hot_backup_protocol:error()}.
 %% The position counts if no earlier engine has begun this delivery. If one has (`known`) the answer
 %% has the true one, exact but for the messages that are uncertain. If the queue of that one was
@@ -125,7 +129,8 @@ begin_with(#{confirmed := Confirmed, uncertain := Uncertain} = Memory, Earlier, 
         {ok, Pid} ->
             {Type, Identity, Forms} = call(Pid, queue),
             {ok, Earlier#{type => Type, identity => Identity, position => Confirmed,
-                          uncertain => Uncertain, forms => Forms, takes_received => true}};
+                          uncertain => Uncertain, forms => Forms, takes_received => true,
+                          marks => map_get(marks, Memory)}};
         {error, Error} ->
             {error, Error}
     end.
@@ -138,7 +143,7 @@ find(Key) ->
     end.
 
 -spec empty_memory(position()) -> memory().
-empty_memory(Position) -> #{confirmed => Position, beyond => #{}, uncertain => 0}.
+empty_memory(Position) -> #{confirmed => Position, beyond => #{}, uncertain => 0, marks => #{}}.
 
 -spec append_part(key(), Session :: pid(), position(), binary()) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
@@ -191,13 +196,13 @@ call(Key, Request) ->
 -spec init({key(), Session :: pid(), memory()}) ->
           {ok, #state{}} | {stop, {shutdown, rabbit_hot_backup_protocol:error()}}.
 init({{_, VHost, Queue} = Key, Session,
-      #{confirmed := Confirmed, beyond := Beyond, uncertain := Uncertain}}) ->
+      #{confirmed := Confirmed, beyond := Beyond, uncertain := Uncertain, marks := Marks}}) ->
     case rabbit_hot_backup_delivery_compat:open(VHost, Queue) of
         {ok, Target} ->
             {ok, #state{key = Key, target = Target,
                         session = {Session, erlang:monitor(process, Session)},
                         next = Confirmed, expected = Confirmed, confirmed = Confirmed,
-                        beyond = Beyond,
+                        beyond = Beyond, marks = Marks,
                         uncertain_end = Confirmed + Uncertain}};
         {error, not_found} ->
             {stop, {shutdown, no_queue(Key)}}
@@ -300,15 +305,16 @@ answer(Answer, #state{waiting = #waiting{from = From, timer = Timer}} = State) -
     State#state{waiting = undefined}.
 
 -spec progress(non_neg_integer(), [binary()], #state{}) -> progress().
-progress(Taken, Alarms, #state{confirmed = Confirmed, target = Target}) ->
-    #{taken => Taken, confirmed => Confirmed, alarms => Alarms,
+progress(Taken, Alarms, #state{confirmed = Confirmed, target = Target, marks = Marks}) ->
+    #{taken => Taken, confirmed => Confirmed, alarms => Alarms, marks => Marks,
       converted => rabbit_hot_backup_delivery_compat:converted(Target)}.
 
 -spec memory(#state{}) -> memory().
 memory(#state{confirmed = Confirmed, beyond = Beyond, unconfirmed = Unconfirmed,
-              uncertain_end = UncertainEnd}) ->
-    End = lists:max([Confirmed, UncertainEnd | [Last + 1 || Last <- maps:keys(Unconfirmed)]]),
-    #{confirmed => Confirmed, beyond => Beyond, uncertain => End - Confirmed}.
+              uncertain_end = UncertainEnd, ends = Ends, marks = Marks}) ->
+    End = lists:max([Confirmed, UncertainEnd
+                     | [maps:get(Last, Ends, Last + 1) || Last <- maps:keys(Unconfirmed)]]),
+    #{confirmed => Confirmed, beyond => Beyond, uncertain => End - Confirmed, marks => Marks}.
 
 %% ------------------------------------------------------------------
 %% Messages
@@ -332,9 +338,13 @@ part(Position, _, State) ->
 take([{Exchange, RoutingKey, Properties, Body} | Others] = Messages,
      #state{part = Part, expected = Expected} = State) ->
     First = {Exchange, RoutingKey, Properties, iolist_to_binary([Part, Body])},
-    Count = length(Messages),
+    Count = lists:sum([positions(Message) || Message <- Messages]),
     answer({ok, progress(Count, [], State)},
            State#state{taken = [First | Others], part = [], expected = Expected + Count}).
+
+-spec positions(rabbit_hot_backup_delivery_compat:message()) -> pos_integer().
+positions({_, _, {chunk, Records, _, _, _, _}, _}) -> Records;
+positions(_) -> 1.
 
 -spec hand_on(#state{}) -> #state{}.
 %% Hands over as much as the queue has credit for. The rest follows when it has more.
@@ -360,7 +370,12 @@ hand_over({Exchange, RoutingKey, Properties, Body}, #state{next = Next, target =
             _ -> {Properties, byte_size(Body)}
         end,
     Own = {binary:copy(Exchange), binary:copy(RoutingKey), OwnProperties, binary:copy(Body)},
-    Handed = State#state{next = Next + 1,
+    End = Next + positions(Own),
+    Ends = case End - Next of
+               1 -> State#state.ends;
+               _ -> (State#state.ends)#{Next => End}
+           end,
+    Handed = State#state{next = End, ends = Ends,
                          unconfirmed = (State#state.unconfirmed)#{Next => Size},
                          bytes = State#state.bytes + Size},
     said(rabbit_hot_backup_delivery_compat:deliver(Own, Next, Target), Handed).
@@ -382,6 +397,13 @@ said(deleted, #state{key = {_, VHost, Queue}, target = Target} = State) ->
            failed, "queue ~ts in vhost ~ts was deleted while messages were delivered to it",
            [Queue, VHost], "Run the command again: it declares the queue."),
          State#state{deleted = Deleted});
+said({error, no_leader}, #state{key = {_, VHost, Queue}} = State) ->
+    %% No confirm will come: a later engine need not wait for any.
+    #{confirmed := Confirmed, uncertain := Uncertain} = memory(State),
+    fail(rabbit_hot_backup_protocol:error(
+           failed, "stream ~ts in vhost ~ts was deleted, or its leader stopped, while messages were "
+           "delivered to it", [Queue, VHost], "Run the command again: it goes on where it can."),
+         State#state{unconfirmed = #{}, uncertain_end = Confirmed + Uncertain});
 said({error, Reason}, #state{key = {_, _, <<>>}} = State) ->
     fail(rabbit_hot_backup_protocol:error(
            failed, "a delayed message was not taken: ~ts", [Reason],
@@ -392,6 +414,8 @@ said({error, Reason}, #state{key = {_, VHost, Queue}} = State) ->
            "See the log of its node, then run the command again."), State).
 
 -spec outcome(rabbit_hot_backup_delivery_compat:outcome(), #state{}) -> #state{}.
+outcome({marked, Marks}, State) ->
+    State#state{marks = maps:merge(State#state.marks, Marks)};
 outcome({settled, Sequences}, State) ->
     advance(lists:foldl(fun settled/2, State, Sequences));
 outcome({rejected, Sequences}, #state{key = {_, VHost, Queue}} = State) ->
@@ -423,9 +447,11 @@ dropped(Position, #state{unconfirmed = Unconfirmed, bytes = Bytes} = State) ->
     end.
 
 -spec advance(#state{}) -> #state{}.
-advance(#state{confirmed = Confirmed, next = Next, beyond = Beyond} = State)
+advance(#state{confirmed = Confirmed, next = Next, beyond = Beyond, ends = Ends} = State)
   when Confirmed < Next, is_map_key(Confirmed, Beyond) ->
-    advance(State#state{confirmed = Confirmed + 1, beyond = maps:remove(Confirmed, Beyond)});
+    advance(State#state{confirmed = maps:get(Confirmed, Ends, Confirmed + 1),
+                        ends = maps:remove(Confirmed, Ends),
+                        beyond = maps:remove(Confirmed, Beyond)});
 advance(State) ->
     State.
 

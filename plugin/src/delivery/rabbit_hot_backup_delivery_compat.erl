@@ -20,6 +20,8 @@
                  state :: term(),
                  release :: release(),
                  forms = [] :: [rabbit_hot_backup_stored_form:form()],
+                 %% Of a stream, from its first chunk on.
+                 writer :: {rabbit_hot_backup_osiris:writer(), Monitor :: reference()} | undefined,
                  converted = 0 :: non_neg_integer()}).
 
 -type release() :: #{queue_type := module(), containers := boolean(), options := boolean(),
@@ -34,6 +36,7 @@
 -type message() :: {Exchange :: binary(), RoutingKey :: binary(), Properties :: binary(),
                     Body :: binary()}
                  | {Exchange :: binary(), RoutingKey :: binary(), layout(), Bytes :: binary()}
+                 | {<<>>, <<>>, rabbit_hot_backup_osiris:chunk(), Bytes :: binary()}
                  | {Exchange :: binary(), RoutingKey :: binary(),
                     {received(), binary() | layout()}, binary()}.
 %% The properties are those of AMQP 0-9-1's content header, encoded, flags first.
@@ -47,7 +50,8 @@
 %% The bytes begin with a stored form. The properties that follow it, and the body, are delivered if
 %% the form is refused.
 
--type outcome() :: {settled | rejected, [Sequence :: non_neg_integer()]}.
+-type outcome() :: {settled | rejected, [Sequence :: non_neg_integer()]}
+                 | {marked, rabbit_hot_backup_osiris:marks()}.
 
 %% AMQP 0-9-1's class of messages.
 -define(BASIC, 60).
@@ -99,8 +103,8 @@ type(#target{queue = Queue}) ->
     rabbit_hot_backup_queue_compat:type(Queue).
 
 -spec forms(target()) -> [binary()].
-forms(#target{forms = Forms}) ->
-    [atom_to_binary(Form) || Form <- Forms].
+forms(#target{forms = Forms} = Target) ->
+    [atom_to_binary(Form) || Form <- Forms] ++ [<<"chunk">> || type(Target) =:= <<"stream">>].
 
 -spec converted(target()) -> non_neg_integer().
 %% How many stored forms were refused.
@@ -154,6 +158,17 @@ is_deleted(#target{name = Name, queue = Queue} = Target) ->
           {ok, target(), [outcome()]} | {error, term()}.
 %% What the queue will say of the message names the sequence number. An exchange that delays it has
 %% it when this returns.
+deliver({_, _, {chunk, _, _, _, _, _}, _} = Chunk, Sequence, #target{writer = undefined} = Target) ->
+    case rabbit_hot_backup_osiris:open(Target#target.queue) of
+        {ok, Writer, Monitor} -> deliver(Chunk, Sequence, Target#target{writer = {Writer, Monitor}});
+        {error, Reason} -> {error, Reason}
+    end;
+deliver({_, _, {chunk, _, _, _, _, _} = Chunk, Bytes}, Sequence,
+        #target{writer = {Writer, Monitor}} = Target) ->
+    case rabbit_hot_backup_osiris:write(Chunk, Bytes, Sequence, Writer) of
+        {ok, Written, Marks} -> {ok, Target#target{writer = {Written, Monitor}}, [{marked, Marks}]};
+        {error, Reason} -> {error, Reason}
+    end;
 deliver({Exchange, RoutingKey, {Received, Form}, Bytes}, Sequence, Target) ->
     deliver({Exchange, RoutingKey, Form, Bytes}, Received, Sequence, Target);
 deliver(Message, Sequence, Target) ->
@@ -224,6 +239,10 @@ is_blocked(Target) ->
 -spec event(term(), target()) ->
           {ok, target(), [outcome()]} | deleted | ignored | {error, term()}.
 %% Takes a cast's or another message of the process. Before 3.9 what a queue says does not name it.
+event({queue_event, _, {osiris_written, _, undefined, Sequences}}, Target) ->
+    {ok, Target, [{settled, lists:usort(Sequences)}]};
+event({'DOWN', Monitor, process, _, _}, #target{writer = {_, Monitor}}) ->
+    {error, no_leader};
 event({queue_event, Name, Event},
       #target{name = Name, state = State, release = #{queue_type := Type}} = Target) ->
     told(Type:handle_event(Name, Event, State), Target);

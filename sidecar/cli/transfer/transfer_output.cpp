@@ -83,6 +83,32 @@ void print_delayed(const DelayedMessages& delayed, Output& output) {
     output.message(json);
 }
 
+void print_stream(const QueueName& name, const StreamOutcome& stream, Output& output) {
+    const bool kept = stream.min_shift == 0 && stream.max_shift == 0;
+    if (kept) {
+        output.line("    at their original offsets");
+    }
+    if (stream.offsets + stream.sequences > 0) {
+        output.line("    with " + plural(stream.offsets, "stored offset", "stored offsets") +
+                    " and " +
+                    plural(stream.sequences, "publisher sequence", "publisher sequences"));
+    }
+    for (const auto& warning : stream.warnings) {
+        output.warning(printable(describe(name) + ": " + warning));
+    }
+    OrderedJson json{{"message_type", "stream"},
+                     {"vhost", name.vhost},
+                     {"queue", name.name},
+                     {"stored_offsets", stream.offsets},
+                     {"sequences", stream.sequences},
+                     {"warnings", stream.warnings}};
+    if (stream.min_shift && stream.max_shift) {
+        json["min_shift"] = *stream.min_shift;
+        json["max_shift"] = *stream.max_shift;
+    }
+    output.message(json);
+}
+
 }  // namespace
 
 void print_plan(const TransferPlan& plan, Output& output) {
@@ -173,6 +199,9 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
              ? std::string()
              : ", " + std::to_string(outcome.earlier) + " of them in an earlier run"));
     print_matched_by_content(outcome.move.to, present, output);
+    if (outcome.stream) {
+        print_stream(outcome.move.to, *outcome.stream, output);
+    }
     if (outcome.doubtful_end > outcome.doubtful_begin) {
         output.warning("messages " + std::to_string(outcome.doubtful_begin + 1) + " to " +
                        std::to_string(outcome.doubtful_end) +

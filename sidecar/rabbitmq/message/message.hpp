@@ -1,8 +1,11 @@
 // Message: as an AMQP 0-9-1 consumer sees it, with the stored form where that holds more.
 #pragma once
 
+#include "sidecar/rabbitmq/message/stream_chunk_data.hpp"
+
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -30,6 +33,7 @@ struct StoredForm {
 struct StreamPlace {
     std::uint64_t offset = 0;
     std::uint64_t time = 0;  // of its chunk, in milliseconds since 1970
+    std::shared_ptr<const StreamChunkData> chunk = {};
 };
 
 struct Message {

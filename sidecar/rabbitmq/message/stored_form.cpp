@@ -265,6 +265,11 @@ Message message_of_record(std::string_view record, std::string_view queue,
     return message;
 }
 
+std::optional<std::string> filter_value_of_record(std::string_view record) {
+    const auto sections = sections_of_record(record);
+    return sections ? sections->annotations.find("x-stream-filter-value").string() : std::nullopt;
+}
+
 std::string_view form_name(const StoredForm& stored) {
     if (stored.encoding == StoredForm::Encoding::record) {
         return "record";

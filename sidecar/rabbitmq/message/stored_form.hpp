@@ -18,6 +18,9 @@ Message message_of_term(std::string_view term, RabbitmqVersion version);
 // body.
 Message message_of_record(std::string_view record, std::string_view queue, RabbitmqVersion version);
 
+// The annotation x-stream-filter-value of a stream's message.
+std::optional<std::string> filter_value_of_record(std::string_view record);
+
 // "record", or the module that a container names; empty if the term is no container.
 std::string_view form_name(const StoredForm& stored);
 

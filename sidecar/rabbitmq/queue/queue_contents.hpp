@@ -5,6 +5,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/rabbitmq/queue/data_directory.hpp"
+#include "sidecar/rabbitmq/queue/stream_tracking.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -72,6 +73,8 @@ public:
     virtual StoredMessage read(std::uint64_t position) = 0;
     // Reads at most an index.
     virtual MessageLocation locate(std::uint64_t position) = 0;
+    // Of a stream: reads its newest segment. Error damaged: names the file.
+    virtual StreamTracking tracking() { return {}; }
 };
 
 }  // namespace hot_backup

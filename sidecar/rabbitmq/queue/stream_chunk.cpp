@@ -25,23 +25,27 @@ std::optional<WholeChunk> read_stream_chunk(DataDirectory& data, const DataFile&
         start + header.data_size > segment.size) {
         return std::nullopt;
     }
-    const std::string_view entries = data.read(segment, start, header.data_size);
+    const std::string_view content =
+        data.read(segment, place + header_size, header.filter_size + header.data_size);
+    const std::string_view entries = content.substr(header.filter_size);
     if (crc32_of(entries) != checksum) {
         return std::nullopt;
     }
-    return WholeChunk{header.records, entries};
+    return WholeChunk{header.records, header.entries, header.trailer_size,
+                      content.substr(0, header.filter_size), entries};
 }
 
-ChunkRecords::ChunkRecords(const WholeChunk& chunk, DataFile segment, std::uint64_t place)
-    : segment_(std::move(segment)), place_(place), bytes_(chunk.entries) {
-    std::string_view rest = bytes_;
+ChunkRecords::ChunkRecords(std::shared_ptr<const StreamChunkData> chunk, DataFile segment,
+                           std::uint64_t place)
+    : segment_(std::move(segment)), place_(place), chunk_(std::move(chunk)) {
+    std::string_view rest = chunk_->entries;
     std::uint64_t records = 0;
     while (auto entry = take_entry(rest)) {
         entry->first_record = records;
         records += entry->records;
         entries_.push_back(*entry);
     }
-    if (!rest.empty() || records != chunk.records) {
+    if (!rest.empty() || records != chunk_->records) {
         throw corrupt_file(segment_, place_, "the entries of a chunk do not match its header");
     }
 }

@@ -1,14 +1,21 @@
 // Stream chunk: checks one chunk of a segment and splits it into records.
 #pragma once
 
+#include "sidecar/rabbitmq/message/stream_chunk_data.hpp"
 #include "sidecar/rabbitmq/queue/batch_codecs.hpp"
 #include "sidecar/rabbitmq/queue/data_directory.hpp"
+
+#include <memory>
 
 namespace hot_backup {
 
 struct WholeChunk {
     std::uint64_t records = 0;
-    std::string_view entries;  // valid until the next read of the DataDirectory
+    std::uint64_t entry_count = 0;
+    std::uint64_t trailer_size = 0;
+    // Valid until the next read of the DataDirectory.
+    std::string_view filter;
+    std::string_view entries;
 };
 
 // None: at `place` there is no whole chunk with this first offset and a correct checksum.
@@ -20,7 +27,8 @@ class ChunkRecords {
 public:
     // `segment` and `place` are for errors. Error damaged: the entries are not `chunk.records`
     // records.
-    ChunkRecords(const WholeChunk& chunk, DataFile segment, std::uint64_t place);
+    ChunkRecords(std::shared_ptr<const StreamChunkData> chunk, DataFile segment,
+                 std::uint64_t place);
     ChunkRecords(const ChunkRecords&) = delete;
     ChunkRecords& operator=(const ChunkRecords&) = delete;
 
@@ -40,7 +48,7 @@ private:
 
     DataFile segment_;
     std::uint64_t place_;
-    std::string bytes_;
+    std::shared_ptr<const StreamChunkData> chunk_;
     std::vector<Entry> entries_;
     const Entry* unpacked_ = nullptr;
     std::string batch_;

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <limits>
 #include <tuple>
+#include <utility>
 
 namespace hot_backup {
 namespace {
@@ -16,12 +17,33 @@ StreamIndexRecord read_stream_index_record(DataDirectory& data, const DataFile& 
     return StreamIndexRecord(data.read(index, place_in_stream_index(chunk), stream_index_record));
 }
 
+// The tracking chunks since the last chunk of messages, as in StreamChunkData.
+struct TrackingGap {
+    std::vector<std::uint32_t> sizes = {};
+    // A copy writes its own snapshots. These are empty, so the chunk after one makes up for its
+    // size.
+    std::uint32_t owed = 0;
+
+    // `size` is that of the whole chunk. The oldest one of a stream is no snapshot in a copy.
+    void add(std::uint64_t size, bool is_snapshot) {
+        constexpr std::uint64_t overhead = StreamChunkHeader::size + 4;
+        constexpr std::size_t most = 50'000;
+        const auto tracking = static_cast<std::uint32_t>(
+            std::clamp(size, overhead, overhead + (1U << 20U)) - overhead);
+        if (sizes.size() < most) {
+            sizes.push_back(is_snapshot ? 0U : std::max(shortest_tracking, tracking + owed));
+        }
+        owed = is_snapshot ? tracking : 0U;
+    }
+};
+
 struct StreamSegment {
     DataFile index;
     DataFile file;
     std::uint64_t chunks = 0;
     std::uint64_t end_offset = 0;      // after its last record
     std::uint64_t first_position = 0;  // among the stream's messages
+    TrackingGap gap = {};              // before it
 };
 
 struct StreamReplica {
@@ -76,6 +98,7 @@ class StreamQueue final : public QueueContents {
 public:
     explicit StreamQueue(StreamReplica replica)
         : data_(*replica.data), segments_(std::move(replica.segments)) {
+        TrackingGap gap;
         for (std::size_t n = 0; n < segments_.size(); ++n) {
             StreamSegment& segment = segments_[n];
             if (segment.file.size == 0) {
@@ -86,18 +109,21 @@ public:
                     ? read_stream_index_record(data_, segments_[n + 1].index, 0).first_offset
                     : replica.end_offset;
             segment.first_position = counts_.messages;
-            for_each_chunk(segment, [&](const Chunk& chunk) { count(chunk); });
+            segment.gap = std::move(gap);
+            gap = for_each_chunk(segment, [&](const Chunk& chunk) { count(chunk); });
         }
     }
 
     QueueCounts counts() const override { return counts_; }
 
     StoredMessage read(std::uint64_t position) override {
-        const auto place = locate(position).in_stream;
+        auto place = locate(position).in_stream;
         if (!records_) {
             load_chunk();
         }
-        return {.bytes = records_->at(position - chunk_.first_position), .in_stream = place};
+        place->chunk = chunk_data_;
+        return {.bytes = records_->at(position - chunk_.first_position),
+                .in_stream = std::move(place)};
     }
 
     MessageLocation locate(std::uint64_t position) override {
@@ -108,6 +134,26 @@ public:
         return {.in_stream = StreamPlace{chunk_.first_offset + record, chunk_.time}};
     }
 
+    // The newest segment begins with a snapshot, unless nothing was tracked before it.
+    StreamTracking tracking() override {
+        StreamTracking tracking;
+        if (segments_.empty()) {
+            return tracking;
+        }
+        const StreamSegment& segment = segments_.back();
+        std::vector<StreamIndexRecord> index;
+        for (std::uint64_t n = 0; n < segment.chunks; ++n) {
+            index.push_back(read_stream_index_record(data_, segment.index, n));
+        }
+        for (const StreamIndexRecord& record : index) {
+            const auto entries = tracking_entries(segment.file, record);
+            if (!entries || !tracking.apply(*entries, record.is_snapshot)) {
+                throw corrupt_file(segment.file, record.place, "a chunk has malformed tracking");
+            }
+        }
+        return tracking;
+    }
+
 private:
     struct Chunk {
         std::uint64_t first_position = 0;
@@ -115,6 +161,7 @@ private:
         std::uint64_t time = 0;
         std::uint32_t records = 0;
         std::uint32_t place = 0;
+        TrackingGap gap = {};  // before it
     };
 
     void count(const Chunk& chunk) {
@@ -125,9 +172,31 @@ private:
         }
     }
 
+    // The trailer of a chunk of messages, unless the file ends in it; the record of any other.
+    std::optional<std::string_view> tracking_entries(const DataFile& file,
+                                                     const StreamIndexRecord& record) {
+        constexpr std::size_t header_size = StreamChunkHeader::size;
+        if (!record.has_messages) {
+            const auto whole = read_stream_chunk(data_, file, record.place, record.first_offset);
+            return whole && whole->entries.size() >= 4 ? std::optional(whole->entries.substr(4))
+                                                       : std::nullopt;
+        }
+        if (record.place + header_size > file.size) {
+            return std::nullopt;
+        }
+        const StreamChunkHeader header(std::span<const char, header_size>(
+            data_.read(file, record.place, header_size).data(), header_size));
+        const auto start = record.place + header.data_offset() + header.data_size;
+        return header.trailer_size == 0 || start + header.trailer_size > file.size
+                   ? std::string_view()
+                   : data_.read(file, start, header.trailer_size);
+    }
+
     // Of the chunks of messages. Each has as many records as there are offsets up to the next.
+    // Returns the tracking chunks after the last one.
     template <typename Consume>
-    void for_each_chunk(const StreamSegment& segment, Consume consume) {
+    TrackingGap for_each_chunk(const StreamSegment& segment, Consume consume) {
+        TrackingGap gap = segment.gap;
         std::uint64_t position = segment.first_position;
         StreamIndexRecord next = read_stream_index_record(data_, segment.index, 0);
         for (std::uint64_t n = 0; n < segment.chunks; ++n) {
@@ -136,6 +205,7 @@ private:
                 next = read_stream_index_record(data_, segment.index, n + 1);
             } else {
                 next.first_offset = segment.end_offset;
+                next.place = segment.file.size;
             }
             const std::uint64_t records = next.first_offset - record.first_offset;
             if (records > std::numeric_limits<std::uint32_t>::max()) {
@@ -145,10 +215,14 @@ private:
             if (record.has_messages) {
                 consume(Chunk{position, record.first_offset, record.time,
                               static_cast<std::uint32_t>(records),
-                              static_cast<std::uint32_t>(record.place)});
+                              static_cast<std::uint32_t>(record.place), std::exchange(gap, {})});
                 position += records;
+            } else {
+                gap.add(next.place - record.place,
+                        record.is_snapshot && &segment != &segments_.front());
             }
         }
+        return gap;
     }
 
     void find_chunk_of(std::uint64_t position) {
@@ -169,6 +243,13 @@ private:
 
     void load_chunk() {
         const StreamSegment& segment = *indexed_;
+        // A copy gets its snapshot only if it tracks something when its segment is full.
+        const std::uint64_t least_padding =
+            &segment != &segments_.back() &&
+                    chunk_.first_offset + chunk_.records == segment.end_offset &&
+                    read_stream_index_record(data_, (&segment + 1)->index, 0).is_snapshot
+                ? shortest_tracking
+                : 0;
         const auto whole =
             read_stream_chunk(data_, segment.file, chunk_.place, chunk_.first_offset);
         if (!whole) {
@@ -179,7 +260,19 @@ private:
             throw corrupt_file(segment.file, chunk_.place,
                                "the next chunk does not begin where this one ends");
         }
-        records_.emplace(*whole, segment.file, chunk_.place);
+        const bool is_newest = &segment == &segments_.back();
+        chunk_data_ = std::make_shared<const StreamChunkData>(StreamChunkData{
+            .first_offset = chunk_.first_offset,
+            .first_position = chunk_.first_position,
+            .records = chunk_.records,
+            .entry_count = whole->entry_count,
+            .entries = std::string(whole->entries),
+            .filter = std::string(whole->filter),
+            .gaps = chunk_.gap.sizes,
+            .padding =
+                is_newest ? 0 : std::max(least_padding, whole->trailer_size + chunk_.gap.owed),
+            .joinable = is_newest && chunk_.first_position + chunk_.records < counts_.messages});
+        records_.emplace(chunk_data_, segment.file, chunk_.place);
     }
 
     DataDirectory& data_;
@@ -188,7 +281,8 @@ private:
     const StreamSegment* indexed_ = nullptr;
     std::vector<Chunk> chunks_;  // of indexed_
     Chunk chunk_;
-    std::optional<ChunkRecords> records_;  // of chunk_
+    std::shared_ptr<const StreamChunkData> chunk_data_;  // of chunk_
+    std::optional<ChunkRecords> records_;                // of chunk_
 };
 
 }  // namespace

@@ -1,0 +1,208 @@
+%% Writes chunks and tracking to a stream through its Osiris writer, on whichever node that runs:
+%% docs/protocol.md, "Streams".
+%%
+%% The writer makes one chunk of all commands that it finds in its mailbox. So the commands of a
+%% chunk go in one message, and a call follows them, which returns when that chunk is written.
+-module(rabbit_hot_backup_osiris).
+
+-export([info/2, store_tracking/3, open/1, write/4]).
+
+-export_type([writer/0, chunk/0, marks/0]).
+
+-record(writer, {pid :: pid(),
+                 name :: term(),
+                 filter_bits :: non_neg_integer(),
+                 %% Filter values by the pair of bits that they set, see filter_value/3.
+                 values :: atomics:atomics_ref() | undefined}).
+
+-opaque writer() :: #writer{}.
+
+-type chunk() :: {chunk, Records :: pos_integer(), FiltersSize :: non_neg_integer(),
+                  Padding :: non_neg_integer(), Gaps :: [pos_integer()],
+                  Marks :: [{Key :: non_neg_integer(), Record :: non_neg_integer()}]}.
+
+-type marks() :: #{Key :: non_neg_integer() => Offset :: non_neg_integer()}.
+
+-type tracking() :: {offset | sequence, Name :: binary(), Value :: non_neg_integer()}.
+
+-define(TIMEOUT, 30000).
+-define(DEFAULT_FILTER_SIZE, 16).
+%% A tracking entry is a type, a length, a name and a value.
+-define(ENTRY_OVERHEAD, 10).
+-define(LONGEST_NAME, 255).
+
+-spec info(VHost :: binary(), Name :: binary()) ->
+          {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
+info(VHost, Name) ->
+    with_writer(VHost, Name,
+                fun(#writer{filter_bits = Bits} = Writer) ->
+                        #{first_offset => counter(first_offset, Writer),
+                          next_offset => next_offset(Writer), filter_size => Bits div 8}
+                end).
+
+-spec store_tracking(VHost :: binary(), Name :: binary(), [tracking()]) ->
+          {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
+%% Stores the entries whose names the stream does not track, and returns its values for the others.
+store_tracking(VHost, Name, Entries) ->
+    with_writer(VHost, Name, fun(Writer) -> #{present => store_absent(Entries, Writer)} end).
+
+-spec store_absent([tracking()], writer()) -> [tracking()].
+store_absent(Entries, #writer{pid = Pid} = Writer) ->
+    #{offsets := Offsets, sequences := Sequences} = osiris:read_tracking(Pid),
+    Tracked = #{offset => Offsets, sequence => maps:map(fun(_, {_, Last}) -> Last end, Sequences)},
+    {Present, Absent} =
+        lists:partition(fun({Type, Id, _}) -> is_map_key(Id, map_get(Type, Tracked)) end, Entries),
+    _ = [write_chunk([{write_tracking, Id, Type, Value} || {Type, Id, Value} <- Absent], Writer)
+         || Absent =/= []],
+    [{Type, Id, map_get(Id, map_get(Type, Tracked))} || {Type, Id, _} <- Present].
+
+-spec with_writer(binary(), binary(), fun((writer()) -> map())) ->
+          {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
+with_writer(VHost, Name, Fun) ->
+    try
+        {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
+        {ok, Fun(writer(Queue))}
+    catch
+        _:Reason ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "stream ~ts in vhost ~ts is gone or has no leader: ~0tP",
+                      [Name, VHost, Reason, 8],
+                      "See `rabbitmq-streams stream_status`, then run the command again.")}
+    end.
+
+-spec open(Queue :: term()) -> {ok, writer(), Monitor :: reference()} | {error, no_leader}.
+open(Queue) ->
+    try writer(Queue) of
+        #writer{pid = Pid} = Writer -> {ok, Writer, erlang:monitor(process, Pid)}
+    catch
+        _:_ -> {error, no_leader}
+    end.
+
+-spec writer(Queue :: term()) -> writer().
+writer(Queue) ->
+    #{name := Id} = Config = amqqueue:get_type_state(Queue),
+    {ok, Pid} = rabbit_stream_coordinator:writer_pid(Id),
+    Size = case rabbit_feature_flags:is_enabled(stream_filtering) of
+               true -> maps:get(filter_size, Config, ?DEFAULT_FILTER_SIZE);
+               false -> 0
+           end,
+    #writer{pid = Pid, name = amqqueue:get_name(Queue), filter_bits = Size * 8}.
+
+-spec write(chunk(), Bytes :: binary(), Correlation :: term(), writer()) ->
+          {ok, writer(), marks()} | {error, malformed_chunk | no_leader}.
+%% The writer confirms with the event `osiris_written`. It would crash on a malformed entry.
+write({chunk, Records, FiltersSize, Padding, Gaps, Marks}, Bytes, Correlation, Writer0) ->
+    try
+        <<Filters:FiltersSize/binary, Encoded/binary>> = Bytes,
+        Writer = with_values(Filters, Writer0),
+        Entries = entries(Encoded, Records),
+        true = length(Entries) < 16#8000,
+        Commands = [{write, self(), undefined, Correlation, Entry}
+                    || Entry <- with_filters(Entries, filters(Filters, Writer))],
+        _ = [write_chunk(padding(Gap), Writer) || Gap <- Gaps],
+        {ok, Writer, write_marked(Commands ++ padding(Padding), Records, Marks, Writer)}
+    catch
+        exit:_ -> {error, no_leader};
+        error:{erpc, _} -> {error, no_leader};
+        error:_ -> {error, malformed_chunk}
+    end.
+
+-spec write_marked([tuple()], pos_integer(), [{non_neg_integer(), non_neg_integer()}], writer()) ->
+          marks().
+%% The writer may put a tracking snapshot before the chunk. If another publisher writes at the same
+%% moment, a mark is a lower bound: a consumer that resumes there misses nothing.
+write_marked(Commands, _, [], Writer) ->
+    _ = write_chunk(Commands, Writer),
+    #{};
+write_marked(Commands, Records, Marks, Writer) ->
+    Before = next_offset(Writer),
+    _ = write_chunk(Commands, Writer),
+    First = case {last_chunk(Writer) - Before, next_offset(Writer) - Before - Records} of
+                {1, 1} when Records > 1 -> Before + 1;
+                _ -> Before
+            end,
+    maps:from_list([{Key, First + Record} || {Key, Record} <- Marks]).
+
+-spec write_chunk([tuple()], writer()) -> integer().
+write_chunk(Commands, #writer{pid = Pid} = Writer) ->
+    ok = gen_batch_server:cast_batch(Pid, Commands),
+    last_chunk(Writer).
+
+-spec last_chunk(writer()) -> integer().
+%% -1 in an empty stream. It may not include the commands that were sent just before.
+last_chunk(#writer{pid = Pid}) ->
+    {Id, _} = map_get(node(Pid), gen_batch_server:call(Pid, query_replication_state, ?TIMEOUT)),
+    Id.
+
+-spec next_offset(writer()) -> non_neg_integer().
+next_offset(Writer) ->
+    case last_chunk(Writer) of
+        -1 -> 0;
+        _ -> counter(offset, Writer) + 1
+    end.
+
+-spec counter(atom(), writer()) -> non_neg_integer().
+counter(Key, #writer{pid = Pid, name = Name}) ->
+    max(0, map_get(Key, erpc:call(node(Pid), osiris_counters, overview, [{osiris_writer, Name}],
+                                  ?TIMEOUT))).
+
+-spec padding(Bytes :: non_neg_integer()) -> [tuple()].
+%% Tracking entries of this total size. RabbitMQ does not use their type, and the next snapshot
+%% drops them, because their time is before the stream's.
+padding(Bytes) when Bytes < ?ENTRY_OVERHEAD ->
+    [];
+padding(Bytes) ->
+    Length = case Bytes - ?ENTRY_OVERHEAD of
+                 Rest when Rest =< ?LONGEST_NAME -> Rest;
+                 Rest -> min(?LONGEST_NAME, Rest - ?ENTRY_OVERHEAD)
+             end,
+    Name = <<"padding", (integer_to_binary(Bytes))/binary, (binary:copy(<<".">>, Length))/binary>>,
+    [{write_tracking, binary:part(Name, 0, Length), timestamp, -1}
+     | padding(Bytes - ?ENTRY_OVERHEAD - Length)].
+
+-spec entries(binary(), Records :: integer()) -> [binary() | tuple()].
+entries(<<>>, 0) ->
+    [];
+entries(<<0:1, Size:31, Record:Size/binary, Rest/binary>>, Records) ->
+    [Record | entries(Rest, Records - 1)];
+entries(<<1:1, Codec:3, _:4, Count:16, PlainSize:32, Size:32, Batch:Size/binary, Rest/binary>>,
+        Records) ->
+    [{batch, Count, Codec, PlainSize, Batch} | entries(Rest, Records - Count)].
+
+-spec with_filters([binary() | tuple()], [binary()]) -> [binary() | tuple()].
+%% The last value also applies to all further entries.
+with_filters(Entries, []) -> Entries;
+with_filters(Entries, [Value]) -> [{Value, Entry} || Entry <- Entries];
+with_filters([Entry | Entries], [Value | Values]) -> [{Value, Entry} | with_filters(Entries, Values)].
+
+-spec filters(binary(), writer()) -> [binary()].
+filters(<<>>, _) ->
+    [];
+filters(<<0, Size:32, Value:Size/binary, Rest/binary>>, Writer) ->
+    [Value | filters(Rest, Writer)];
+filters(<<1, Low:16, High:16, Rest/binary>>, #writer{filter_bits = Bits} = Writer)
+  when 0 < Low, Low =< High, High < Bits ->
+    [filter_value(Low * Bits + High, Bits, Writer#writer.values) | filters(Rest, Writer)].
+
+-spec with_values(Filters :: binary(), writer()) -> writer().
+with_values(<<>>, Writer) ->
+    Writer;
+with_values(_, #writer{values = undefined, filter_bits = Bits} = Writer) ->
+    Writer#writer{values = atomics:new(Bits * Bits, [])};
+with_values(_, Writer) ->
+    Writer.
+
+-spec filter_value(Pair :: pos_integer(), Bits :: pos_integer(), atomics:atomics_ref()) -> binary().
+%% A stream stores a bloom filter, not the values behind it, and the writer takes only values. So
+%% this searches the integers for one that sets the given two bits, and remembers what the others
+%% set. Slot 1, which is no pair, has the last one tried.
+filter_value(Pair, Bits, Values) ->
+    case atomics:get(Values, Pair) of
+        0 ->
+            Candidate = atomics:add_get(Values, 1, 1),
+            {One, Other} = osiris_bloom:make_hash(<<Candidate:32>>, Bits),
+            ok = atomics:put(Values, min(One, Other) * Bits + max(One, Other), Candidate),
+            filter_value(Pair, Bits, Values);
+        Found ->
+            <<Found:32>>
+    end.

@@ -1,0 +1,20 @@
+// Stream tracking: the offsets that consumers have stored, and the sequences of named publishers.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace hot_backup {
+
+struct StreamTracking {
+    std::map<std::string, std::uint64_t> offsets = {};
+    // Without those of AMQP channels, which end with their process.
+    std::map<std::string, std::uint64_t> sequences = {};
+
+    // Applies a chunk's trailer, or the record of a tracking chunk. False: it is malformed.
+    [[nodiscard]] bool apply(std::string_view entries, bool is_snapshot);
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,65 @@
+// Chunk builder: turns the chosen messages of a stream into the chunks that a target writes.
+//
+// A chunk that is chosen as a whole keeps its entries, compressed or not, and its bloom filter.
+#pragma once
+
+#include "sidecar/rabbitmq/message/message.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace hot_backup {
+
+// docs/protocol.md, "Streams".
+struct OutgoingChunk {
+    std::uint64_t records = 0;
+    std::string filters = {};
+    std::string entries = {};
+    std::uint64_t padding = 0;
+    std::vector<std::uint32_t> gaps = {};
+    // Records whose new offset the target reports: the offset in the backup, the index here.
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> marks = {};
+};
+
+class ChunkBuilder {
+public:
+    struct Options {
+        std::uint64_t position = 0;   // how many messages were delivered before
+        bool new_stream = false;      // the target had no offset in use before those
+        std::size_t filter_size = 0;  // of the target's bloom filters; 0: it has none
+        std::set<std::uint64_t> stored_offsets = {};
+    };
+
+    explicit ChunkBuilder(Options options) : options_(std::move(options)) {}
+
+    // Returns the chunk that ends before this message, if one does. Marks the first message, the
+    // last one, the last one up to each stored offset, and those around a tracking snapshot.
+    std::optional<OutgoingChunk> add(const StreamPlace& place);
+    std::optional<OutgoingChunk> finish();
+
+    // Messages that may have had a filter value, and go without.
+    std::uint64_t lost_filters() const noexcept { return lost_filters_; }
+
+private:
+    void begin_source(const StreamPlace& place);
+    void end_source();
+    void append_records(bool with_values);
+    bool can_join(const StreamChunkData& next) const;
+    bool keeps_layout(const StreamChunkData& next) const;
+    void mark_previous();
+
+    Options options_;
+    OutgoingChunk chunk_;
+    bool joinable_ = false;  // chunk_
+    std::shared_ptr<const StreamChunkData> source_;
+    std::vector<std::uint64_t> chosen_;  // records of source_ that are not in chunk_ yet
+    std::uint64_t previous_offset_ = 0;
+    std::uint64_t lost_filters_ = 0;
+};
+
+}  // namespace hot_backup
