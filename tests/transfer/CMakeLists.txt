@@ -44,10 +44,8 @@ add_hot_backup_test(transfer.streams
     TIMEOUT 600
     SOURCES streams_test.cpp
     LIBRARIES transfer_support)
-# Its Osiris is much older.
-also_on_debian(transfer.streams)
 # That installs the client of the stream protocol.
-set_tests_properties(transfer.streams transfer.streams.debian PROPERTIES FIXTURES_REQUIRED ui_packages)
+set_tests_properties(transfer.streams PROPERTIES FIXTURES_REQUIRED ui_packages)
 add_hot_backup_test(transfer.delayed
     LABEL integration
     TIMEOUT 600

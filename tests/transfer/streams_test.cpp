@@ -85,13 +85,16 @@ struct Scene {
 };
 
 Scene& shared_scene() {
-    if (!harness::has_streams()) {
-        harness::skip("RabbitMQ has streams from 3.9 on");
-    }
     if (!std::filesystem::exists(node_modules + "/rabbitmq-stream-js-client")) {
         harness::skip("the stream client is installed by the test ui.packages");
     }
+    if (!harness::has_streams()) {
+        harness::skip("RabbitMQ has streams from 3.9 on");
+    }
     static Scene scene;
+    if (scene.broker.version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
+        harness::skip("the stream client uses commands that older releases lack");
+    }
     return scene;
 }
 
@@ -190,9 +193,6 @@ TEST_CASE("a restored stream fills its segments as before, and stays within its 
 
 TEST_CASE("filters and super streams work as before a restore") {
     auto& scene = shared_scene();
-    if (scene.broker.version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
-        harness::skip("the stream protocol has filters and creates super streams from 3.13 on");
-    }
     scene.client("fill", {{"stream", "colors"}, {"count", 210}, {"step", 3}, {"colors", 7}});
     const json colored{{"stream", "colors"}, {"last", "m208"}, {"color", "c5"}};
     const auto before = scene.client("read", colored);
