@@ -49,7 +49,7 @@ add_layer(broker broker)
 add_layer(restore restore)
 add_layer(backup backup)
 add_layer(sandbox sandbox)
-add_layer(transfer transfer)
+add_layer(transfer transfer transfer/amqp)
 add_layer(drill drill)
 
 add_executable(rabbitmq-hot-backup)
@@ -66,7 +66,7 @@ target_link_libraries(hot_backup_rabbitmq PRIVATE ${ZLIB_LIBRARY})
 target_link_libraries(hot_backup_queue_files PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_repository PRIVATE ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_sandbox PRIVATE Boost::filesystem)
-target_link_libraries(hot_backup_transfer PRIVATE ${RABBITMQ_C_LIBRARY})
+target_link_libraries(hot_backup_transfer PRIVATE ${RABBITMQ_C_LIBRARY} OpenSSL::SSL)
 target_include_directories(hot_backup_transfer SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
 
 # All of Asio and Beast is in this file: it takes longer than all the others.

@@ -126,6 +126,7 @@ std::optional<Arguments> parse_arguments(int argc, const char* const* argv) {
     if (arguments.command == Arguments::Command::restore) {
         check_restore(arguments);
     }
+    read_amqp_options(*parser.app.get_subcommands().front(), arguments);
     return arguments;
 }
 

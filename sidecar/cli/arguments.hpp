@@ -5,6 +5,7 @@
 #include "sidecar/cli/history_arguments.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/maintenance/retention.hpp"
+#include "sidecar/transfer/amqp/amqp_endpoint.hpp"
 #include "sidecar/transfer/message_choice.hpp"
 
 #include <chrono>
@@ -33,7 +34,9 @@ struct DirectoryArguments {
 
 // Of `restore --into`.
 struct TransferArguments {
-    std::string into;  // the node; empty: --target-dir is asked for
+    std::string into;                  // the node; empty: --target-dir is asked for
+    std::optional<AmqpEndpoint> amqp;  // of a URL; `into` is its name then, without credentials
+    bool password_in_url = false;
     std::vector<std::string> queues;
     std::vector<std::string> vhosts;
     std::optional<std::string> as;

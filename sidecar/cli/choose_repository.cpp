@@ -31,8 +31,8 @@ StoreVariables store_variables(const erlang::Term& answer) {
 std::optional<ChosenRepository> ask_node_here(const Arguments& arguments) {
     const auto& into = arguments.transfer.into;
     try {
-        const auto access =
-            local_node_access(arguments.credentials, into.empty() ? arguments.node : into);
+        const auto access = local_node_access(
+            arguments.credentials, into.empty() || arguments.transfer.amqp ? arguments.node : into);
         return access ? ask_for_repository(*access) : std::nullopt;
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted) {

@@ -41,7 +41,8 @@ constexpr std::array<Examples, 20> all_examples{{
     {"restore", "  sudo rabbitmq-hot-backup restore latest "
                 "--target-dir /var/lib/rabbitmq/mnesia/rabbit@HOST\n"
                 "  sudo rabbitmq-hot-backup restore latest --queue orders\n"
-                "  sudo rabbitmq-hot-backup restore --since 14:05 --queue orders\n"},
+                "  sudo rabbitmq-hot-backup restore --since 14:05 --queue orders\n"
+                "  rabbitmq-hot-backup restore latest --queue orders --into amqps://USER@HOST\n"},
     {"messages", "  sudo rabbitmq-hot-backup messages latest --queue //orders --count 20\n"
                  "  sudo rabbitmq-hot-backup messages latest --queue //orders --grep 4711\n"},
     {"search", "  sudo rabbitmq-hot-backup search 4711\n"

@@ -134,6 +134,19 @@ ExitCode run_to_the_end_or_signal(const Arguments& arguments, Output& output) {
     }
 }
 
+// A URL in the wrong place is quoted as an unknown argument, a node, a queue or a backup.
+Error without_passwords(const Error& error, const std::vector<std::string_view>& words) {
+    std::string message = error.what();
+    auto hint = error.hint();
+    for (const auto word : words) {
+        if (word.find(":/") != std::string_view::npos) {
+            message = hide_password(std::move(message), word);
+            hint = hide_password(std::move(hint), word);
+        }
+    }
+    return {error.code(), message, hint};
+}
+
 ExitCode run_command_line(int argc, const char* const* argv) {
     // Asked for before the arguments are read, so that a wrong one is reported in the form that was
     // asked for.
@@ -145,6 +158,11 @@ ExitCode run_command_line(int argc, const char* const* argv) {
         if (!arguments) {
             return exit_done;
         }
+        if (arguments->transfer.password_in_url) {
+            output.warning(
+                "other users of this machine can see a password in the URL: use "
+                "--amqp-password-file or RABBITMQ_HOT_BACKUP_AMQP_PASSWORD");
+        }
         keys_at_hand() = key_source(*arguments);
         const auto code = run_to_the_end_or_signal(*arguments, output);
         if (Output::reader_left()) {
@@ -153,7 +171,7 @@ ExitCode run_command_line(int argc, const char* const* argv) {
         output.finish();
         return code;
     } catch (const Error& error) {
-        output.error(error);
+        output.error(without_passwords(error, {argv + 1, argv + argc}));
         return exit_code(error.code());
     } catch (const std::exception& error) {
         output.error(Error(ErrorCode::failed, std::string("unexpected: ") + error.what(),

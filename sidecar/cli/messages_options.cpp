@@ -79,13 +79,15 @@ void add_import(Parser& parser) {
     add_queue(parser, *command, "The queue that gets them.");
     command
         ->add_option("--into", arguments.transfer.into,
-                     "The running node (environment: RABBITMQ_NODENAME).")
-        ->type_name("NODE");
+                     "The running node (environment: RABBITMQ_NODENAME). Or any broker, without "
+                     "the plugin: amqp[s]://USER@HOST:PORT/VHOST.")
+        ->type_name("NODE|URL");
     command
         ->add_option("--body-dir", arguments.messages.body_directory,
                      "The directory with the bodies that `messages --body-dir` has written.")
         ->type_name("DIR");
     parser.add_connection(*command);
+    add_amqp_options(*command);
     command->add_flag("--json", arguments.json,
                       "One JSON object a line: status, summary, error, and so on.");
     command->footer(help_footer("import"));

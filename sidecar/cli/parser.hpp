@@ -51,6 +51,10 @@ void add_messages(Parser& parser);
 void add_restore_period(Parser& parser, CLI::App& restore);
 void add_search(Parser& parser);
 void add_import(Parser& parser);
+// Of restore and import, for --into with a URL.
+void add_amqp_options(CLI::App& command);
+// After parsing. Error usage: the URL is malformed, or does not go with another option.
+void read_amqp_options(const CLI::App& command, Arguments& arguments);
 void add_archive(Parser& parser);
 void add_copy(Parser& parser);
 // delete, protect and unprotect.

@@ -63,8 +63,9 @@ void add_restore_into(Parser& parser, CLI::App& restore) {
     auto& transfer = parser.arguments.transfer;
     auto* into = restore.add_option("--into", transfer.into,
                                     "The running node that gets queues and their messages. Default "
-                                    "with --queue: the local node.");
-    into->type_name("NODE")->excludes("--target-dir")->excludes("--force");
+                                    "with --queue: the local node. Or any broker, without the "
+                                    "plugin: amqp[s]://USER@HOST:PORT/VHOST.");
+    into->type_name("NODE|URL")->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
     into->excludes("--beside-cluster");
     const auto with_into = [&](CLI::Option* option) { option->needs(into); };
@@ -139,6 +140,7 @@ void add_restore_into(Parser& parser, CLI::App& restore) {
             "With --into: read from a broker booted from the backup, not from the queues' files.")
         ->needs("--into");
     parser.add_connection(restore);
+    add_amqp_options(restore);
     parser.add_sandbox(restore);
 }
 

@@ -35,7 +35,7 @@ std::vector<NodeLimits> limits_of_running_nodes(const Arguments& arguments,
             parse_node_limits(environment_value("HOT_BACKUP_NODE_LIMITS").value_or(""))) {
         return {*told};
     }
-    nodes.insert({arguments.node, arguments.transfer.into});
+    nodes.insert({arguments.node, arguments.transfer.amqp ? "" : arguments.transfer.into});
     nodes.erase("");
     std::vector<NodeLimits> limits;
     for (const auto& node : nodes) {

@@ -15,9 +15,16 @@
 
 namespace hot_backup {
 
+// How a definition compares with the backup's, by the word of a broker that does not show it.
+struct DefinitionVerdict {
+    bool same = true;
+    std::string detail;
+};
+
 struct Definition {
     Json text;                 // as definitions have it: to compare and to show
     erlang::Term declaration;  // as a broker is asked to declare it
+    std::optional<DefinitionVerdict> verdict = {};
 };
 
 struct PolicyDefinition : Definition {

@@ -72,6 +72,8 @@ OrderedJson to_json(const QueueName& queue, const QueueJournal& entry, Destinati
             {"doubtful_end", entry.doubtful_end},
             {"identity", entry.identity},
             {"from_files", entry.from_files},
+            {"settled", entry.settled},
+            {"refused", entry.refused},
             {"start_offset", entry.stream.start_offset},
             {"marks", entry.stream.marks}};
 }
@@ -185,7 +187,9 @@ void Journal::read(const RestoreIdentity& identity) {
                 line.at("doubtful_end"),
                 line.at("identity"),
                 line.value("from_files", false),
-                {line.value("start_offset", std::uint64_t{0}), line.value("marks", StreamMarks{})}};
+                {line.value("start_offset", std::uint64_t{0}), line.value("marks", StreamMarks{})},
+                line.value("settled", std::uint64_t{0}),
+                line.value("refused", std::vector<std::uint64_t>())};
         }
     } catch (const OrderedJson::exception&) {
         damaged(path_);

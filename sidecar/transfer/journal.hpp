@@ -16,6 +16,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace hot_backup {
 
@@ -52,6 +53,9 @@ struct QueueJournal {
     // The queue readers and a booted broker may number the same messages differently.
     bool from_files = false;
     StreamJournal stream = {};
+    // `confirmed` is at the end of a batch; the queue is known to have all before this too.
+    std::uint64_t settled = 0;
+    std::vector<std::uint64_t> refused = {};  // by the target; their numbers in the backup
 };
 
 // Of what the journal is. Another restore needs another journal.

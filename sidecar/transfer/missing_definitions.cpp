@@ -158,6 +158,13 @@ private:
         result_.findings.push_back({state, kind, vhost, name, detail});
     }
 
+    void find_existing(const std::string& kind, const Name& name, const Json& ours,
+                       const Definition& theirs) {
+        const auto what = theirs.verdict ? theirs.verdict->detail : difference(ours, theirs.text);
+        const bool same = theirs.verdict ? theirs.verdict->same : what.empty();
+        find(same ? State::same : State::differs, kind, name.vhost, name.name, what);
+    }
+
     void declare(const std::string& kind, const std::string& vhost, const std::string& name,
                  erlang::Term declaration, const std::string& detail = {}) {
         result_.missing.push_back({result_.findings.size(), std::move(declaration)});
@@ -194,9 +201,7 @@ private:
         const auto refused = take_keys(text["arguments"], is_refused);
         const auto found = target_.queues.find(move.to);
         if (found != target_.queues.end()) {
-            const auto what = difference(text, found->second.text);
-            find(what.empty() ? State::same : State::differs, "queue", move.to.vhost, move.to.name,
-                 what);
+            find_existing("queue", move.to, text, found->second);
             return;
         }
         auto declaration = ours.declaration;
@@ -303,6 +308,12 @@ private:
     void policies() {
         for (const auto& name : policies_) {
             const auto& ours = backup_.policies.at(name);
+            if (rules_.only_amqp) {
+                find(State::withheld, "policy", name.vhost, name.name,
+                     "AMQP cannot declare policies; it defines " +
+                         to_line(part_of(ours.text, "definition")));
+                continue;
+            }
             const auto is_unknown = [&](const std::string& key) {
                 return !rules_.policy_keys.contains(key);
             };
@@ -396,9 +407,7 @@ private:
             } else if (theirs == target_.exchanges.end()) {
                 declare("exchange", name.vhost, name.name, ours->second.declaration);
             } else {
-                const auto what = difference(ours->second.text, theirs->second.text);
-                find(what.empty() ? State::same : State::differs, "exchange", name.vhost, name.name,
-                     what);
+                find_existing("exchange", name, ours->second.text, theirs->second);
             }
         }
     }
@@ -423,7 +432,10 @@ private:
                 find(State::withheld, "binding", destination.vhost, title,
                      "it would bring messages to exchange " + destination.name + ", which exists");
             } else {
-                declare("binding", destination.vhost, title, binding->declaration);
+                const bool may_exist =
+                    rules_.only_amqp && exists(source) && target_.queues.contains(destination);
+                declare("binding", destination.vhost, title, binding->declaration,
+                        may_exist ? "unless it exists, which AMQP cannot tell" : "");
             }
         }
     }

@@ -52,6 +52,7 @@ struct DefinitionRules {
     std::set<std::string> refused_arguments;
     std::set<std::string> exchange_types;
     std::set<std::string> quorum_arguments;  // that a quorum queue may have
+    bool only_amqp = false;                  // it can neither declare policies nor list bindings
 };
 
 // What is wanted besides what the queues need.

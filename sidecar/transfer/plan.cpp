@@ -25,7 +25,8 @@ void check_names(const std::vector<QueueName>& queues, const std::set<std::strin
         throw Error(ErrorCode::usage,
                     "what is of one vhost can go into another, and queues of " +
                         std::to_string(vhosts.size()) + " were chosen",
-                    "Restore one vhost after the other.");
+                    "Restore one vhost after the other. To keep their names, name none with "
+                    "--to-vhost or in an AMQP URL.");
     }
 }
 

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,14 @@ struct DeliveryCallbacks {
     std::function<void(const std::vector<std::string>& alarms)> blocked;
     // The offset that a marked record of a chunk got. Comes before its confirmation.
     std::function<void(std::uint64_t key, std::uint64_t offset)> marked = {};
+    // During add(): the target will never take this message. The delivery goes on behind it.
+    std::function<void(const std::string& reason)> refused = {};
+};
+
+// The queue has all messages before `confirmed`, and none from `sent` on.
+struct DeliveryExtent {
+    std::uint64_t confirmed = 0;
+    std::uint64_t sent = 0;
 };
 
 class QueueDelivery {
@@ -33,7 +42,7 @@ public:
     const std::string& type() const noexcept { return type_; }
     // Tells the queue from another one that has its name later; empty when nothing does.
     const std::string& identity() const noexcept { return identity_; }
-    // Whether the queue that the target remembers was deleted: this is another one.
+    // Whether the queue that got the earlier messages was deleted.
     bool deleted() const noexcept { return deleted_; }
     // The first message to be added. The queue has all before it.
     std::uint64_t position() const noexcept { return first_; }
@@ -43,6 +52,8 @@ public:
     std::uint64_t uncertain() const noexcept { return uncertain_; }
     // Messages whose stored form the target did not take: it got their AMQP 0-9-1 view.
     std::uint64_t converted() const noexcept { return converted_; }
+    // Messages of which a header or the user_id had to get another name.
+    std::uint64_t renamed() const noexcept { return renamed_; }
 
     // Adds the next message; sends a batch when it is full. Waits while the target blocks its
     // publishers. Throws Error failed: the queue was deleted, rejects messages, or confirms none
@@ -54,6 +65,9 @@ public:
     virtual void finish() = 0;
     // Ends the delivery: the target forgets it.
     virtual void end() = 0;
+    // After an Error: waits briefly for the confirms that are due, and says how far the delivery
+    // got. Nothing if the target remembers that itself.
+    virtual std::optional<DeliveryExtent> settle() { return std::nullopt; }
 
 protected:
     std::string type_;
@@ -63,6 +77,7 @@ protected:
     bool remembered_ = false;
     std::uint64_t uncertain_ = 0;
     std::uint64_t converted_ = 0;
+    std::uint64_t renamed_ = 0;
 };
 
 }  // namespace hot_backup

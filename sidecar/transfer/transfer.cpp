@@ -4,6 +4,7 @@
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rate_limiter.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/live_messages.hpp"
 #include "sidecar/transfer/queue_keeper.hpp"
@@ -105,19 +106,34 @@ public:
         }
         outcome_ = {queue.move, queue.type, entry_.confirmed, entry_.confirmed,
                     0,          0,          !choice_.is_all()};
+        const auto refused_earlier = entry_.refused.size();
+        refusal_.clear();
         if (entry_.done) {
             delivery->end();
         } else {
-            move_messages(queue, *delivery);
+            try {
+                move_messages(queue, *delivery);
+            } catch (const Error&) {
+                note_extent(to, *delivery);
+                throw;
+            }
         }
         outcome_.doubtful_begin = entry_.doubtful_begin;
         outcome_.doubtful_end = entry_.doubtful_end;
+        outcome_.messages -= entry_.refused.size();
+        outcome_.earlier -= std::min<std::uint64_t>(outcome_.earlier, refused_earlier);
+        // Refused messages are named below.
+        if (!refusal_.empty() &&
+            outcome_.audit.shortfall + refused_earlier == entry_.refused.size()) {
+            outcome_.audit = {outcome_.audit.counted};
+        }
         callbacks_.finished(outcome_);
         if (outcome_.audit.lost > 0) {
             // The next run must not take the queue for complete.
             journal_.forget(to, kind_);
             throw_if_lost(to, outcome_.audit, "restore the queue again with --missing");
         }
+        throw_if_refused(to);
         if (!queue.from_files && choice_.numbers.empty()) {
             throw_if_dead_letters_stay(queue.move.from, contents_.at(queue.move.from).dead_letters);
         }
@@ -142,13 +158,14 @@ private:
         // Each delayed message says which exchange it is of.
         const QueueName queue{to.vhost, kind_ == Destination::queue ? to.name : std::string()};
         return target_.begin_delivery(
-            entry_.transfer, queue, entry_.confirmed,
+            entry_.transfer, queue, std::max(entry_.confirmed, entry_.settled),
             DeliveryCallbacks{[this, &to](std::uint64_t end) { note_sending(to, end); },
                               [this](std::uint64_t position) { note_confirmed(position); },
                               callbacks_.blocked,
                               [this](std::uint64_t key, std::uint64_t offset) {
                                   entry_.stream.marks[key] = offset;
-                              }});
+                              },
+                              [this](const std::string& reason) { note_refused(reason); }});
     }
 
     bool is_other(const std::string& identity) const {
@@ -213,6 +230,7 @@ private:
             before_ = here_;
             here_.sum.add(summer_.of(*message));
             ++here_.position;
+            number_ = chosen.number();
             const auto size = message->size();
             outcome_.dead_letters += message->state == MessageState::dead_letter ? 1U : 0U;
             throttle(size);
@@ -232,6 +250,7 @@ private:
         }
         delivery.finish();
         outcome_.converted = delivery.converted();
+        outcome_.renamed = delivery.renamed();
         outcome_.present = missing ? std::optional(missing->present()) : std::nullopt;
         entry_.done = true;
         entry_.sent = entry_.confirmed = outcome_.messages = here_.position;
@@ -328,6 +347,42 @@ private:
         }
     }
 
+    // A target that remembers nothing: the next run begins exactly where this one ended.
+    void note_extent(const QueueName& queue, QueueDelivery& delivery) {
+        const auto extent = entry_.done || entry_.sent == 0 ? std::nullopt : delivery.settle();
+        if (extent && delivery.deleted()) {
+            journal_.forget(queue, kind_);
+        } else if (extent) {
+            entry_.settled = extent->confirmed;
+            entry_.sent = extent->sent;
+            journal_.write(queue, entry_, kind_);
+        }
+    }
+
+    void note_refused(const std::string& reason) {
+        refusal_ = reason;
+        if (entry_.refused.empty() || entry_.refused.back() < number_) {
+            entry_.refused.push_back(number_);
+        }
+    }
+
+    void throw_if_refused(const QueueName& queue) const {
+        std::vector<std::string> numbers;
+        for (const auto number : entry_.refused) {
+            numbers.push_back(std::to_string(number));
+        }
+        if (!numbers.empty()) {
+            const auto list = joined(numbers, ",");
+            throw Error(ErrorCode::failed,
+                        describe(queue) + " got all but message " + list +
+                            " of the backup, which the broker refused" +
+                            (refusal_.empty() ? " in an earlier run" : ": " + refusal_),
+                        "Raise the broker's max_message_size or frame_max, and restore with "
+                        "--message " +
+                            list + ". Or save them with `messages`.");
+        }
+    }
+
     void throttle(std::size_t bytes) {
         for (std::size_t left = bytes; left > 0; left -= limiter_.take(left)) {
             if (left < bytes) {
@@ -362,6 +417,8 @@ private:
     Boundary before_;            // before it
     Boundary chunk_start_;       // before the chunk that a stream's delivery is filling
     std::deque<Boundary> sent_;  // ends of batches that are not confirmed
+    std::uint64_t number_ = 0;   // of the message at hand, in the backup
+    std::string refusal_;        // why the target last refused one
     std::uint64_t messages_ = 0;
     std::uint64_t bytes_ = 0;
 };

@@ -78,6 +78,12 @@ struct DelayedMessages {
     QueueName copy = {};                         // a queue of the source that has them
 };
 
+// Something that the way to the target cannot keep.
+struct TransferLimitation {
+    std::string topic;  // for programs
+    std::string what;
+};
+
 struct TransferPlan {
     std::vector<PlannedQueue> queues;
     std::vector<DelayedMessages> delayed;
@@ -91,6 +97,7 @@ struct TransferPlan {
     std::vector<StateNotice> state_left_behind;
     // Whose retained MQTT messages are of interest: their names in the backup and in the target.
     std::map<std::string, std::string> mqtt_vhosts;
+    std::vector<TransferLimitation> limitations;
 };
 
 // Changes nothing. Error usage: the selection matches nothing, or not what the request says of it;
@@ -154,6 +161,7 @@ struct QueueOutcome {
     bool chosen = false;             // positions are those among the chosen messages
     std::uint64_t dead_letters = 0;  // of this run: they had left the queue for another one
     std::uint64_t converted = 0;     // of this run: the target got their AMQP 0-9-1 form only
+    std::uint64_t renamed = 0;       // of this run: a header or the user_id got another name
     // With TransferOptions::missing: those that were left out, and are not among `messages`.
     std::optional<PresentCounts> present = {};
     AuditResult audit = {};                    // of this run

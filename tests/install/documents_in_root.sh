@@ -19,6 +19,7 @@ why_not() {
         *"DELETE "*"/jobs/1 "*) echo "that job is over by then, and 409 the answer: management.api" ;;
         "sh plugin/archive.sh "*) echo "it needs a network; without other releases it ran before" ;;
         "docker "* | "kubectl "*) echo "wants an engine: install.container" ;;
+        *amqps://*) echo "wants a broker with TLS: transfer.amqp" ;;
         *s3://* | aws_*) echo "wants a store: storage.s3" ;;
         "cmake --preset"*) echo "the build that is tested" ;;
         *"--allow-missing "* | *"--with "*) echo "wants a cluster: integration.cluster, sandbox.cluster" ;;

@@ -7,6 +7,7 @@ set_target_properties(transfer_support PROPERTIES UNITY_BUILD OFF)
 add_hot_backup_test(transfer.parts
     LABEL unit
     SOURCES
+        amqp_parts_test.cpp
         chunk_builder_test.cpp
         missing_definitions_test.cpp
         missing_messages_test.cpp
@@ -33,6 +34,11 @@ add_hot_backup_test(transfer.command
     LABEL integration
     TIMEOUT 600
     SOURCES command_test.cpp missing_test.cpp period_test.cpp
+    LIBRARIES transfer_support)
+add_hot_backup_test(transfer.amqp
+    LABEL integration
+    TIMEOUT 600
+    SOURCES amqp_test.cpp
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.lines
     LABEL integration

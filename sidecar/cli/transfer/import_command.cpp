@@ -4,6 +4,8 @@
 #include "sidecar/cli/transfer/line_reader.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
+#include "sidecar/transfer/amqp/amqp_limitations.hpp"
+#include "sidecar/transfer/amqp/amqp_target.hpp"
 #include "sidecar/transfer/message_json.hpp"
 
 #include <deque>
@@ -14,8 +16,11 @@
 namespace hot_backup {
 namespace {
 
-QueueName find_queue_of(Broker& node, const MessagesArguments& wanted) {
-    BrokerSnapshot stored(node);
+QueueName find_queue_of(TransferTarget& target, const MessagesArguments& wanted) {
+    if (target.plugin() == nullptr) {
+        return find_amqp_queue(target, wanted.queue, wanted.vhost);
+    }
+    BrokerSnapshot stored(*target.plugin());
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
     return choose_queue(snapshot, wanted.queue, QueueHome::node, wanted.vhost);
 }
@@ -29,7 +34,7 @@ public:
           target_(connect_to_target(arguments, arguments.transfer.into.empty()
                                                    ? arguments.node
                                                    : arguments.transfer.into)),
-          queue_(find_queue_of(*target_->plugin(), wanted_)),
+          queue_(find_queue_of(*target_, wanted_)),
           delivery_(target_->begin_delivery(random_uuid(), queue_, 0, callbacks())),
           audit_(*target_, queue_, delivery_->type()) {
         if (wanted_.body_directory) {
@@ -38,9 +43,15 @@ public:
     }
 
     void run() {
+        if (target_->plugin() == nullptr) {
+            print_limitations(amqp_message_limitations(), output_);
+        }
         try {
             deliver_all();
         } catch (const Error& error) {
+            if (const auto extent = delivery_->settle()) {
+                sent_ = extent->sent;
+            }
             warn_of_conversions();
             throw_with_progress(error);
         }
@@ -63,6 +74,12 @@ private:
                 [this](std::uint64_t position) { note_confirmed(position); },
                 [this](const std::vector<std::string>& alarms) {
                     print_blocked(target_->identity().node, alarms, output_);
+                },
+                [this](const std::string& reason) {
+                    throw Error(
+                        ErrorCode::failed,
+                        "line " + std::to_string(line_) + ": the broker refused it: " + reason,
+                        "Change that line or the broker's limit.");
                 }};
     }
 
@@ -113,6 +130,7 @@ private:
     }
 
     void warn_of_conversions() {
+        print_renamed(delivery_->renamed(), queue_, output_);
         if (edited_ > 0) {
             output_.warning(plural(edited_, "message was", "messages were") +
                             " edited, and delivered as AMQP 0-9-1 without the stored form");

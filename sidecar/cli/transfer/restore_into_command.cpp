@@ -12,6 +12,7 @@
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
+#include "sidecar/transfer/amqp/amqp_limitations.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/live_messages.hpp"
 #include "sidecar/transfer/queue_survey.hpp"
@@ -157,6 +158,9 @@ private:
     void make_plan() {
         auto snapshot = files_.metadata();
         plan_ = plan_transfer(snapshot, backup_.rabbitmq_version, target_, request());
+        if (wanted_.amqp) {
+            limit_to_amqp(plan_);
+        }
         planned_at_ = std::chrono::steady_clock::now();
         // What waits in the target's exchanges cannot be compared.
         for (auto& delayed : plan_.delayed) {
@@ -465,6 +469,23 @@ private:
             doubtful_ += outcome.doubtful_end - outcome.doubtful_begin;
         }
         print_outcome(outcome, output_);
+        if (wanted_.amqp && outcome.earlier > 0 && outcome.type != "stream") {
+            warn_if_emptied(outcome);
+        }
+    }
+
+    // Over AMQP, only its length shows that a queue was purged or declared anew between two runs.
+    void warn_if_emptied(const QueueOutcome& outcome) {
+        for (const auto& queue : plan_.queues) {
+            if (queue.move.to == outcome.move.to && queue.there &&
+                queue.there->messages < outcome.earlier) {
+                output_.warning(printable(describe(queue.move.to)) + " had only " +
+                                std::to_string(queue.there->messages) + " of the " +
+                                std::to_string(outcome.earlier) +
+                                " messages of an earlier run left. If no consumer took the "
+                                "others, restore them with --message");
+            }
+        }
     }
 
     const Arguments& arguments_;

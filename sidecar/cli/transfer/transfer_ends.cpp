@@ -4,6 +4,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
+#include "sidecar/transfer/amqp/amqp_target.hpp"
 #include "sidecar/transfer/plugin_target.hpp"
 
 #include <memory>
@@ -12,6 +13,9 @@ namespace hot_backup {
 
 std::unique_ptr<TransferTarget> connect_to_target(const Arguments& arguments,
                                                   const std::string& node) {
+    if (arguments.transfer.amqp) {
+        return make_amqp_target(*arguments.transfer.amqp, throw_if_interrupted);
+    }
     return std::make_unique<PluginTarget>(
         std::make_unique<erlang::NodeChannel>(node_access(arguments.credentials, node)),
         throw_if_interrupted);

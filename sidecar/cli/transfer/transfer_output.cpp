@@ -19,7 +19,7 @@ void print_finding(const DefinitionFinding& finding, Output& output) {
         {State::withheld, {"withheld", "NOT declared"}},
         {State::refused, {"refused", "REFUSED"}}};
     const auto& [word, line] = words.at(finding.state);
-    if (finding.state != State::same) {
+    if (finding.state != State::same || !finding.detail.empty()) {
         const bool has_vhost = !finding.vhost.empty() && finding.kind != "vhost";
         output.line(std::string("  ") + line + ": " + finding.kind + " " + printable(finding.name) +
                     (has_vhost ? " in vhost " + printable(finding.vhost) : "") +
@@ -111,10 +111,27 @@ void print_stream(const QueueName& name, const StreamOutcome& stream, Output& ou
 
 }  // namespace
 
+void print_limitations(const std::vector<TransferLimitation>& limitations, Output& output) {
+    for (const auto& [topic, what] : limitations) {
+        output.line("  NOT kept over AMQP: " + printable(what));
+        output.message({{"message_type", "not_kept"}, {"topic", topic}, {"what", what}});
+    }
+}
+
+void print_renamed(std::uint64_t messages, const QueueName& queue, Output& output) {
+    if (messages > 0) {
+        output.warning(printable(describe(queue)) + " got " +
+                       plural(messages, "message", "messages") +
+                       " with x-original-CC, x-original-BCC or x-original-user-id in place of CC, "
+                       "BCC or user_id, on which the broker would have acted");
+    }
+}
+
 void print_plan(const TransferPlan& plan, Output& output) {
     for (const auto& finding : plan.difference.findings) {
         print_finding(finding, output);
     }
+    print_limitations(plan.limitations, output);
     for (const auto& left_out : plan.left_out) {
         output.warning(printable(describe(left_out.queue)) + " is left out: " + left_out.reason);
         output.message({{"message_type", "left_out"},
@@ -215,6 +232,7 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
                        " that it had not yet handed to the dead letter exchange; consumers receive "
                        "them last");
     }
+    print_renamed(outcome.renamed, outcome.move.to, output);
     if (outcome.converted > 0) {
         output.warning(plural(outcome.converted, "message was", "messages were") +
                        " converted to AMQP 0-9-1 for " + queue +
@@ -233,7 +251,8 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
                      {"doubtful_begin", outcome.doubtful_begin},
                      {"doubtful_end", outcome.doubtful_end},
                      {"dead_letters", outcome.dead_letters},
-                     {"converted", outcome.converted}};
+                     {"converted", outcome.converted},
+                     {"renamed", outcome.renamed}};
     print_audit(outcome.move.to, outcome.audit, json, output);
     output.message(json);
 }

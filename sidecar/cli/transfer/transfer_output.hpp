@@ -46,6 +46,11 @@ void print_plugin_state(const std::vector<StateNotice>& notices, Output& output)
 void print_audit(const QueueName& queue, const AuditResult& audit, OrderedJson& json,
                  Output& output);
 
+void print_limitations(const std::vector<TransferLimitation>& limitations, Output& output);
+
+// Of messages whose CC, BCC or user_id became another header.
+void print_renamed(std::uint64_t messages, const QueueName& queue, Output& output);
+
 void print_failures(const Failures& failures, Output& output);
 
 }  // namespace hot_backup

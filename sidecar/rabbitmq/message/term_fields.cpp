@@ -151,6 +151,12 @@ void append_iodata(std::string& out, TermView iodata) {
     append_nested_iodata(out, iodata, 0);
 }
 
+MessageHeaders table_of_term(TermView table) {
+    MessageHeaders rows;
+    property_of_term(table, rows);
+    return rows;
+}
+
 BasicProperties properties_of_record(TermView record) {
     if (!record.is_record("P_basic")) {
         refuse_stored_form("it has no properties");

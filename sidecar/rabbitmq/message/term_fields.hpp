@@ -23,6 +23,9 @@ std::uint64_t float_bits(erlang::TermView number, unsigned bytes);
 
 void append_iodata(std::string& out, erlang::TermView iodata);
 
+// Of a list of `{Name, Type, Value}`: headers, or the arguments of a declaration.
+MessageHeaders table_of_term(erlang::TermView table);
+
 // Of the record 'P_basic'.
 BasicProperties properties_of_record(erlang::TermView record);
 

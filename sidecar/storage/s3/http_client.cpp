@@ -1,8 +1,8 @@
 #include "sidecar/storage/s3/http_client.hpp"
 
 #include "sidecar/base/crypto.hpp"
-#include "sidecar/base/environment.hpp"
 #include "sidecar/base/name_services.hpp"
+#include "sidecar/base/system_ca_file.hpp"
 #include "sidecar/base/text.hpp"
 
 #include <utility>  // which Asio 1.74 forgets
@@ -18,7 +18,6 @@
 #include <sys/socket.h>
 #include <algorithm>
 #include <array>
-#include <filesystem>
 #include <limits>
 #include <optional>
 
@@ -42,18 +41,8 @@ std::string trusted_certificates(const HttpOptions& options) {
     if (!options.ca_file.empty()) {
         return options.ca_file;
     }
-    if (auto named = environment_value("SSL_CERT_FILE")) {
-        return *named;
-    }
-    // Debian and Alpine; RHEL and Fedora, old and new; SUSE; others.
-    for (const char* file :
-         {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
-          "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem",
-          "/etc/ssl/cert.pem"}) {
-        std::error_code error;
-        if (std::filesystem::exists(file, error)) {
-            return file;
-        }
+    if (auto file = system_ca_file()) {
+        return *file;
     }
     throw HttpFailure("this system has no list of authorities that it trusts", false,
                       "Install the package ca-certificates, or name a file by AWS_CA_BUNDLE.");

@@ -1,0 +1,110 @@
+// The options of `--into amqp[s]://...`, and what such a URL means for the others.
+#include "sidecar/base/environment.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/cli/parser.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
+
+namespace hot_backup {
+namespace {
+
+constexpr const char* amqp_password_variable = "RABBITMQ_HOT_BACKUP_AMQP_PASSWORD";
+
+bool was_given(const CLI::App& command, const char* name) {
+    const auto* option = command.get_option_no_throw(name);
+    return option != nullptr && option->count() > 0;
+}
+
+void refuse_options(const CLI::App& command, std::initializer_list<const char*> names,
+                    const std::string& reason, const std::string& hint) {
+    for (const char* name : names) {
+        if (was_given(command, name)) {
+            throw Error(ErrorCode::usage, name + (" " + reason), hint);
+        }
+    }
+}
+
+std::string value_of(const CLI::App& command, const char* name) {
+    return was_given(command, name) ? command.get_option(name)->as<std::string>() : std::string();
+}
+
+void choose_amqp_password(AmqpEndpoint& endpoint, const std::string& file) {
+    if (endpoint.password && !file.empty()) {
+        throw Error(ErrorCode::usage, "the URL has a password, and --amqp-password-file names one",
+                    "Take it out of the URL.");
+    }
+    if (!endpoint.password) {
+        endpoint.password =
+            file.empty() ? environment_value(amqp_password_variable) : read_password_file(file);
+    }
+    if (endpoint.user && *endpoint.user != "guest" && !endpoint.password) {
+        throw Error(ErrorCode::usage, "there is no password for the user in the URL",
+                    std::string("Name a file that has it with --amqp-password-file, or set ") +
+                        amqp_password_variable + ".");
+    }
+}
+
+// `option` names the vhost in the target too.
+void merge_vhost(const AmqpEndpoint& endpoint, const char* option,
+                 std::optional<std::string>& vhost) {
+    if (endpoint.vhost && vhost && endpoint.vhost != vhost) {
+        throw Error(ErrorCode::usage,
+                    "the URL names vhost " + *endpoint.vhost + ", and " + option + " " + *vhost,
+                    "Leave out one of them.");
+    }
+    if (endpoint.vhost) {
+        vhost = endpoint.vhost;
+    }
+}
+
+}  // namespace
+
+void add_amqp_options(CLI::App& command) {
+    const auto add = [&](const char* name, const std::string& description) {
+        return command.add_option(name)->description(description)->type_name("FILE");
+    };
+    add("--amqp-password-file",
+        std::string("With --into amqp[s]://: a file with the password of the URL's user. Default: "
+                    "the environment's ") +
+            amqp_password_variable + ".");
+    add("--amqp-ca-file", "With --into amqps://: the trusted CAs, as PEM. Default: the system's.");
+    auto* certificate = add("--amqp-cert-file", "With --into amqps://: a client certificate.");
+    add("--amqp-key-file", "The key of that certificate. Default: it is in the same file.")
+        ->needs(certificate);
+}
+
+void read_amqp_options(const CLI::App& command, Arguments& arguments) {
+    auto& transfer = arguments.transfer;
+    auto endpoint =
+        is_url(transfer.into) ? std::optional(parse_amqp_url(transfer.into)) : std::nullopt;
+    if (!endpoint || !endpoint->tls) {
+        refuse_options(command, {"--amqp-ca-file", "--amqp-cert-file"},
+                       "only goes together with --into amqps://", "Use such a URL for TLS.");
+    }
+    if (!endpoint) {
+        refuse_options(command, {"--amqp-password-file"},
+                       "only goes together with --into amqp[s]://",
+                       "A node is reached with its Erlang cookie: see --cookie-file.");
+        return;
+    }
+    refuse_options(command,
+                   {"--everything", "--users", "--permissions", "--parameters", "--delayed",
+                    "--delayed-only", "--missing"},
+                   "needs the plugin, and does not work with --into amqp[s]://",
+                   "Leave it out, or name a node that runs the plugin: --into rabbit@HOST. For "
+                   "users, permissions and policies, import what `definitions` prints.");
+    refuse_options(command, {"--tls"}, "is for Erlang distribution, not for AMQP",
+                   "Use amqps://, and --amqp-ca-file for a private CA.");
+    endpoint->files = {value_of(command, "--amqp-ca-file"), value_of(command, "--amqp-cert-file"),
+                       value_of(command, "--amqp-key-file")};
+    transfer.password_in_url = endpoint->password.has_value();
+    choose_amqp_password(*endpoint, value_of(command, "--amqp-password-file"));
+    if (arguments.command == Arguments::Command::import) {
+        merge_vhost(*endpoint, "--vhost", arguments.messages.vhost);
+    } else {
+        merge_vhost(*endpoint, "--to-vhost", transfer.to_vhost);
+    }
+    transfer.into = endpoint->name();
+    transfer.amqp = std::move(endpoint);
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,17 @@
+// AMQP socket: connects librabbitmq to an endpoint, over TLS with a verified certificate if asked.
+#pragma once
+
+#include "sidecar/transfer/amqp/amqp_endpoint.hpp"
+
+#include <amqp.h>
+
+#include <sys/time.h>
+
+namespace hot_backup {
+
+// Error unreachable: nobody answers, or the certificate is not trusted. Error usage: a file of the
+// endpoint cannot be read.
+void open_amqp_socket(amqp_connection_state_t state, const AmqpEndpoint& endpoint,
+                      const timeval& timeout);
+
+}  // namespace hot_backup

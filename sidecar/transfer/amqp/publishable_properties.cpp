@@ -1,0 +1,39 @@
+#include "sidecar/transfer/amqp/publishable_properties.hpp"
+
+#include "sidecar/rabbitmq/message/basic_properties.hpp"
+#include "sidecar/rabbitmq/message/field_bytes.hpp"
+
+#include <amqp.h>
+#include <amqp_framing.h>
+
+namespace hot_backup {
+
+bool make_publishable(std::string& properties,
+                      const std::function<bool(const std::string& user_id)>& is_accepted) {
+    // Saves decoding nearly all messages.
+    if ((FieldReader(properties).number(2) & AMQP_BASIC_USER_ID_FLAG) == 0 &&
+        properties.find("CC") == std::string::npos) {
+        return false;
+    }
+    auto decoded = BasicProperties::decode(properties);
+    bool changed = false;
+    if (decoded.headers) {
+        for (auto& header : *decoded.headers) {
+            if (header.name == "CC" || header.name == "BCC") {
+                header.name.insert(0, "x-original-");
+                changed = true;
+            }
+        }
+    }
+    if (decoded.user_id && !is_accepted(*decoded.user_id)) {
+        decoded.prepend_header("x-original-user-id", sized_field('S', *decoded.user_id));
+        decoded.user_id.reset();
+        changed = true;
+    }
+    if (changed) {
+        properties = decoded.encode();
+    }
+    return changed;
+}
+
+}  // namespace hot_backup
