@@ -238,7 +238,7 @@ void Delivery::flush() {
     }
 }
 
-void Delivery::settle() {
+void Delivery::await_confirms() {
     flush();
     progressed_ = Clock::now();
     while (confirmed_ < next_) {
@@ -248,7 +248,7 @@ void Delivery::settle() {
 }
 
 void Delivery::finish() {
-    settle();
+    await_confirms();
     end();
 }
 

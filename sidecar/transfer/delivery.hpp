@@ -36,7 +36,7 @@ public:
     // Adds the next messages of a stream.
     void add(OutgoingChunk chunk);
     // Sends what is left, and waits until everything is confirmed.
-    void settle();
+    void await_confirms();
 
 private:
     using Clock = std::chrono::steady_clock;

@@ -113,7 +113,7 @@ StreamOutcome StreamDelivery::finish(std::uint64_t messages) {
     if (auto chunk = builder_.finish()) {
         delivery_.add(std::move(*chunk));
     }
-    delivery_.settle();
+    delivery_.await_confirms();
     StreamOutcome outcome;
     const bool is_whole = messages == source_.messages;
     if (!source_.messages || is_mixed_) {
