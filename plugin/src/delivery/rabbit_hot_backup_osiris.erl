@@ -81,7 +81,10 @@ open(Queue) ->
 -spec writer(Queue :: term()) -> writer().
 writer(Queue) ->
     #{name := Id} = Config = amqqueue:get_type_state(Queue),
-    {ok, Pid} = rabbit_stream_coordinator:writer_pid(Id),
+    {ok, Pid} = case rabbit_hot_backup_compat:has(rabbit_stream_coordinator, writer_pid, 1) of
+                    true -> rabbit_stream_coordinator:writer_pid(Id);
+                    false -> {ok, amqqueue:get_pid(Queue)}
+                end,
     Size = case rabbit_feature_flags:is_enabled(stream_filtering) of
                true -> maps:get(filter_size, Config, ?DEFAULT_FILTER_SIZE);
                false -> 0
@@ -143,8 +146,8 @@ next_offset(Writer) ->
 
 -spec counter(atom(), writer()) -> non_neg_integer().
 counter(Key, #writer{pid = Pid, name = Name}) ->
-    max(0, map_get(Key, erpc:call(node(Pid), osiris_counters, overview, [{osiris_writer, Name}],
-                                  ?TIMEOUT))).
+    All = erpc:call(node(Pid), osiris_counters, overview, [], ?TIMEOUT),
+    max(0, map_get(Key, map_get({osiris_writer, Name}, All))).
 
 -spec padding(Bytes :: non_neg_integer()) -> [tuple()].
 %% Tracking entries of this total size. RabbitMQ does not use their type, and the next snapshot
