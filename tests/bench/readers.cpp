@@ -43,7 +43,8 @@ struct Task {
     std::vector<std::string> arguments;
     Cost goal;
     std::function<void()> clean_up = [] {};
-    std::function<void()> prepare = [] {};
+    // Takes minutes, so such a task runs once, and not with --boot.
+    std::function<void()> prepare = {};
 };
 
 // The kernel adds what a child has read to the counter of the shell that waits for it.
@@ -63,8 +64,11 @@ Cost measure(const Task& task, const std::vector<std::string>& arguments, int ro
     std::vector<double> seconds;
     std::vector<double> read;
     std::vector<double> peak;
-    for (int round = 0; round < rounds; ++round) {
+    if (task.prepare) {
         task.prepare();
+        rounds = 1;
+    }
+    for (int round = 0; round < rounds; ++round) {
         const auto cost = run_once(arguments, target);
         task.clean_up();
         seconds.push_back(cost.seconds);
@@ -93,7 +97,7 @@ void make_backup(const Options& options, const std::filesystem::path& repository
                  "the backup");
 }
 
-// Each round finds the queue complete but for its first ten messages.
+// The queue is complete but for its first ten messages.
 Task missing_task(const std::string& type, const harness::Broker& target,
                   const std::filesystem::path& repository) {
     const std::string large = "large." + type;
@@ -149,7 +153,7 @@ int run(const Options& options) {
             print(task.title, cost, met ? "met" : "MISSED");
             all_met = all_met && met;
             // A boot costs the same for each type.
-            if (type == "quorum" && options.boot_rounds > 0) {
+            if (type == "quorum" && options.boot_rounds > 0 && !task.prepare) {
                 arguments.emplace_back("--boot");
                 print("  with --boot", measure(task, arguments, options.boot_rounds, target), "");
             }
