@@ -69,7 +69,7 @@ also_on_debian(transfer.protocols)
 add_hot_backup_test(transfer.differential
     LABEL integration
     TIMEOUT 900
-    SOURCES differential_test.cpp planted_faults.cpp queue_listing.cpp random_traffic.cpp
+    SOURCES differential_test.cpp period_oracle.cpp planted_faults.cpp queue_listing.cpp random_traffic.cpp
     LIBRARIES transfer_support)
 # Its quorum queues have an older machine version, and it has classic queues of version 1.
 also_on_debian(transfer.differential)

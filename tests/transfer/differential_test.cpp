@@ -7,6 +7,7 @@
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
+#include "tests/transfer/period_oracle.hpp"
 #include "tests/transfer/planted_faults.hpp"
 #include "tests/transfer/random_traffic.hpp"
 
@@ -242,6 +243,12 @@ TEST_CASE("the files of a busy node's backups give the messages that a boot serv
     for (const auto& [name, fault] : undetected) {
         FAIL_CHECK("the comparison does not detect a model that " << name);
     }
+    // Backups in quick succession share most of their files.
+    for (int round = 0; round < 4; ++round) {
+        run_steps(traffic, 30);
+        REQUIRE(create_backup(broker, broker.repository()).exit_code == 0);
+    }
+    check_period_reader(broker.repository());
 }
 
 TEST_CASE("the files of a cluster's backup give the messages that a boot serves") {
@@ -257,12 +264,15 @@ TEST_CASE("the files of a cluster's backup give the messages that a boot serves"
     RandomTraffic traffic(first, ports, seed());
     run_steps(traffic, 250);
     change_leaders(first);
-    run_steps(traffic, 150);
+    run_steps(traffic, 100);
+    REQUIRE(create_backup(first, first.repository(), {"--cluster"}).exit_code == 0);
+    run_steps(traffic, 50);
     traffic.settle();
     wait_until_logs_rest(first);
     const auto created = create_backup(first, first.repository(), {"--cluster"});
     cluster.kill9();
     compare_backup(first, created, traffic);
+    check_period_reader(first.repository());
 }
 
 }  // namespace differential_cases
