@@ -109,13 +109,13 @@ bool StreamDelivery::add(const StreamPlace& place) {
     return chunk.has_value();
 }
 
-StreamOutcome StreamDelivery::finish(std::uint64_t messages) {
+StreamOutcome StreamDelivery::finish(std::uint64_t messages, bool of_period) {
     if (auto chunk = builder_.finish()) {
         delivery_.add(std::move(*chunk));
     }
     delivery_.await_confirms();
     StreamOutcome outcome;
-    const bool is_whole = messages == source_.messages;
+    const bool is_whole = !of_period && messages == source_.messages;
     if (!source_.messages || is_mixed_) {
         outcome.warnings.emplace_back(
             "stored offsets and sequences are not restored, because the stream was deleted between "

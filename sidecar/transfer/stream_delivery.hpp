@@ -26,7 +26,8 @@ public:
     bool add(const StreamPlace& place);
     // Waits until all is confirmed, then stores the tracking. `messages` is how many all runs have
     // delivered. Repeating it changes nothing.
-    StreamOutcome finish(std::uint64_t messages);
+    // `of_period`: they are from many backups, so their number does not show that they are all.
+    StreamOutcome finish(std::uint64_t messages, bool of_period);
 
 private:
     struct Info {

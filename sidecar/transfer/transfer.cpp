@@ -246,7 +246,7 @@ private:
             callbacks_.progress(queue, messages_, bytes_);
         }
         if (stream) {
-            outcome_.stream = stream->finish(here_.position);
+            outcome_.stream = stream->finish(here_.position, open_ != nullptr);
         }
         delivery.finish();
         outcome_.converted = delivery.converted();
