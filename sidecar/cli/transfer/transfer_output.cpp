@@ -264,6 +264,8 @@ void print_blocked(const std::string& node, const std::vector<std::string>& alar
                        "); waiting until it goes on");
     }
     output.message({{"message_type", "blocked"}, {"alarms", alarms}});
+    // Nothing else is printed until the alarm is over.
+    output.finish();
 }
 
 void print_lifetimes(const TransferPlan& plan, Output& output) {
