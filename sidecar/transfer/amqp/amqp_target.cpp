@@ -35,7 +35,8 @@ class AmqpTarget final : public TransferTarget {
 public:
     AmqpTarget(AmqpEndpoint endpoint, std::function<void()> interrupt)
         : endpoint_(std::move(endpoint)), interrupt_(std::move(interrupt)) {
-        identity_.node = endpoint_.name();
+        // The cluster names the journal. Its own name would not do: many are rabbit@localhost.
+        identity_.node = identity_.cluster = endpoint_.name();
     }
 
     const NodeIdentity& identity() const override { return identity_; }
@@ -184,8 +185,6 @@ private:
                 }
             });
         identity_.rabbitmq_version = connection->server_property("version");
-        // Many brokers are called rabbit@localhost, and an address may lead to another one later.
-        identity_.cluster = connection->server_property("cluster_name") + " at " + identity_.node;
     }
 
     AmqpConnection& channel_in(const std::string& vhost) {
