@@ -88,8 +88,10 @@ TEST_CASE("a queue is restored with rabbitmqctl") {
 
     const auto occupied = ctl({"restore_queue", "--vhost", "/", "orders", "--backup", id});
     CHECK(occupied.exit_code != 0);
+    CHECK_THAT(occupied.error_output, Catch::Contains("--missing") && Catch::Contains("--append"));
+    CHECK(ctl_json({"restore_queue", "orders", "--missing"})["result"]["messages"] == 1);
     CHECK(ctl_json({"restore_queue", "orders", "--append"})["result"]["messages"] == 2);
-    for (const auto* body : {"second", "first", "second"}) {
+    for (const auto* body : {"second", "first", "first", "second"}) {
         CHECK(client.get("orders") == body);
     }
     CHECK_FALSE(client.get("orders"));

@@ -58,8 +58,8 @@ void refuse_occupied(const std::vector<PlannedQueue>& queues) {
         contents_of(queues.front()) +
             (queues.size() == 1 ? std::string()
                                 : ", and so have " + plural(queues.size() - 1, "other", "others")),
-        "Nothing was restored. Leave these queues out, empty them first, or restore without "
-        "--if-empty: what is restored comes behind what is there.");
+        "Nothing was restored. Use --missing for only the messages that they lack. Without "
+        "--if-empty (rabbitmqctl: with --append) all messages are added behind what is there.");
 }
 
 }  // namespace hot_backup
