@@ -41,7 +41,7 @@ public:
             if (bytes.size() < StreamChunkHeader::size) {
                 return;
             }
-            const StreamChunkHeader chunk(std::span(bytes).first<StreamChunkHeader::size>());
+            const StreamChunkHeader chunk{std::span(bytes).first<StreamChunkHeader::size>()};
             if (!chunk.has_magic) {
                 return;
             }

@@ -70,17 +70,19 @@ public:
 
 private:
     DeliveryCallbacks callbacks() {
-        return {[this](std::uint64_t end) { sent_ = end; },
-                [this](std::uint64_t position) { note_confirmed(position); },
-                [this](const std::vector<std::string>& alarms) {
-                    print_blocked(target_->identity().node, alarms, output_);
-                },
-                [this](const std::string& reason) {
-                    throw Error(
-                        ErrorCode::failed,
-                        "line " + std::to_string(line_) + ": the broker refused it: " + reason,
-                        "Change that line or the broker's limit.");
-                }};
+        return {.sending = [this](std::uint64_t end) { sent_ = end; },
+                .confirmed = [this](std::uint64_t position) { note_confirmed(position); },
+                .blocked =
+                    [this](const std::vector<std::string>& alarms) {
+                        print_blocked(target_->identity().node, alarms, output_);
+                    },
+                .refused =
+                    [this](const std::string& reason) {
+                        throw Error(
+                            ErrorCode::failed,
+                            "line " + std::to_string(line_) + ": the broker refused it: " + reason,
+                            "Change that line or the broker's limit.");
+                    }};
     }
 
     void deliver_all() {
