@@ -215,18 +215,19 @@ private:
         entry_.from_files = queue.from_files;
         const auto source = open_source(queue);
         ChosenMessages chosen(*source, choice_, [this] { poll(); });
+        MessageSource* messages = &chosen;
         std::optional<MissingMessages> missing;
         if (options_.missing) {
-            missing.emplace(chosen, read_fingerprints(target_, queue, options_.backup_version),
-                            [this] { poll(); });
+            messages =
+                &missing.emplace(chosen, read_fingerprints(target_, queue, options_.backup_version),
+                                 [this] { poll(); });
         }
-        auto& messages = missing ? static_cast<MessageSource&>(*missing) : chosen;
         const auto stream = begin_stream(queue, delivery);
         here_ = before_ = chunk_start_ = {};
         sent_.clear();
-        skip(messages, kind_ == Destination::queue ? queue.move.from : to, delivery.position());
+        skip(*messages, kind_ == Destination::queue ? queue.move.from : to, delivery.position());
         QueueAudit audit(target_, to, queue.type);
-        while (auto message = messages.next()) {
+        while (auto message = messages->next()) {
             before_ = here_;
             here_.sum.add(summer_.of(*message));
             ++here_.position;
