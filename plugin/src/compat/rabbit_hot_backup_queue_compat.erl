@@ -107,7 +107,7 @@ occupancy(<<"stream">>, Queue, Timeout) ->
     Leader = node(amqqueue:get_pid(Queue)),
     [{consumers, Consumers}] = erpc:call(Leader, rabbit_amqqueue, info, [Queue, [consumers]], Timeout),
     %% Retention runs in a process of its own, which answers after the work that it has queued.
-    _ = sys:statistics({osiris_retention, Leader}, get, Timeout),
+    _ = erpc:call(Leader, sys, statistics, [osiris_retention, get, Timeout], Timeout),
     #{first_offset := First, offset := Last} =
         maps:get({osiris_writer, amqqueue:get_name(Queue)},
                  erpc:call(Leader, osiris_counters, overview, [], Timeout)),
