@@ -37,7 +37,7 @@ set(top_layer hot_backup_flags nlohmann_json::nlohmann_json Threads::Threads)
 add_layer(base base)
 set(top_layer erlang_port)
 add_layer(storage storage)
-add_layer(object_storage storage/s3 storage/object)
+add_layer(object_storage storage/http storage/s3 storage/object)
 add_layer(rabbitmq rabbitmq rabbitmq/message)
 add_layer(queue_files rabbitmq/queue)
 add_layer(definitions definitions)
@@ -70,7 +70,7 @@ target_link_libraries(hot_backup_transfer PRIVATE ${RABBITMQ_C_LIBRARY} OpenSSL:
 target_include_directories(hot_backup_transfer SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
 
 # All of Asio and Beast is in this file: it takes longer than all the others.
-set_source_files_properties(storage/s3/http_client.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(storage/http/http_client.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # xxh3_functions(NAME OPTION...): XXH3 for the processors that the options are for.
 function(xxh3_functions name)

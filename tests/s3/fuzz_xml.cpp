@@ -1,7 +1,7 @@
 // libFuzzer: whatever the bytes are, they are refused with an Error or parse to a tree whose texts
 // survive being escaped and parsed again.
 #include "sidecar/base/error.hpp"
-#include "sidecar/storage/s3/xml.hpp"
+#include "sidecar/storage/http/xml.hpp"
 
 #include <cstdint>
 #include <cstdlib>

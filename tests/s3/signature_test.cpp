@@ -4,7 +4,7 @@
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/storage/s3/http_url.hpp"
+#include "sidecar/storage/http/http_url.hpp"
 
 #include <catch2/catch.hpp>
 

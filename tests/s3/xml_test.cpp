@@ -1,5 +1,5 @@
 // What stores answer, and what damage makes of it.
-#include "sidecar/storage/s3/xml.hpp"
+#include "sidecar/storage/http/xml.hpp"
 
 #include "sidecar/base/error.hpp"
 

@@ -2,7 +2,7 @@
 // Any call of one can fail, and one that has died never does anything again.
 #pragma once
 
-#include "sidecar/storage/s3/object_store.hpp"
+#include "sidecar/storage/object_store.hpp"
 
 #include <functional>
 #include <map>

@@ -4,7 +4,7 @@
 // megabyte. Each block is fetched once, even if several threads need it at the same time.
 #pragma once
 
-#include "sidecar/storage/s3/object_store.hpp"
+#include "sidecar/storage/object_store.hpp"
 
 #include <cstdint>
 #include <future>

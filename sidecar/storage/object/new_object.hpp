@@ -4,7 +4,7 @@
 // written, so memory is bounded by a few parts, whatever its size.
 #pragma once
 
-#include "sidecar/storage/s3/object_store.hpp"
+#include "sidecar/storage/object_store.hpp"
 
 #include <algorithm>
 #include <deque>

@@ -5,7 +5,7 @@
 // fresh data invalidate it first: after acquiring a lock, and after missing an expected object.
 #pragma once
 
-#include "sidecar/storage/s3/object_store.hpp"
+#include "sidecar/storage/object_store.hpp"
 
 #include <chrono>
 #include <map>

@@ -10,7 +10,7 @@
 // own clock, long before the lock becomes stale.
 #pragma once
 
-#include "sidecar/storage/s3/object_store.hpp"
+#include "sidecar/storage/object_store.hpp"
 
 #include <atomic>
 #include <chrono>

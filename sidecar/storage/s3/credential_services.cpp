@@ -3,7 +3,7 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/storage/s3/xml.hpp"
+#include "sidecar/storage/http/xml.hpp"
 
 #include <algorithm>
 #include <array>

@@ -5,7 +5,7 @@
 // the service provides no key, and HttpFailure if it does not respond.
 #pragma once
 
-#include "sidecar/storage/s3/http_client.hpp"
+#include "sidecar/storage/http/http_client.hpp"
 #include "sidecar/storage/s3/signature.hpp"
 
 #include <chrono>

@@ -3,7 +3,7 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/storage/s3/http_url.hpp"
+#include "sidecar/storage/http/http_url.hpp"
 
 #include <algorithm>
 #include <fstream>

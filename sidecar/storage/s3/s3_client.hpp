@@ -7,10 +7,10 @@
 // Thread-safe.
 #pragma once
 
+#include "sidecar/storage/http/http_client.hpp"
+#include "sidecar/storage/http/xml.hpp"
 #include "sidecar/storage/s3/credentials.hpp"
-#include "sidecar/storage/s3/http_client.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
-#include "sidecar/storage/s3/xml.hpp"
 
 #include <atomic>
 #include <functional>

@@ -1,7 +1,7 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/storage/s3/http_url.hpp"
+#include "sidecar/storage/http/http_url.hpp"
 #include "sidecar/storage/s3/profile.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"

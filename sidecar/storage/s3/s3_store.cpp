@@ -3,13 +3,13 @@
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/storage/http/xml.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "sidecar/storage/s3/s3_listing.hpp"
 #include "sidecar/storage/s3/s3_object_lock.hpp"
 #include "sidecar/storage/s3/s3_point_in_time.hpp"
 #include "sidecar/storage/s3/s3_reading.hpp"
 #include "sidecar/storage/s3/s3_upload.hpp"
-#include "sidecar/storage/s3/xml.hpp"
 
 #include <algorithm>
 #include <atomic>

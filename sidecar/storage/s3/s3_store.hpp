@@ -6,7 +6,7 @@
 // Temporary ones are renewed before they expire. No message contains a secret.
 #pragma once
 
-#include "sidecar/storage/s3/object_store.hpp"
+#include "sidecar/storage/object_store.hpp"
 
 #include <chrono>
 #include <functional>

@@ -1,7 +1,7 @@
 // S3 writes: puts an object at once or as a multipart upload, and deletes it.
 #pragma once
 
-#include "sidecar/storage/s3/object_store.hpp"
+#include "sidecar/storage/object_store.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 
 #include <map>

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/storage/s3/http_url.hpp"
+#include "sidecar/storage/http/http_url.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "sidecar/storage/s3/xml.hpp"
+#include "sidecar/storage/http/xml.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"

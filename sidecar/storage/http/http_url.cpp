@@ -1,4 +1,4 @@
-#include "sidecar/storage/s3/http_url.hpp"
+#include "sidecar/storage/http/http_url.hpp"
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"

@@ -1,4 +1,4 @@
-#include "sidecar/storage/s3/http_client.hpp"
+#include "sidecar/storage/http/http_client.hpp"
 
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/name_services.hpp"
