@@ -205,6 +205,8 @@ TEST_CASE("a queue that the reader declines is read from a booted broker, and no
         Catch::Contains(
             "queue fallback.unknown in vhost / cannot be read from its files: its log has the "
             "unknown command future_command. It is read from a booted broker"));
+    // Other cases search all queues of this broker.
+    AmqpClient(broker.amqp_port()).delete_queue("fallback.unknown");
 }
 
 TEST_CASE("--boot fails for waiting dead letters when it reads to the end of their queue") {

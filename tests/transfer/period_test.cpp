@@ -297,8 +297,9 @@ TEST_CASE("a period costs what its backups store, outlasts retention, and can be
         const auto all = scene.search({"order 2499;", "--queue", queue});
         CHECK(of_one > backlog * 2000);
         CHECK(all.line("summary")["backups"] == rounds + 1);
-        // Each further backup costs what it stores anew, up to a MiB of each growing file.
-        CHECK(all.line("summary")["bytes"] < of_one + rounds * 1'200'000);
+        // Each further backup costs what it stores anew: up to a MiB of each growing file, of which
+        // a classic queue has two. Reading all of it again would cost twice as much.
+        CHECK(all.line("summary")["bytes"] < of_one + rounds * 2 * 1'200'000);
         CHECK(all.line("match")["number"] == backlog - rounds * each_round);
     }
     if (harness::has_streams()) {
