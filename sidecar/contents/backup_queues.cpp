@@ -127,7 +127,7 @@ bool BackupQueues::is_stream(const QueueName& queue) {
     return definition != definitions().end() && definition->second.type == "stream";
 }
 
-Digest BackupQueues::fingerprint(const QueueName& queue) {
+Digest BackupQueues::fingerprint(const QueueName& queue, bool with_shared_store) {
     const auto& [type, placement, max_priority] = definition_of(queue);
     Checksum sum;
     sum.update(type);
@@ -143,6 +143,9 @@ Digest BackupQueues::fingerprint(const QueueName& queue) {
             for (const auto& directory :
                  classic_queue_directories(queue.vhost, queue.name, max_priority)) {
                 add_fingerprint(sum, member->directory, directory);
+            }
+            if (with_shared_store) {
+                add_fingerprint(sum, member->directory, shared_store_directory(queue.vhost));
             }
         }
     }

@@ -70,9 +70,10 @@ public:
     std::vector<DataDirectory*> directories();
 
     bool is_stream(const QueueName& queue);
-    // Equal in two backups only if the queue has the same messages in both, apart from incomplete
-    // ones. Cheaper than open(), and throws like it.
-    Digest fingerprint(const QueueName& queue);
+    // Equal in two backups only if the queue has the same messages in both. A classic queue that
+    // has messages in the shared store needs `with_shared_store`: they arrive there and leave while
+    // its index stays the same. Cheaper than open(), and throws like it.
+    Digest fingerprint(const QueueName& queue, bool with_shared_store);
 
 private:
     struct Definition {

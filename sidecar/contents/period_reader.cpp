@@ -80,8 +80,8 @@ void PeriodReader::open_next_queue() {
     callbacks_.before_read(0);
     following_ = &followed_.try_emplace(name, filter_).first->second;
     try {
-        fingerprint_ = files_->fingerprint(name);
-        if (fingerprint_ == following_->fingerprint) {
+        if (following_->fingerprint &&
+            *following_->fingerprint == files_->fingerprint(name, following_->uses_shared_store)) {
             following_->messages.repeat(backups_.size() - 1);
             return;
         }
@@ -100,9 +100,9 @@ std::optional<Message> PeriodReader::read_queue() {
         if (auto message = following_->messages.next()) {
             return message;
         }
-        // A message that was not stored yet may reach the vhost's store without a change here.
-        if (!damaged_ && open_->counts().incomplete == 0) {
-            following_->fingerprint = fingerprint_;
+        if (!damaged_) {
+            following_->uses_shared_store = open_->counts().in_shared_store > 0;
+            following_->fingerprint = files_->fingerprint(queue(), following_->uses_shared_store);
         }
     } catch (const Error& error) {
         const bool is_damage = error.code() == ErrorCode::damaged;

@@ -44,6 +44,7 @@ private:
         explicit Followed(const MessageFilter& filter) : messages(filter) {}
         DistinctMessages messages;
         std::optional<Digest> fingerprint;  // of its files, if its last pass read all of them
+        bool uses_shared_store = false;
     };
 
     bool open_next_backup();
@@ -71,7 +72,6 @@ private:
     // Of the queue at hand.
     std::unique_ptr<BackupQueue> open_;
     Followed* following_ = nullptr;
-    std::optional<Digest> fingerprint_;
     bool damaged_ = false;
 };
 

@@ -17,11 +17,6 @@ Texts terms(Texts bodies) {
     return bodies;
 }
 
-std::string shared_message(char id, const std::string& body) {
-    const std::string term = binary_term(body);
-    return big_endian(16 + term.size(), 8) + std::string(16, id) + term + '\xFF';
-}
-
 // Without a body the message is in the shared store.
 std::string publication(char id, const std::string& body) {
     const std::string term = body.empty() ? "" : binary_term(body);
@@ -42,7 +37,7 @@ std::string journaled(std::uint64_t kind, std::uint64_t sequence) {
 
 void write_version_1(MemoryDirectory& data) {
     data.files[vhost_directory + ".config"] = "%% comment\n{segment_entry_count, 2048}.\n";
-    data.files[shared_store + "0.rdq"] = shared_message('i', "shared");
+    data.files[shared_store + "0.rdq"] = shared_message('i', binary_term("shared"));
     data.files[queue_directory + "0.idx"] = published(0, "acknowledged") + marked(0) + marked(0) +
                                             published(2, "") + published(1, "delivered") +
                                             marked(1) + big_endian(0x8003, 2) +
@@ -69,7 +64,7 @@ TEST_CASE("a classic queue has its persistent, unacknowledged messages in order"
         .write(data, queue_directory + "9");
     ClassicSegment().add("c").write(data, queue_directory + "10");
     data.files[queue_directory + "11.qi"] = "";
-    data.files[shared_store + "0.rdq"] = shared_message('x', "of another queue");
+    data.files[shared_store + "0.rdq"] = shared_message('x', binary_term("of another queue"));
 
     const auto queue = open_queue_q(data);
     CHECK(read_all(*queue) == terms({"a", "b", "c"}));
@@ -101,12 +96,14 @@ TEST_CASE("the shared store is scanned across holes until all messages are found
     MemoryDirectory data;
     ClassicSegment().add_shared('c').add("own").add_shared('a').add_shared('b').write(
         data, queue_directory + "0");
-    data.files[shared_store + "2.rdq"] = std::string(50, '\0') + shared_message('x', "other") +
-                                         shared_message('a', "A") +
-                                         shared_message('b', "fragment").substr(0, 30);
-    data.files[shared_store + "10.rdq"] = shared_message('a', "A") + shared_message('b', "B") +
-                                          std::string(7, '\0') + shared_message('c', "C");
-    data.files[shared_store + "11.rdq"] = shared_message('y', "other");
+    data.files[shared_store + "2.rdq"] = std::string(50, '\0') +
+                                         shared_message('x', binary_term("other")) +
+                                         shared_message('a', binary_term("A")) +
+                                         shared_message('b', binary_term("fragment")).substr(0, 30);
+    data.files[shared_store + "10.rdq"] =
+        shared_message('a', binary_term("A")) + shared_message('b', binary_term("B")) +
+        std::string(7, '\0') + shared_message('c', binary_term("C"));
+    data.files[shared_store + "11.rdq"] = shared_message('y', binary_term("other"));
 
     CHECK(read_all(*open_queue_q(data)) == terms({"C", "own", "A", "B"}));
     CHECK_FALSE(data.files_read.contains(shared_store + "11.rdq"));
@@ -187,7 +184,8 @@ TEST_CASE("damaged files of a classic queue cause nothing but an Error") {
     }
     SECTION("version 2") {
         ClassicSegment().add("a").add_shared('s').add("b").write(data, queue_directory + "0");
-        data.files[shared_store + "0.rdq"] = shared_message('x', "X") + shared_message('s', "S");
+        data.files[shared_store + "0.rdq"] =
+            shared_message('x', binary_term("X")) + shared_message('s', binary_term("S"));
     }
     check_mutations(data, open_queue_q);
 }

@@ -24,6 +24,11 @@ inline std::string binary_term(const std::string& body) {
     return "\x83m" + big_endian(body.size(), 4) + body;
 }
 
+// A record of an .rdq file.
+inline std::string shared_message(char id, const std::string& term) {
+    return big_endian(16 + term.size(), 8) + std::string(16, id) + term + '\xFF';
+}
+
 // One .qi file and its .qs file.
 struct ClassicSegment {
     std::string index = "RCQI\2" + std::string(59, '\0');

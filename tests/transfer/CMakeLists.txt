@@ -16,6 +16,7 @@ add_hot_backup_test(transfer.parts
         message_choice_test.cpp
         message_json_test.cpp
         message_properties_test.cpp
+        period_reader_test.cpp
         queue_audit_test.cpp
         queue_pages_test.cpp
         selection_test.cpp

@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
+
 namespace transfer_tests {
 namespace period_oracle {
 
@@ -87,7 +89,14 @@ void check_period_reader(const std::filesystem::path& repository) {
     for (const auto& [name, messages] : expected) {
         INFO(describe(name));
         CHECK(found[name].size() == messages.size());
-        CHECK((found[name] == messages));
+        const auto [wanted, got] = std::ranges::mismatch(messages, found[name]);
+        if (wanted != messages.end() && got != found[name].end()) {
+            INFO("message " << wanted - messages.begin());
+            CHECK((got->identity == wanted->identity));
+            CHECK(got->first_backup == wanted->first_backup);
+            CHECK(got->last_backup == wanted->last_backup);
+            CHECK(got->last_position == wanted->last_position);
+        }
     }
 }
 

@@ -31,6 +31,8 @@ std::string hashed_directory_name(std::string_view text) {
     return digits;
 }
 
+constexpr const char* shared_store_name = "/msg_store_persistent";
+
 // A record of a .qs file is `Size:32 Flags:8 Crc:16 0:8 Term`, possibly with zeros after the term.
 constexpr std::uint64_t queue_store_header = 8;
 
@@ -94,13 +96,16 @@ public:
                                [&](const ClassicIndexEntry& entry) { add(entry, shared); });
             check_newest_records(first);
         }
-        locate_shared(shared, vhost_directory + "/msg_store_persistent");
+        in_shared_store_ = shared.size();
+        locate_shared(shared, vhost_directory + shared_store_name);
         incomplete_ =
             std::erase_if(locations_, [](const Location& place) { return place.file == absent; });
     }
 
     QueueCounts counts() const override {
-        return {.messages = locations_.size(), .incomplete = incomplete_};
+        return {.messages = locations_.size(),
+                .incomplete = incomplete_,
+                .in_shared_store = in_shared_store_};
     }
 
     StoredMessage read(std::uint64_t position) override {
@@ -248,6 +253,7 @@ private:
     std::vector<MessageFile> files_;
     std::deque<Location> locations_;  // grows without a second copy
     std::uint64_t incomplete_ = 0;
+    std::uint64_t in_shared_store_ = 0;
 };
 
 std::string directory_of_vhost(std::string_view vhost) {
@@ -272,6 +278,10 @@ std::vector<std::string> classic_queue_directories(std::string_view vhost, std::
         add_directory("");
     }
     return directories;
+}
+
+std::string shared_store_directory(std::string_view vhost) {
+    return directory_of_vhost(vhost) + shared_store_name;
 }
 
 std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::string_view vhost,

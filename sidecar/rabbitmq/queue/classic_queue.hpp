@@ -17,4 +17,7 @@ std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::stri
 std::vector<std::string> classic_queue_directories(std::string_view vhost, std::string_view name,
                                                    std::optional<std::int64_t> max_priority);
 
+// Holds the large messages of all classic queues of the vhost.
+std::string shared_store_directory(std::string_view vhost);
+
 }  // namespace hot_backup

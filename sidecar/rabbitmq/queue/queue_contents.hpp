@@ -34,6 +34,8 @@ struct QueueCounts {
     // Persistent messages that an index names, but that were not stored yet, or not any more. They
     // were never confirmed or already acknowledged, and are not among `messages`.
     std::uint64_t incomplete = 0;
+    // Of `messages` and `incomplete`, those of a classic queue that belong in the shared store.
+    std::uint64_t in_shared_store = 0;
     // Of `messages`, those that consumers held. A classic queue's files do not record that.
     std::optional<std::uint64_t> unacknowledged = {};
     // Of the first and the last message of a stream that has any.
