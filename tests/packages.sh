@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs Debian packages: as root, or with sudo. Does nothing when all are there. Where there is micromamba, testing also gets
-# RabbitMQ and SeaweedFS from conda-forge.
+# RabbitMQ, SeaweedFS, MinIO and rclone from conda-forge.
 #
 #   sh tests/packages.sh build         what `cmake --build` and `cpack` need
 #   sh tests/packages.sh arm64         these, and what builds for ARM64
@@ -16,7 +16,7 @@ set -eu
 cache=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup
 default_rabbitmq=$(cat "$(dirname "$0")/default_rabbitmq")
 
-# from_conda_forge DIRECTORY PACKAGE: installs a program that Debian does not have into the user's cache, unless it is there.
+# from_conda_forge DIRECTORY PACKAGE...: installs a program that Debian does not have into the user's cache, unless it is there.
 from_conda_forge() (
     mkdir -p "$cache"
     # Other checkouts share the cache.
@@ -26,8 +26,10 @@ from_conda_forge() (
     command -v micromamba > /dev/null || { echo "packages.sh: installing $2 needs micromamba" >&2; exit 1; }
     # An interrupted installation is started over.
     rm -rf "${cache:?}/$1"
-    micromamba create -y -q -p "$cache/$1" --override-channels -c conda-forge "$2" < /dev/null || { rm -rf "${cache:?}/$1"; exit 1; }
-    touch "$cache/$1/.complete"
+    directory=$cache/$1
+    shift
+    micromamba create -y -q -p "$directory" --override-channels -c conda-forge "$@" < /dev/null || { rm -rf "${directory:?}"; exit 1; }
+    touch "$directory/.complete"
 )
 
 install_rabbitmq() {
@@ -66,6 +68,9 @@ case ${1:-} in
         # Not under sudo: the user's tests would not find them in root's cache. tests/run.sh says what it left out without them.
         if [ "$only_print" = no ] && [ -z "${SUDO_USER:-}" ] && command -v micromamba > /dev/null; then
             from_conda_forge seaweedfs seaweedfs || echo "packages.sh: SeaweedFS was not installed" >&2
+            from_conda_forge minio minio-server minio-client || echo "packages.sh: MinIO was not installed" >&2
+            # Debian 12's has no `serve s3` yet.
+            from_conda_forge rclone rclone || echo "packages.sh: rclone was not installed" >&2
             install_rabbitmq "$default_rabbitmq" || echo "packages.sh: RabbitMQ $default_rabbitmq was not installed" >&2
         fi
         ;;

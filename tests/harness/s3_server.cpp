@@ -1,35 +1,32 @@
 #include "tests/harness/s3_server.hpp"
 
-#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "tests/harness/http_client.hpp"
-#include "tests/harness/paths.hpp"
+#include "tests/harness/programs.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <csignal>
 #include <cstdlib>
-#include <sstream>
 #include <system_error>
 
 namespace harness {
 namespace {
 
-// Where it is looked for: as named, in PATH, where tests/packages.sh installs it.
 std::optional<std::filesystem::path> find_weed() {
-    std::vector<std::filesystem::path> places{
-        hot_backup::environment_value("HOT_BACKUP_TEST_WEED").value_or("")};
-    std::istringstream path(hot_backup::environment_value("PATH").value_or(""));
-    for (std::string directory; std::getline(path, directory, ':');) {
-        places.push_back(std::filesystem::path(directory) / "weed");
-    }
-    places.emplace_back(cached_path("seaweedfs/bin/weed"));
-    for (const auto& place : places) {
-        std::error_code error;
-        if (std::filesystem::is_regular_file(place, error)) {
-            return place;
-        }
-    }
-    return std::nullopt;
+    return find_program("weed", "seaweedfs", "HOT_BACKUP_TEST_WEED");
+}
+
+std::optional<std::filesystem::path> find_minio() {
+    return find_program("minio", "minio", "HOT_BACKUP_TEST_MINIO");
+}
+
+// Beside the server: the `mc` in PATH is usually Midnight Commander.
+std::filesystem::path minio_client() {
+    return find_minio().value().parent_path() / "mc";
+}
+
+const char* product_name(S3Product product) {
+    return product == S3Product::minio ? "MinIO" : "SeaweedFS";
 }
 
 void openssl(const std::vector<std::string>& arguments) {
@@ -41,24 +38,28 @@ void openssl(const std::vector<std::string>& arguments) {
 
 }  // namespace
 
-bool S3Server::is_installed() {
-    return find_weed().has_value();
+bool S3Server::is_installed(S3Product product) {
+    return product == S3Product::minio ? find_minio() && std::filesystem::exists(minio_client())
+                                       : find_weed().has_value();
 }
 
-S3Server::S3Server(const std::filesystem::path& contents)
-    : contents_(contents.empty() ? files_ / "data" : contents) {
+void S3Server::skip_unless_installed(S3Product product) {
+    if (!is_installed(product)) {
+        skip(std::string(product_name(product)) +
+             " is not installed: tests/packages.sh needs micromamba for it");
+    }
+}
+
+S3Server::S3Server(S3Product product, const std::filesystem::path& contents)
+    : product_(product), contents_(contents.empty() ? files_ / "data" : contents) {
     make_certificates();
-    write_file(files_ / "users.json",
-               R"({"identities": [{"name": "test", "actions": ["Admin"], "credentials": [)"
-               R"({"accessKey": ")" +
-                   std::string(access_key) + R"(", "secretKey": ")" + secret_key + R"("}]}]})");
     std::filesystem::create_directory(files_ / "data");
     start();
 }
 
 S3Server::~S3Server() {
     kill();
-    // Whatever it is told, it also listens on sockets there.
+    // Whatever it is told, SeaweedFS also listens on sockets there.
     for (const Port& port : ports_) {
         for (const char* part : {"master-grpc", "volume-grpc", "filer-grpc", "s3-grpc"}) {
             std::error_code error;
@@ -119,6 +120,26 @@ void S3Server::kill() {
 }
 
 void S3Server::start() {
+    if (product_ == S3Product::minio) {
+        start_minio();
+    } else {
+        start_seaweedfs();
+    }
+    const std::string name = product_name(product_);
+    wait_for(name + " to begin", std::chrono::seconds(60), [&] {
+        if (!process_->running()) {
+            throw hot_backup::Error(hot_backup::ErrorCode::failed,
+                                    name + " ended: " + process_->error_output());
+        }
+        return accepts_connections(port()) && make_bucket();
+    });
+}
+
+void S3Server::start_seaweedfs() {
+    write_file(files_ / "users.json",
+               R"({"identities": [{"name": "test", "actions": ["Admin"], "credentials": [)"
+               R"({"accessKey": ")" +
+                   std::string(access_key) + R"(", "secretKey": ")" + secret_key + R"("}]}]})");
     const auto option = [](const std::string& name, const std::string& value) {
         return '-' + name + '=' + value;
     };
@@ -145,18 +166,52 @@ void S3Server::start() {
                                                     {"TMPDIR", files_.path()},
                                                     {"HOME", files_.path()}},
                                     .directory = files_.path()});
-    wait_for("SeaweedFS to begin", std::chrono::seconds(60), [this] {
-        if (!process_->running()) {
-            throw hot_backup::Error(hot_backup::ErrorCode::failed,
-                                    "SeaweedFS ended: " + process_->error_output());
-        }
-        return accepts_connections(port()) && make_bucket();
-    });
+}
+
+void S3Server::start_minio() {
+    const auto certificates = files_ / "certificates";
+    std::filesystem::create_directory(certificates);
+    write_file(certificates / "public.crt", read_file(files_ / "server.pem"));
+    write_file(certificates / "private.key", read_file(files_ / "server.key"));
+    const std::string key_in_base64 = std::string(43, 'A') + '=';
+    process_.emplace(
+        *find_minio(),
+        std::vector<std::string>{"server", "--quiet", "--certs-dir", certificates, "--address",
+                                 "127.0.0.1:" + std::to_string(port()), contents_},
+        ProcessOptions{
+            .environment = {{"MINIO_ROOT_USER", access_key},
+                            {"MINIO_ROOT_PASSWORD", secret_key},
+                            {"MINIO_KMS_SECRET_KEY", std::string(kms_key) + ':' + key_in_base64},
+                            {"MINIO_UPDATE", "off"},
+                            {"MINIO_CALLHOME_ENABLE", "off"},
+                            {"MINIO_BROWSER", "off"},
+                            {"HOME", files_.path()}},
+            .directory = files_.path()});
+}
+
+std::string S3Server::administer(const std::vector<std::string>& arguments) const {
+    const std::string address = "https://" + std::string(access_key) + ':' + secret_key +
+                                "@127.0.0.1:" + std::to_string(port());
+    const Result result = run(minio_client(), arguments,
+                              {.environment = {{"MC_HOST_store", address},
+                                               {"MC_CONFIG_DIR", files_ / "mc"},
+                                               {"MC_UPDATE", "off"},
+                                               {"SSL_CERT_FILE", ca_file_},
+                                               {"HOME", files_.path()}}});
+    if (result.exit_code != 0) {
+        throw hot_backup::Error(hot_backup::ErrorCode::failed,
+                                "mc: " + result.output + result.error_output);
+    }
+    return result.output;
 }
 
 bool S3Server::make_bucket() const {
-    // To the server a bucket is a directory of its own file system.
     try {
+        if (product_ == S3Product::minio) {
+            administer({"mb", "--ignore-existing", "store/" + std::string(bucket)});
+            return true;
+        }
+        // To SeaweedFS a bucket is a directory of its own file system.
         const auto answer = HttpClient(ports_[1].number(), std::nullopt)
                                 .request("POST", "/buckets/" + std::string(bucket) + '/');
         return answer.status == 201 || answer.status == 409;  // made, or there already

@@ -1,11 +1,11 @@
-// A real server of the language of S3 for tests: SeaweedFS, over https, on the loopback interface.
+// A real S3 server for tests: SeaweedFS or MinIO, over https, on the loopback interface.
 //
 // It has one bucket, one user, and a certificate by an authority that only this object knows. Its
 // data lives in a temporary directory and outlives the server's death, not the object's. Make the
 // object on the main thread (tests/harness/process.hpp).
 //
-// It begins in two seconds, but for a quarter of a minute after each start it lets writes wait. So
-// the test cases of a suite should share one.
+// Both start in two seconds, but for a quarter of a minute after each start SeaweedFS lets writes
+// wait. So the test cases of a suite should share one.
 #pragma once
 
 #include "tests/harness/port.hpp"
@@ -17,21 +17,22 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace harness {
 
+enum class S3Product { seaweedfs, minio };
+
 class S3Server {
 public:
-    static bool is_installed();
-    static void skip_unless_installed() {
-        if (!is_installed()) {
-            skip("SeaweedFS is not installed: tests/packages.sh needs micromamba for it");
-        }
-    }
+    static bool is_installed(S3Product product = S3Product::seaweedfs);
+    static void skip_unless_installed(S3Product product = S3Product::seaweedfs);
 
     // Ready when the constructor returns. Throws Error when it does not become so.
     // `contents`: a directory for the bytes of objects, in the place of its own.
-    explicit S3Server(const std::filesystem::path& contents = {});
+    explicit S3Server(S3Product product, const std::filesystem::path& contents = {});
+    explicit S3Server(const std::filesystem::path& contents = {})
+        : S3Server(S3Product::seaweedfs, contents) {}
     ~S3Server();
 
     std::string endpoint() const { return "https://localhost:" + std::to_string(port()); }
@@ -40,12 +41,18 @@ public:
     static constexpr const char* bucket = "backups";
     static constexpr const char* access_key = "test-key";
     static constexpr const char* secret_key = "test-secret";
+    // The one key of MinIO's key management service.
+    static constexpr const char* kms_key = "test-kms-key";
 
     // All that a program needs to find the server as s3://backups, and nothing that would lead it
     // elsewhere.
     Environment environment() const;
     // The same for this process.
     void select() const;
+
+    // MinIO only: runs its client `mc` as the administrator, to whom the server is "store", as in
+    // {"mb", "store/other"}. Returns the output; throws Error when it fails.
+    std::string administer(const std::vector<std::string>& arguments) const;
 
     // To the server, such as SIGSTOP.
     void signal(int number) { process_->signal(number); }
@@ -56,8 +63,11 @@ public:
 
 private:
     void make_certificates();
+    void start_seaweedfs();
+    void start_minio();
     bool make_bucket() const;
 
+    const S3Product product_;
     TempDir files_;
     std::filesystem::path ca_file_ = files_ / "ca.pem";
     std::filesystem::path contents_;
