@@ -3,6 +3,7 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 #include <fcntl.h>
 #include <glob.h>
@@ -73,7 +74,7 @@ public:
             key_file = std::move(key);
         }
         const auto path = find(text, repository_setting.*name);
-        if (path.starts_with('/') || is_in_store(path)) {
+        if (path.starts_with('/') || has_scheme(path)) {
             repository = path;
             from = file;
             unread.clear();  // what came before does not count any more

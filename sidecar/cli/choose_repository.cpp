@@ -5,7 +5,7 @@
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/broker/store_environment.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
-#include "sidecar/repository/format/names.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 namespace hot_backup {
 namespace {
@@ -49,7 +49,7 @@ std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& no
     const auto answer =
         connection.rpc("rabbit_hot_backup_settings", "repository", {}, node.timeout);
     const auto* path = answer.as<erlang::Binary>();
-    if (path != nullptr && is_in_store(path->bytes)) {
+    if (path != nullptr && has_scheme(path->bytes)) {
         complete_environment(
             store_variables(connection.rpc("rabbit_hot_backup_store", "told", {}, node.timeout)));
     } else if (path == nullptr || !path->bytes.starts_with('/')) {

@@ -9,6 +9,7 @@
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -83,6 +84,16 @@ bool names_store(const Arguments& arguments) {
            std::ranges::any_of(arguments.cluster.with, is_in_store);
 }
 
+// Before any of them is made absolute, and so looks like a directory.
+void refuse_unknown_schemes(const Arguments& arguments) {
+    if (arguments.command != Arguments::Command::port &&
+        arguments.command != Arguments::Command::fingerprint) {
+        refuse_unknown_scheme(arguments.repository);
+    }
+    refuse_unknown_scheme(arguments.copy.to);
+    std::ranges::for_each(arguments.cluster.with, refuse_unknown_scheme);
+}
+
 // Or may have one: nobody can tell when the store does not answer.
 bool has_repository(const Path& place) {
     try {
@@ -95,6 +106,7 @@ bool has_repository(const Path& place) {
 // A command that was told no repository works in the node's.
 ExitCode run_in_repository(Arguments arguments, Output& output) {
     const auto command = arguments.command;
+    refuse_unknown_schemes(arguments);
     if (names_store(arguments)) {
         complete_environment(configured_repository().store);
     }
@@ -104,6 +116,7 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
         return run_with_backup(std::move(arguments), output);
     }
     const auto chosen = choose_repository(arguments);
+    refuse_unknown_scheme(chosen.path);
     arguments.repository = chosen.path;
     use_key_of(chosen);
     output.name_repository(chosen.path, chosen.reason);

@@ -3,6 +3,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 #include <map>
 #include <mutex>
@@ -34,10 +35,30 @@ void wait_on() {
     }
 }
 
+struct OpenedStore {
+    std::unique_ptr<ObjectStore> store;
+    std::chrono::days lock;
+};
+
+template <class Place>
+OpenedStore open_at(Place place, std::unique_ptr<ObjectStore> (*open)(const Place&)) {
+    place.while_waiting = wait_on;
+    return {open(place), place.lock};
+}
+
+OpenedStore open_store(const std::string& address) {
+    switch (store_kind(address).value()) {
+        case StoreKind::s3:
+            break;
+    }
+    return open_at(s3_place_from_environment(address), open_s3_store);
+}
+
 }  // namespace
 
 FileSystem& storage_of(const Path& place) {
     if (!is_in_store(place)) {
+        refuse_unknown_scheme(place.native());
         return posix_file_system();
     }
     static std::mutex mutex;
@@ -46,10 +67,9 @@ FileSystem& storage_of(const Path& place) {
     const std::lock_guard lock(mutex);
     auto& file_system = known[root];
     if (!file_system) {
-        auto there = s3_place_from_environment(root.string());
-        there.while_waiting = wait_on;
-        file_system = std::make_unique<ObjectFileSystem>(open_s3_store(there), root,
-                                                         StoreLockTimes{}, there.lock);
+        auto [store, lock_days] = open_store(root.native());
+        file_system =
+            std::make_unique<ObjectFileSystem>(std::move(store), root, StoreLockTimes{}, lock_days);
     }
     return *file_system;
 }

@@ -37,6 +37,40 @@ std::string make_at(const fs::path& repository, const std::string& hour) {
 
 }  // namespace
 
+TEST_CASE("an unknown scheme is an error, not a directory") {
+    const harness::TempDir files;
+    make_at(files / "r", "07");
+    fs::create_directory(files / "here");
+    const auto run = [&](const std::vector<std::string>& arguments) {
+        return run_cli(arguments, {.directory = files / "here"});
+    };
+    for (const std::string location :
+         {"azure:backups:/", "sftp://me:hidden@host/x", "S3://b", "s3:/b", "s3:b", "me@host:/x",
+          "https://a.example/c?sig=hidden", "file:///x", " s3://b"}) {
+        INFO(location);
+        const auto copied = run({"copy", "--all", "-r", files / "r", "--to", location});
+        CHECK(copied.exit_code == 2);
+        CHECK_THAT(copied.error_output, Contains("unknown scheme") && !Contains("hidden"));
+    }
+    for (const std::vector<std::string>& arguments :
+         {std::vector<std::string>{"create", "-r", "sftp://x"},
+          {"list", "-r", "sftp://x"},
+          {"key", "create", "-r", "sftp://x", "--key-file", "key"},
+          {"verify", "--boot", "-r", files / "r", "--with", "sftp://x"}}) {
+        CHECK_THAT(run(arguments).error_output, Contains("unknown scheme"));
+    }
+    CHECK(fs::is_empty(files / "here"));
+
+    fs::create_directory(files / "here/old:disk");
+    for (const std::string directory :
+         {"old:disk", "other:disk/below", "./new:disk", "a/b:c", "copy-2026-11-22T07:00:00"}) {
+        INFO(directory);
+        fs::create_directories((files / "here" / directory).parent_path());
+        CHECK(run({"copy", "--all", "-r", files / "r", "--to", directory}).exit_code == 0);
+        CHECK(list(files / "here" / directory).size() == 1);
+    }
+}
+
 TEST_CASE("copy brings what is missing, and the copies are backups like any other") {
     const harness::TempDir files;
     const auto first = make_at(files / "r", "07");

@@ -1,11 +1,13 @@
 #include "sidecar/repository/format/names.hpp"
 
+#include "sidecar/storage/store_address.hpp"
+
 #include <system_error>
 
 namespace hot_backup {
 
 bool is_in_store(const Path& place) {
-    return place.native().starts_with("s3://");
+    return store_kind(place.native()).has_value();
 }
 
 Path absolute_directory(const Path& directory) {

@@ -45,7 +45,8 @@ std::string trusted_certificates(const HttpOptions& options) {
         return *file;
     }
     throw HttpFailure("this system has no list of authorities that it trusts", false,
-                      "Install the package ca-certificates, or name a file by AWS_CA_BUNDLE.");
+                      std::string("Install the package ca-certificates, or name a file by ") +
+                          options.ca_variable + '.');
 }
 
 }  // namespace
@@ -248,7 +249,8 @@ private:
             throw HttpFailure("the certificate of " + server_.origin() +
                                   " is not trusted: " + X509_verify_cert_error_string(verdict),
                               false,
-                              "AWS_CA_BUNDLE names a file with the certificate of its authority.");
+                              std::string(options_.ca_variable) +
+                                  " names a file with the certificate of its authority.");
         }
         if (error.category() == asio::error::get_ssl_category()) {
             const int reason = ERR_GET_REASON(static_cast<unsigned long>(error.value()));

@@ -27,6 +27,7 @@ struct HttpOptions {
     std::chrono::milliseconds silence = std::chrono::seconds(30);
     // Called several times a second while a call waits; it may throw to end the call.
     std::function<void()> while_waiting;
+    const char* ca_variable = "AWS_CA_BUNDLE";  // for hints: what sets ca_file
 };
 
 struct HttpRequest {

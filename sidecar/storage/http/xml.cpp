@@ -48,6 +48,7 @@ public:
     explicit XmlParser(std::string_view document) : rest_(document) {}
 
     XmlElement document() {
+        take("\xEF\xBB\xBF");  // the byte order mark, which Azure sends
         skip_markup();
         if (!take("<")) {
             refuse_xml("it does not begin with an element");

@@ -2,69 +2,16 @@
 
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/base/timestamp.hpp"
+#include "sidecar/storage/http/retries.hpp"
 
 #include <algorithm>
 #include <array>
-#include <random>
-#include <thread>
 
 namespace hot_backup {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
-// For a store that has never answered.
-constexpr std::chrono::seconds first_patience{30};
-// AWS allows a quarter of an hour.
-constexpr std::chrono::minutes bad_clock{10};
-// A doubtful answer that comes this often is not transient.
-constexpr int most_doubts = 5;
-
 HttpOptions http_options(const S3Place& place) {
-    return {place.ca_file, place.silence, place.while_waiting};
-}
-
-// Pauses that grow, up to some seconds, until the time is over.
-class Pauses {
-public:
-    explicit Pauses(const std::function<void()>& while_waiting) : while_waiting_(while_waiting) {}
-
-    // Whether there is time for another try: so long after the first one began.
-    bool wait(std::chrono::milliseconds patience) {
-        static constexpr std::chrono::milliseconds longest{5000};
-        static constexpr std::chrono::milliseconds breath{100};
-        // Not all clients of a store shall come back at the same moment.
-        std::minstd_rand random{std::random_device()()};
-        const std::chrono::milliseconds pause{
-            std::uniform_int_distribution<long>(next_.count() / 2, next_.count())(random)};
-        next_ = std::min(next_ * 2, longest);
-        const auto go_on = Clock::now() + pause;
-        if (go_on >= begin_ + patience) {
-            return false;
-        }
-        while (Clock::now() < go_on) {
-            if (while_waiting_) {
-                while_waiting_();
-            }
-            std::this_thread::sleep_for(std::min<Clock::duration>(breath, go_on - Clock::now()));
-        }
-        return true;
-    }
-
-private:
-    const Clock::time_point begin_ = Clock::now();
-    const std::function<void()>& while_waiting_;
-    std::chrono::milliseconds next_{50};
-};
-
-// How far this machine's clock is ahead of the store's.
-std::optional<std::chrono::minutes> clock_difference(const HttpAnswer& answer) {
-    const auto date = parse_http_date(answer.header("date"));
-    if (!date) {
-        return std::nullopt;
-    }
-    return std::chrono::round<std::chrono::minutes>(std::chrono::system_clock::now() - *date);
+    return {place.ca_file, place.silence, place.while_waiting, place.dialect.ca_variable};
 }
 
 constexpr const char* not_s3_hint =
@@ -93,34 +40,7 @@ const char* hint_for(const std::string& code) {
     return found == advice.end() ? "" : found->hint;
 }
 
-// A sentence of the store's as a part of ours.
-std::string as_part(const std::string& text) {
-    static constexpr std::size_t longest = 300;
-    std::string part = text.substr(0, longest);
-    std::replace_if(
-        part.begin(), part.end(), [](char letter) { return letter >= 0 && letter < ' '; }, ' ');
-    while (part.ends_with('.') || part.ends_with(' ')) {
-        part.pop_back();
-    }
-    return part;
-}
-
-std::optional<XmlElement> error_document_in(const HttpAnswer& answer) {
-    // Spares a long listing from being parsed twice.
-    auto document = answer.body.find("Error") == std::string::npos ? std::nullopt : xml_in(answer);
-    return document && document->name == "Error" ? document : std::nullopt;
-}
-
 }  // namespace
-
-std::optional<XmlElement> xml_in(const HttpAnswer& answer) {
-    try {
-        return parse_xml(answer.body);
-    } catch (const Error&) {
-        // HTML from something on the way to the store, a part of a document, or nothing at all.
-        return std::nullopt;
-    }
-}
 
 std::string s3_code_in(const HttpAnswer& answer) {
     const auto error = error_document_in(answer);
@@ -146,6 +66,7 @@ S3Client::S3Client(const S3Place& place)
     : place_(place),
       http_(http_options(place)),
       credentials_(http_options(place), place.region),
+      token_(place.dialect.token_source, http_options(place)),
       server_{bucket_server(place, place.region), place.region} {}
 
 S3Client::Server S3Client::server() {
@@ -154,7 +75,7 @@ S3Client::Server S3Client::server() {
 }
 
 HttpRequest S3Client::signed_request(const S3Request& request, const Server& server,
-                                     const AccessKey& key, const std::string& digest) const {
+                                     const AccessKey& key, const std::string& digest) {
     SignedRequest to_sign;
     to_sign.method = request.method;
     to_sign.path = place_.path_style ? '/' + percent_encode(place_.bucket) : "";
@@ -166,8 +87,12 @@ HttpRequest S3Client::signed_request(const S3Request& request, const Server& ser
     to_sign.query = request.query;
     to_sign.headers = request.headers;
     to_sign.headers["host"] = server.url.authority();
-    sign(to_sign, key, server.region, digest,
-         std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()));
+    if (place_.dialect.token_source) {
+        to_sign.headers["authorization"] = token_.authorization();
+    } else {
+        sign(to_sign, key, server.region, digest,
+             std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()));
+    }
 
     HttpRequest http;
     http.method = request.method;
@@ -196,11 +121,10 @@ std::optional<S3Client::Complaint> S3Client::complaint_in(const S3Request& reque
 }
 
 bool S3Client::may_pass(const HttpAnswer& answer, const Complaint& complaint) {
-    static constexpr std::array<unsigned, 6> statuses{408, 429, 500, 502, 503, 504};
     static constexpr std::array<std::string_view, 6> codes{"InternalError",  "OperationAborted",
                                                            "RequestTimeout", "ServiceUnavailable",
                                                            "SlowDown",       "TooManyRequests"};
-    return std::find(statuses.begin(), statuses.end(), answer.status) != statuses.end() ||
+    return is_transient_status(answer.status) ||
            std::find(codes.begin(), codes.end(), complaint.code) != codes.end();
 }
 
@@ -225,9 +149,18 @@ bool S3Client::follow(const HttpAnswer& answer, const Complaint& complaint, Serv
     return true;
 }
 
+bool S3Client::renew(const HttpRequest& sent, const AccessKey& key, const HttpAnswer& answer,
+                     const Complaint& complaint) {
+    if (place_.dialect.token_source) {
+        return answer.status == 401 && token_.replace(sent.headers.at("authorization"));
+    }
+    return (complaint.code == "ExpiredToken" || complaint.code == "TokenRefreshRequired") &&
+           !place_.dialect.key && credentials_.replace(key);
+}
+
 std::string S3Client::subject(const S3Request& request) const {
-    return std::string("cannot ") + request.purpose + " s3://" + place_.bucket + '/' +
-           place_.prefix + request.key;
+    return std::string("cannot ") + request.purpose + ' ' + place_.dialect.scheme + place_.bucket +
+           '/' + place_.prefix + request.key;
 }
 
 S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
@@ -239,18 +172,9 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
                 "repository from lifecycle rules that archive objects.",
                 answer.status, complaint.code};
     }
-    const auto ahead = clock_difference(answer);
-    if (complaint.code == "RequestTimeTooSkewed" ||
-        (answer.status == 403 && ahead && std::chrono::abs(*ahead) >= bad_clock)) {
-        const std::string difference = ahead ? std::to_string(std::chrono::abs(*ahead).count()) +
-                                                   " minutes " +
-                                                   (ahead->count() < 0 ? "behind" : "ahead of")
-                                             : "too far from";
-        return {ErrorCode::failed,
-                subject(request) + ": the clock of this machine is " + difference +
-                    " that of the store",
-                "Set the clock; `timedatectl` says whether it is synchronized.", answer.status,
-                complaint.code};
+    if (const auto clock = clock_error(answer, complaint.code == "RequestTimeTooSkewed")) {
+        return {ErrorCode::failed, subject(request) + ": " + clock->what(), clock->hint(),
+                answer.status, complaint.code};
     }
     std::string reason = std::to_string(answer.status);
     if (!complaint.code.empty()) {
@@ -272,6 +196,9 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
         hint = "See whether the store has space left, and what its own log says.";
     } else if (answer.status == 404 && complaint.code.empty()) {
         hint = not_s3_hint;
+    }
+    if (place_.dialect.access_hint != nullptr && (answer.status == 401 || answer.status == 403)) {
+        hint = place_.dialect.access_hint;
     }
     return {is_absent ? ErrorCode::not_found : ErrorCode::failed,
             subject(request) + ": the store refuses it (" + reason + ')', hint, answer.status,
@@ -305,54 +232,44 @@ HttpAnswer S3Client::call(const S3Request& request) {
 
 HttpAnswer S3Client::call(const S3Request& request, std::chrono::milliseconds patience) {
     const std::string digest = to_hex(sha256(request.body));
-    Pauses pauses(place_.while_waiting);
-    const auto may_wait = [&] {
-        return pauses.wait(has_answered_
-                               ? patience
-                               : std::min<std::chrono::milliseconds>(patience, first_patience));
-    };
+    const S3Dialect& dialect = place_.dialect;
+    Retries retries(patience, has_answered_, place_.while_waiting);
     Server current = server();
-    for (int detours = 0, doubts = 0;;) {
-        try {
-            const AccessKey key = credentials_.key();
-            HttpAnswer answer = http_.exchange(signed_request(request, current, key, digest));
-            has_answered_ = true;
-            const auto complaint = complaint_in(request, answer);
-            if (!complaint ||
-                (answer.status == request.expected && complaint->code != "NoSuchBucket")) {
-                const std::string doubt = request.doubt ? request.doubt(answer) : "";
-                if (doubt.empty()) {
-                    if (!complaint) {
-                        has_seen_bucket_ = true;
-                    }
-                    return answer;
+    return retries.run(subject(request), [&]() -> std::optional<HttpAnswer> {
+        const AccessKey key = dialect.token_source ? AccessKey()
+                              : dialect.key        ? dialect.key()
+                                                   : credentials_.key();
+        const HttpRequest sent = signed_request(request, current, key, digest);
+        HttpAnswer answer = http_.exchange(sent);
+        has_answered_ = true;
+        const auto complaint = complaint_in(request, answer);
+        if (!complaint ||
+            (answer.status == request.expected && complaint->code != "NoSuchBucket")) {
+            const std::string doubt = request.doubt ? request.doubt(answer) : "";
+            if (doubt.empty()) {
+                if (!complaint) {
+                    has_seen_bucket_ = true;
                 }
-                if (++doubts == most_doubts || !may_wait()) {
-                    throw unproven(request, answer, doubt);
-                }
-                continue;
+                return answer;
             }
-            // AWS says to retry an error behind a 200. A 404 without a code is not S3's.
-            const bool is_doubtful =
-                answer.status / 100 == 2 || (answer.status == 404 && complaint->code.empty());
-            static constexpr int most_detours = 5;
-            const bool has_ended =
-                complaint->code == "ExpiredToken" || complaint->code == "TokenRefreshRequired";
-            if (detours < most_detours &&
-                (follow(answer, *complaint, current) || (has_ended && credentials_.replace(key)))) {
-                ++detours;
-            } else if (!(may_pass(answer, *complaint) || (is_doubtful && ++doubts < most_doubts)) ||
-                       !may_wait()) {
-                throw refusal(request, answer, *complaint);
+            if (!retries.after_doubt()) {
+                throw unproven(request, answer, doubt);
             }
-        } catch (const HttpFailure& failure) {
-            // What worked before may work again: a name that is unknown, a wrong certificate.
-            if (!(failure.may_pass() || has_answered_) || !may_wait()) {
-                throw HttpFailure(subject(request) + ": " + failure.what(), failure.may_pass(),
-                                  failure.hint());
-            }
+            return std::nullopt;
         }
-    }
+        if ((follow(answer, *complaint, current) || renew(sent, key, answer, *complaint)) &&
+            retries.after_detour()) {
+            return std::nullopt;
+        }
+        // AWS says to retry an error behind a 200. A 404 without a code is not S3's.
+        const bool is_doubtful =
+            answer.status / 100 == 2 || (answer.status == 404 && complaint->code.empty());
+        if (may_pass(answer, *complaint) ? retries.after_transient_failure()
+                                         : is_doubtful && retries.after_doubt()) {
+            return std::nullopt;
+        }
+        throw refusal(request, answer, *complaint);
+    });
 }
 
 }  // namespace hot_backup

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "sidecar/storage/http/http_client.hpp"
-#include "sidecar/storage/http/xml.hpp"
+#include "sidecar/storage/http/store_answer.hpp"
 #include "sidecar/storage/s3/credentials.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
 
@@ -57,8 +57,6 @@ private:
     std::string s3_code_;
 };
 
-// Nothing when the body is not a complete XML document.
-std::optional<XmlElement> xml_in(const HttpAnswer& answer);
 // The code of the S3 error document in an answer; empty when there is none.
 std::string s3_code_in(const HttpAnswer& answer);
 
@@ -101,7 +99,10 @@ private:
 
     Server server();
     HttpRequest signed_request(const S3Request& request, const Server& server, const AccessKey& key,
-                               const std::string& digest) const;
+                               const std::string& digest);
+    // Whether the credentials had expired, and there are new ones.
+    bool renew(const HttpRequest& sent, const AccessKey& key, const HttpAnswer& answer,
+               const Complaint& complaint);
     // Whether the bucket turned out to be elsewhere.
     bool follow(const HttpAnswer& answer, const Complaint& complaint, Server& server);
     std::string subject(const S3Request& request) const;
@@ -113,6 +114,7 @@ private:
     const S3Place place_;
     HttpClient http_;
     Credentials credentials_;
+    BearerToken token_;
     std::atomic<bool> has_answered_{false};
     std::atomic<bool> has_seen_bucket_{false};
     std::mutex mutex_;

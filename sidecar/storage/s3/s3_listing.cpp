@@ -161,6 +161,9 @@ ObjectStore::Listing list_objects(S3Client& client, const std::string& prefix,
             return token.empty() ? Query() : Query{{"continuation-token", token}};
         },
         [&](const XmlElement& page) { return doubt_about_objects(page, begin, objects); }};
+    if (!client.place().dialect.encodes_listings) {
+        paged.query.erase("encoding-type");
+    }
     if (!delimiter.empty()) {
         paged.query["delimiter"] = delimiter;
     }

@@ -5,6 +5,7 @@
 #include "sidecar/storage/s3/profile.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -12,39 +13,6 @@
 
 namespace hot_backup {
 namespace {
-
-[[noreturn]] void refuse_address(const std::string& what) {
-    throw Error(ErrorCode::usage, what, "An address of a bucket looks like s3://BUCKET/PREFIX.");
-}
-
-void read_bucket(std::string_view name, S3Place& place) {
-    const auto is_allowed = [](char letter) {
-        return std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '-' ||
-               letter == '.' || letter == '_';
-    };
-    // The name is not repeated: somebody may have written keys there.
-    if (name.empty() || !std::all_of(name.begin(), name.end(), is_allowed)) {
-        refuse_address(
-            "the name of a bucket has letters, digits, dots and hyphens only, and is not empty");
-    }
-    place.bucket = name;
-}
-
-void read_prefix(std::string_view path, S3Place& place) {
-    while (path.ends_with('/')) {
-        path.remove_suffix(1);
-    }
-    for (std::string_view rest = path; !rest.empty();) {
-        const auto end = std::min(rest.find('/'), rest.size());
-        const auto part = rest.substr(0, end);
-        // Proxies and some stores take these away from a path.
-        if (part.empty() || part == "." || part == "..") {
-            refuse_address("the prefix " + std::string(path) + " has a part that is empty or dots");
-        }
-        rest.remove_prefix(std::min(end + 1, rest.size()));
-    }
-    place.prefix = path.empty() ? std::string() : std::string(path) + '/';
-}
 
 void read_endpoint(S3Place& place) {
     for (const char* name : {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}) {
@@ -123,15 +91,10 @@ void read_as_of(S3Place& place) {
 }  // namespace
 
 S3Place s3_place_from_environment(std::string_view url) {
-    static constexpr std::string_view scheme = "s3://";
-    if (!url.starts_with(scheme)) {
-        refuse_address("the address of a bucket begins with s3://");
-    }
-    url.remove_prefix(scheme.size());
-    const auto slash = std::min(url.find('/'), url.size());
+    const StoreAddress address = parse_store_address(url, StoreKind::s3);
     S3Place place;
-    read_bucket(url.substr(0, slash), place);
-    read_prefix(url.substr(std::min(slash + 1, url.size())), place);
+    place.bucket = address.bucket;
+    place.prefix = address.prefix;
     read_endpoint(place);
     read_region(place);
     read_path_style(place);

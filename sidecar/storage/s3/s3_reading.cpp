@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 namespace hot_backup {
 namespace {
@@ -34,7 +33,7 @@ S3Request range_request(const char* purpose, const std::string& key, const std::
 // S3 for a bucket that is known to exist, a GET has to say NoSuchKey.
 bool is_proven_absent(S3Client& client, const HttpAnswer& answer, const std::string& key,
                       const std::string& version) {
-    if (client.has_seen_bucket() && !answer.header("x-amz-request-id").empty()) {
+    if (client.has_seen_bucket() && !answer.header(client.place().dialect.request_id).empty()) {
         return true;
     }
     try {
@@ -64,17 +63,6 @@ std::optional<StoredObject> described_object(const std::string& key, const HttpA
     const bool archived = is_cold_storage(answer.header("x-amz-storage-class")) ||
                           !answer.header("x-amz-archive-status").empty();
     return StoredObject{key, *size, tag, *written, *retained_until, archived};
-}
-
-// Whether the body is all that the object has of the range. Content-Range: bytes FIRST-LAST/SIZE.
-bool is_requested_range(const HttpAnswer& answer, std::uint64_t offset, std::size_t size) {
-    const std::string range = answer.header("content-range");
-    const std::uint64_t end = offset + answer.received;
-    const std::string expected =
-        "bytes " + std::to_string(offset) + '-' + std::to_string(end - 1) + '/';
-    return range.starts_with(expected) &&
-           (answer.received == size ||
-            (answer.received < size && size_in(range.substr(expected.size())) == end));
 }
 
 }  // namespace
@@ -132,13 +120,6 @@ std::size_t read_object(S3Client& client, const std::string& key, std::uint64_t 
     return answer.received;
 }
 
-std::optional<std::uint64_t> size_in(const std::string& text) {
-    std::uint64_t size = 0;
-    const char* end = text.data() + text.size();
-    const auto read = std::from_chars(text.data(), end, size);
-    return read.ec == std::errc() && read.ptr == end ? std::optional(size) : std::nullopt;
-}
-
 std::optional<StoreTime> time_in(std::string text) {
     static constexpr std::string_view utc = "+00:00";
     if (text.ends_with(utc)) {
@@ -146,11 +127,6 @@ std::optional<StoreTime> time_in(std::string text) {
         text += 'Z';
     }
     return parse_timestamp(text);
-}
-
-std::string tag_in(std::string text) {
-    std::erase(text, '"');
-    return text;
 }
 
 bool is_cold_storage(std::string_view storage_class) {

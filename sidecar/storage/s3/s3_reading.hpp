@@ -11,11 +11,8 @@ std::optional<StoredObject> find_object(S3Client& client, const std::string& key
 std::size_t read_object(S3Client& client, const std::string& key, std::uint64_t offset,
                         std::span<char> buffer, const std::string& version = {});
 
-// Values in headers and listings; nothing when the text is not one.
-std::optional<std::uint64_t> size_in(const std::string& text);
+// A time in a header or a listing; nothing when the text is not one.
 std::optional<StoreTime> time_in(std::string text);
-// A tag without its quotes, which some stores leave out here or there.
-std::string tag_in(std::string text);
 // Whether objects of this storage class must be restored before they are read.
 bool is_cold_storage(std::string_view storage_class);
 

@@ -10,6 +10,7 @@
 #include "sidecar/storage/s3/s3_point_in_time.hpp"
 #include "sidecar/storage/s3/s3_reading.hpp"
 #include "sidecar/storage/s3/s3_upload.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -48,10 +49,10 @@ public:
 
     void remove(const std::vector<std::string>& keys) override;
     void retain(const std::string& key, StoreTime until) override {
-        object_lock_.retain(key, until);
+        object_lock().retain(key, until);
     }
     void put_retained(const std::string& key, std::string_view bytes, StoreTime until) override {
-        object_lock_.put_retained(key, bytes, until);
+        object_lock().put_retained(key, bytes, until);
     }
     Listing list(const std::string& prefix, std::string_view delimiter) override {
         return list_objects(client_, prefix, delimiter);
@@ -60,13 +61,19 @@ public:
     StoreTime now() override;
 
 private:
+    S3ObjectLock& object_lock() {
+        if (!client_.place().dialect.has_object_lock) {
+            throw no_object_lock(client_.place().dialect.scheme);
+        }
+        return object_lock_;
+    }
     // Those that are left.
     std::vector<std::string> remove_together(std::span<const std::string> keys);
 
     S3Client client_;
     S3ObjectLock object_lock_{client_};
     // Some stores cannot delete several objects by one request.
-    std::atomic<bool> removes_together_{true};
+    std::atomic<bool> removes_together_{client_.place().dialect.removes_together};
 };
 
 std::vector<std::string> S3Store::remove_together(std::span<const std::string> keys) {

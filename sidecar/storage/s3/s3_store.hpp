@@ -6,7 +6,9 @@
 // Temporary ones are renewed before they expire. No message contains a secret.
 #pragma once
 
+#include "sidecar/storage/http/bearer_token.hpp"
 #include "sidecar/storage/object_store.hpp"
+#include "sidecar/storage/s3/signature.hpp"
 
 #include <chrono>
 #include <functional>
@@ -16,7 +18,22 @@
 
 namespace hot_backup {
 
+// Where another provider's API differs from S3.
+struct S3Dialect {
+    const char* scheme = "s3://";
+    const char* request_id = "x-amz-request-id";  // a header in each of the store's own answers
+    const char* ca_variable = "AWS_CA_BUNDLE";
+    const char* access_hint = nullptr;  // for 401 and 403, in the place of the hints about AWS
+    bool removes_together = true;
+    bool encodes_listings = true;
+    bool has_object_lock = true;
+    // At most one of these, in the place of the search for AWS credentials.
+    std::function<AccessKey()> key;
+    TokenSource token_source;
+};
+
 struct S3Place {
+    S3Dialect dialect;
     std::string bucket;
     std::string prefix;    // before all keys: empty, or with a slash at its end
     std::string endpoint;  // such as https://s3.example.com:9000; empty: AWS's own for the region

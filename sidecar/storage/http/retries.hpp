@@ -1,0 +1,51 @@
+// Retries: repeats one request to object storage, with growing pauses, until its time is over.
+//
+// The client of a protocol judges each answer, and asks here whether it may try again.
+#pragma once
+
+#include "sidecar/storage/http/http_client.hpp"
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace hot_backup {
+
+// Whether a server that answers with this status may do better later.
+bool is_transient_status(unsigned status);
+
+class Retries {
+public:
+    // `has_answered` is shared by all requests to one store. One that has never answered gets half
+    // a minute at most: its address is more likely to be wrong.
+    Retries(std::chrono::milliseconds patience, const std::atomic<bool>& has_answered,
+            const std::function<void()>& while_waiting)
+        : patience_(patience), has_answered_(has_answered), while_waiting_(while_waiting) {}
+
+    // Calls `attempt` until it returns an answer. When it throws HttpFailure it is retried, or the
+    // failure is passed on behind `subject`.
+    HttpAnswer run(const std::string& subject,
+                   const std::function<std::optional<HttpAnswer>()>& attempt);
+
+    // Each says whether there is another attempt, and pauses before it if need be.
+    bool after_transient_failure();
+    // For an answer that proves nothing: a few times only.
+    bool after_doubt();
+    // For a redirect or renewed credentials: a few times, at once.
+    bool after_detour();
+
+private:
+    using Clock = std::chrono::steady_clock;
+
+    const Clock::time_point begin_ = Clock::now();
+    const std::chrono::milliseconds patience_;
+    const std::atomic<bool>& has_answered_;
+    const std::function<void()>& while_waiting_;
+    std::chrono::milliseconds next_pause_{50};
+    int doubts_ = 0;
+    int detours_ = 0;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,124 @@
+#include "sidecar/storage/store_address.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <filesystem>
+
+namespace hot_backup {
+namespace {
+
+struct StoreScheme {
+    StoreKind kind;
+    std::string_view start;
+    std::string_view bucket_noun;
+    std::string_view form;
+};
+
+constexpr std::array store_schemes{
+    StoreScheme{StoreKind::s3, "s3://", "bucket", "s3://BUCKET/PREFIX"}};
+
+[[noreturn]] void refuse_store_address(const StoreScheme& scheme, const std::string& what) {
+    throw Error(ErrorCode::usage, what,
+                "An address of a " + std::string(scheme.bucket_noun) + " looks like " +
+                    std::string(scheme.form) + '.');
+}
+
+std::string checked_bucket(const StoreScheme& scheme, std::string_view name) {
+    const auto is_allowed = [](char letter) {
+        return std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '-' ||
+               letter == '.' || letter == '_';
+    };
+    // The name is not repeated: somebody may have written keys there.
+    if (name.empty() || !std::ranges::all_of(name, is_allowed)) {
+        refuse_store_address(scheme,
+                             "the name of a " + std::string(scheme.bucket_noun) +
+                                 " has letters, digits, dots and hyphens only, and is not empty");
+    }
+    return std::string(name);
+}
+
+std::string checked_prefix(const StoreScheme& scheme, std::string_view path) {
+    while (path.ends_with('/')) {
+        path.remove_suffix(1);
+    }
+    for (std::string_view rest = path; !rest.empty();) {
+        const auto end = std::min(rest.find('/'), rest.size());
+        const auto part = rest.substr(0, end);
+        // Proxies and some stores take these away from a path.
+        if (part.empty() || part == "." || part == "..") {
+            refuse_store_address(
+                scheme, "the prefix " + std::string(path) + " has a part that is empty or dots");
+        }
+        rest.remove_prefix(std::min(end + 1, rest.size()));
+    }
+    return path.empty() ? std::string() : std::string(path) + '/';
+}
+
+// Or is to be made in one. A directory such as `s3:` is what a mistyped address leaves behind.
+bool is_existing_directory(std::string_view location) {
+    std::error_code error;
+    const std::string_view first = location.substr(0, location.find('/'));
+    return location.find("://") != location.find(':') &&
+           std::filesystem::is_directory(first.ends_with(':') ? location : first, error);
+}
+
+}  // namespace
+
+std::optional<StoreKind> store_kind(std::string_view location) {
+    const auto found = std::ranges::find_if(store_schemes, [location](const StoreScheme& scheme) {
+        return location.starts_with(scheme.start);
+    });
+    return found == store_schemes.end() ? std::nullopt : std::optional(found->kind);
+}
+
+StoreAddress parse_store_address(std::string_view location, StoreKind kind) {
+    const StoreScheme& scheme = *std::ranges::find(store_schemes, kind, &StoreScheme::kind);
+    if (!location.starts_with(scheme.start)) {
+        refuse_store_address(scheme, "the address of a " + std::string(scheme.bucket_noun) +
+                                         " begins with " + std::string(scheme.start));
+    }
+    location.remove_prefix(scheme.start.size());
+    const auto slash = std::min(location.find('/'), location.size());
+    return {checked_bucket(scheme, location.substr(0, slash)),
+            checked_prefix(scheme, location.substr(std::min(slash + 1, location.size())))};
+}
+
+bool has_scheme(std::string_view location) {
+    const std::string_view first = location.substr(0, location.find('/'));
+    const auto colon = first.find(':');
+    if (colon == first.npos) {
+        return false;
+    }
+    const auto is_digit_at = [first](std::size_t at) {
+        return at < first.size() && std::isdigit(static_cast<unsigned char>(first[at])) != 0;
+    };
+    return colon < 2 || !is_digit_at(colon - 2) || !is_digit_at(colon - 1) ||
+           !is_digit_at(colon + 1) || !is_digit_at(colon + 2);
+}
+
+void refuse_unknown_scheme(std::string_view location) {
+    if (store_kind(location) || !has_scheme(location) || is_existing_directory(location)) {
+        return;
+    }
+    std::string forms;
+    for (const StoreScheme& scheme : store_schemes) {
+        forms += std::string(scheme.form) + ", ";
+    }
+    // The rest is not repeated: it may hold a password or a signature.
+    const auto end =
+        std::min(location.find_first_not_of('/', location.find(':') + 1), location.size());
+    throw Error(ErrorCode::usage,
+                "unknown scheme in the repository location that begins with " +
+                    std::string(location.substr(0, end)),
+                "Use " + forms +
+                    "or a directory; write ./NAME for a new directory with a colon in its name. "
+                    "SFTP and other storage work through `rclone serve s3`.");
+}
+
+Error no_object_lock(std::string_view scheme) {
+    return {ErrorCode::usage, "object lock is not supported for " + std::string(scheme),
+            "Remove hot_backup.s3.lock or HOT_BACKUP_S3_LOCK, or use an s3:// repository."};
+}
+
+}  // namespace hot_backup

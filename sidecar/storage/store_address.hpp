@@ -1,0 +1,36 @@
+// Store addresses: SCHEME://BUCKET/PREFIX, and what tells one from a directory.
+#pragma once
+
+#include "sidecar/base/error.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace hot_backup {
+
+enum class StoreKind { s3 };
+
+struct StoreAddress {
+    std::string bucket;
+    std::string prefix;  // before all keys: empty, or with a slash at its end
+};
+
+// Nothing unless the location begins with the scheme of a supported store.
+std::optional<StoreKind> store_kind(std::string_view location);
+
+// Throws Error (usage) unless it is a valid address of that kind.
+StoreAddress parse_store_address(std::string_view location, StoreKind kind);
+
+// Whether the location looks remote, as sftp://host/path and remote:path do: its first component
+// has a colon, and not that of a time of day.
+bool has_scheme(std::string_view location);
+
+// Throws Error (usage) for a location that looks remote and is neither a supported store nor an
+// existing directory. Otherwise backups that were meant to leave the machine would stay on it.
+void refuse_unknown_scheme(std::string_view location);
+
+// What a store says to retain() when only S3's object lock is implemented.
+Error no_object_lock(std::string_view scheme);
+
+}  // namespace hot_backup
