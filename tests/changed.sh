@@ -32,7 +32,8 @@ tests_of() {
         tests/bench/* | tests/matrix/*) ;; # run by hand
         erlang_port/*) echo erlang_port backup 'integration[.](backup|session)' ;;
         sidecar/base/*) echo base repository cli ;;
-        sidecar/storage/s3/*) echo s3 ;;
+        sidecar/storage/s3/* | sidecar/storage/http/*) echo s3 clouds ;;
+        sidecar/storage/azure/* | sidecar/storage/google/*) echo clouds ;;
         sidecar/storage/object/*) echo storage ;;
         sidecar/storage/node_file.* | sidecar/rabbitmq/file_rules.* | sidecar/rabbitmq/raft_log.*) echo rabbitmq capture exactness ;;
         sidecar/storage/*) echo repository 'storage[.]objects' 'restore[.]restore' ;;

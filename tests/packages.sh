@@ -7,6 +7,7 @@
 #   sh tests/packages.sh quickstart    these, and what tests/quickstart.sh shows them with
 #   sh tests/packages.sh [PACKAGE...]  these, what testing needs, and those that are named
 #   sh tests/packages.sh rabbitmq [VERSION]  only that RabbitMQ, from conda-forge; default: the one in tests/default_rabbitmq
+#   sh tests/packages.sh azurite       only Azurite, from npm
 #   sh tests/packages.sh missing build    only prints those that are not installed; likewise for the others
 #   sh tests/packages.sh libraries        only prints what the program is linked with
 #
@@ -36,6 +37,19 @@ install_rabbitmq() {
     from_conda_forge "rabbitmq-$1" "rabbitmq-server=$1"
 }
 
+# Exactly the versions of the lock file, into the user's cache. What is there is known by a copy of that file.
+install_azurite() (
+    source=$(cd "$(dirname "$0")/harness/azurite" && pwd)
+    mkdir -p "$cache/azurite"
+    exec 9> "$cache/azurite.lock"
+    flock 9
+    cd "$cache/azurite" || exit
+    ! cmp -s "$source/package-lock.json" .complete || exit 0
+    rm -f .complete
+    cp "$source/package.json" "$source/package-lock.json" . &&
+        npm ci --ignore-scripts --no-audit --no-fund --loglevel=error < /dev/null && cp package-lock.json .complete
+)
+
 only_print=no
 if [ "${1:-}" = missing ]; then
     only_print=yes
@@ -57,6 +71,10 @@ case ${1:-} in
         fi
         exit
         ;;
+    azurite)
+        [ "$only_print" = yes ] || install_azurite
+        exit
+        ;;
     quickstart) packages="$packages rabbitmq-server curl" ;;
     *)
         packages="$packages rabbitmq-server erlang-eunit erlang-tools erlang-dialyzer
@@ -72,6 +90,9 @@ case ${1:-} in
             # Debian 12's has no `serve s3` yet.
             from_conda_forge rclone rclone || echo "packages.sh: rclone was not installed" >&2
             install_rabbitmq "$default_rabbitmq" || echo "packages.sh: RabbitMQ $default_rabbitmq was not installed" >&2
+        fi
+        if [ "$only_print" = no ] && [ -z "${SUDO_USER:-}" ] && command -v npm > /dev/null; then
+            install_azurite || echo "packages.sh: Azurite was not installed" >&2
         fi
         ;;
 esac

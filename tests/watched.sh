@@ -9,6 +9,8 @@ limit=$1
 shift
 # Noting the whole stack of each allocation takes a fifth of the time. A case that is run by hand shows it.
 export ASAN_OPTIONS="malloc_context_size=2:${ASAN_OPTIONS:-}"
+# No test may ask a cloud's metadata service for credentials.
+export HOT_BACKUP_NO_METADATA_SERVICE=true AWS_EC2_METADATA_DISABLED=true
 began=$(date +%s)
 # Sandboxes have niceness 10. Beside other tests at 0 they would get a tenth of a core.
 nice -n 8 timeout --kill-after=10 "$limit" "$@"

@@ -14,7 +14,8 @@ CLI::App* Parser::add(const char* name, const char* description, Arguments::Comm
     subcommand->callback([this, command] { arguments.command = command; });
     subcommand
         ->add_option("-r,--repository", arguments.repository,
-                     "Directory of the backups, or s3://BUCKET/PREFIX. Default: the environment's "
+                     "Directory of the backups, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or "
+                     "gs://BUCKET/PREFIX. Default: the environment's "
                      "RABBITMQ_HOT_BACKUP_REPOSITORY, then the one that the node is "
                      "configured for (hot_backup.repository), then /var/backups/rabbitmq.")
         ->type_name("DIR")

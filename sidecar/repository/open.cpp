@@ -1,6 +1,8 @@
 #include "sidecar/repository/open.hpp"
 
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/storage/azure/azure_store.hpp"
+#include "sidecar/storage/google/google_place.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
 #include "sidecar/storage/store_address.hpp"
@@ -48,6 +50,10 @@ OpenedStore open_at(Place place, std::unique_ptr<ObjectStore> (*open)(const Plac
 
 OpenedStore open_store(const std::string& address) {
     switch (store_kind(address).value()) {
+        case StoreKind::azure:
+            return open_at(azure_place_from_environment(address), open_azure_store);
+        case StoreKind::google:
+            return open_at(google_place_from_environment(address), open_s3_store);
         case StoreKind::s3:
             break;
     }

@@ -7,7 +7,7 @@
 
 namespace hot_backup {
 
-// The file system for a repository at this place: a store for s3://BUCKET/PREFIX, else the disk.
+// The file system for a repository at this place: a store for its address, else the disk.
 // It lives as long as the program does. Error usage: no store can be at such a place.
 FileSystem& storage_of(const Path& place);
 

@@ -1,5 +1,7 @@
 #include "sidecar/storage/store_address.hpp"
 
+#include "sidecar/base/environment.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -13,10 +15,18 @@ struct StoreScheme {
     std::string_view start;
     std::string_view bucket_noun;
     std::string_view form;
+    std::string_view variables;  // how the names of its own begin
 };
 
 constexpr std::array store_schemes{
-    StoreScheme{StoreKind::s3, "s3://", "bucket", "s3://BUCKET/PREFIX"}};
+    StoreScheme{StoreKind::s3, "s3://", "bucket", "s3://BUCKET/PREFIX", "HOT_BACKUP_S3_"},
+    StoreScheme{StoreKind::azure, "azure://", "container", "azure://CONTAINER/PREFIX",
+                "HOT_BACKUP_AZURE_"},
+    StoreScheme{StoreKind::google, "gs://", "bucket", "gs://BUCKET/PREFIX", "HOT_BACKUP_GS_"}};
+
+const StoreScheme& scheme_of(StoreKind kind) {
+    return *std::ranges::find(store_schemes, kind, &StoreScheme::kind);
+}
 
 [[noreturn]] void refuse_store_address(const StoreScheme& scheme, const std::string& what) {
     throw Error(ErrorCode::usage, what,
@@ -73,10 +83,16 @@ std::optional<StoreKind> store_kind(std::string_view location) {
 }
 
 StoreAddress parse_store_address(std::string_view location, StoreKind kind) {
-    const StoreScheme& scheme = *std::ranges::find(store_schemes, kind, &StoreScheme::kind);
+    const StoreScheme& scheme = scheme_of(kind);
     if (!location.starts_with(scheme.start)) {
         refuse_store_address(scheme, "the address of a " + std::string(scheme.bucket_noun) +
                                          " begins with " + std::string(scheme.start));
+    }
+    // First, and without repeating it: it may be a URL with a signature.
+    if (kind == StoreKind::azure && location.find_first_of("?\\") != location.npos) {
+        throw Error(ErrorCode::usage, "an azure:// address has no question mark or backslash",
+                    "A shared access signature goes into hot_backup.azure.sas_file or "
+                    "AZURE_STORAGE_SAS_TOKEN.");
     }
     location.remove_prefix(scheme.start.size());
     const auto slash = std::min(location.find('/'), location.size());
@@ -98,7 +114,11 @@ bool has_scheme(std::string_view location) {
 }
 
 void refuse_unknown_scheme(std::string_view location) {
-    if (store_kind(location) || !has_scheme(location) || is_existing_directory(location)) {
+    if (const auto kind = store_kind(location)) {
+        parse_store_address(location, *kind);
+        return;
+    }
+    if (!has_scheme(location) || is_existing_directory(location)) {
         return;
     }
     std::string forms;
@@ -114,6 +134,22 @@ void refuse_unknown_scheme(std::string_view location) {
                 "Use " + forms +
                     "or a directory; write ./NAME for a new directory with a colon in its name. "
                     "SFTP and other storage work through `rclone serve s3`.");
+}
+
+std::chrono::days unsupported_lock(StoreKind kind) {
+    std::chrono::days lock{0};
+    for (const StoreKind named : {StoreKind::s3, kind}) {
+        const std::string start(scheme_of(named).variables);
+        if (environment_value((start + "AS_OF").c_str())) {
+            throw Error(ErrorCode::usage,
+                        start + "AS_OF is not supported for " + std::string(scheme_of(kind).start),
+                        "Unset it. Only a versioned S3 bucket can be read as it was earlier.");
+        }
+        if (environment_value((start + "LOCK").c_str())) {
+            lock = std::chrono::days(1);
+        }
+    }
+    return lock;
 }
 
 Error no_object_lock(std::string_view scheme) {

@@ -3,13 +3,14 @@
 
 #include "sidecar/base/error.hpp"
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
 
 namespace hot_backup {
 
-enum class StoreKind { s3 };
+enum class StoreKind { s3, azure, google };
 
 struct StoreAddress {
     std::string bucket;
@@ -26,10 +27,15 @@ StoreAddress parse_store_address(std::string_view location, StoreKind kind);
 // has a colon, and not that of a time of day.
 bool has_scheme(std::string_view location);
 
-// Throws Error (usage) for a location that looks remote and is neither a supported store nor an
-// existing directory. Otherwise backups that were meant to leave the machine would stay on it.
+// Throws Error (usage) for a location that looks remote and is neither the valid address of a store
+// nor an existing directory. Otherwise backups that were meant to leave the machine would stay on
+// it.
 void refuse_unknown_scheme(std::string_view location);
 
+// For a store that has neither object lock nor a view of the past. Throws Error (usage) when the
+// environment asks for that view. A lock that it asks for is returned as one day, for the store to
+// refuse when a backup is written: reading must stay possible.
+std::chrono::days unsupported_lock(StoreKind kind);
 // What a store says to retain() when only S3's object lock is implemented.
 Error no_object_lock(std::string_view scheme);
 

@@ -30,6 +30,9 @@ target_link_libraries(test_harness
     PRIVATE Boost::filesystem ${RABBITMQ_C_LIBRARY} Threads::Threads)
 target_include_directories(test_harness SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
 
+add_library(test_azure_server STATIC azure_server.cpp)
+target_link_libraries(test_azure_server PUBLIC test_harness hot_backup_object_storage)
+
 # Catch2's implementation is compiled into this file, so it cannot use the precompiled header.
 add_library(test_main STATIC main.cpp)
 target_link_libraries(test_main PUBLIC hot_backup_flags Catch2::Catch2)

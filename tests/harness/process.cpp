@@ -1,6 +1,7 @@
 #include "tests/harness/process.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "tests/harness/cloud_variables.hpp"
 
 #include <boost/process.hpp>
 #include <boost/process/extend.hpp>
@@ -38,6 +39,9 @@ struct Process::Child {
 };
 
 namespace {
+
+// Before main(), so that every child process inherits it.
+[[maybe_unused]] const bool are_clouds_forgotten = (forget_cloud_variables(), true);
 
 // Runs in the child between fork and exec.
 struct EndWithParent : bp::extend::handler {

@@ -21,6 +21,7 @@ why_not() {
         "docker "* | "kubectl "*) echo "wants an engine: install.container" ;;
         *amqps://*) echo "wants a broker with TLS: transfer.amqp" ;;
         *s3://* | aws_*) echo "wants a store: storage.s3" ;;
+        *azure://* | *gs://*) echo "wants a store: clouds.azurite, clouds.stand_ins" ;;
         "cmake --preset"*) echo "the build that is tested" ;;
         *"--allow-missing "* | *"--with "*) echo "wants a cluster: integration.cluster, sandbox.cluster" ;;
         *"rabbit@c"* | *"-n rabbit@a "* | *"--into rabbit@a "* | *" join_cluster "* | *" force_boot") echo "wants a cluster: restore.beside_cluster" ;;

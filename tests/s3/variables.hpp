@@ -3,6 +3,8 @@
 // stays so until the next object is made.
 #pragma once
 
+#include "tests/harness/cloud_variables.hpp"
+
 #include <cstdlib>
 #include <initializer_list>
 #include <string>
@@ -38,7 +40,7 @@ public:
                                  "no_proxy"}) {
             ::unsetenv(name);
         }
-        ::setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
+        harness::forget_cloud_variables();
         ::setenv("AWS_CONFIG_FILE", "/dev/null", 1);
         ::setenv("AWS_SHARED_CREDENTIALS_FILE", "/dev/null", 1);
         for (const auto& [name, value] : values) {

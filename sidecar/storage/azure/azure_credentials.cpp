@@ -1,0 +1,125 @@
+#include "sidecar/storage/azure/azure_credentials.hpp"
+
+#include "sidecar/base/environment.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/storage/http/token_service.hpp"
+
+namespace hot_backup {
+namespace {
+
+constexpr const char* storage_resource = "https://storage.azure.com/";
+
+std::string checked_key(const std::string& text, const std::string& source) {
+    auto key = from_base64(trimmed(text, " \t\r\n"));
+    if (!key || key->empty()) {
+        throw Error(ErrorCode::usage, source + " does not hold an account key",
+                    "The key is one line of base64, as `az storage account keys list` shows it.");
+    }
+    return std::move(*key);
+}
+
+std::string checked_sas(const std::string& text, const std::string& source) {
+    auto sas = parse_sas(trimmed(text, " \t\r\n"));
+    if (!sas) {
+        throw Error(ErrorCode::usage, source + " does not hold a shared access signature",
+                    "It is one line that looks like sv=...&sp=...&sig=....");
+    }
+    return std::move(*sas);
+}
+
+using SecretCheck = std::string (*)(const std::string& text, const std::string& source);
+
+std::function<std::string()> given_secret(SecretCheck check, const std::string& text,
+                                          const std::string& source) {
+    return [secret = check(text, source)] { return secret; };
+}
+
+std::function<std::string()> secret_in_file(SecretCheck check, const std::string& path) {
+    return [check, path] { return check(read_credentials_file(path), path); };
+}
+
+std::string required_for(const char* given, const char* name) {
+    const auto value = environment_value(name);
+    if (!value) {
+        throw Error(ErrorCode::usage, std::string(given) + " is set, but " + name + " is not",
+                    "An identity needs AZURE_TENANT_ID and AZURE_CLIENT_ID.");
+    }
+    return *value;
+}
+
+// The client credentials flow of Microsoft Entra ID, with what the variable `given` holds or names.
+TokenSource application_identity(const char* given, bool is_federated) {
+    HttpUrl service = confidential_url(
+        environment_value("AZURE_AUTHORITY_HOST").value_or("https://login.microsoftonline.com"),
+        "AZURE_AUTHORITY_HOST");
+    service.target += (service.target.ends_with('/') ? "" : "/") +
+                      percent_encode(required_for(given, "AZURE_TENANT_ID")) + "/oauth2/v2.0/token";
+    return [service, is_federated, client = required_for(given, "AZURE_CLIENT_ID"),
+            value = environment_value(given).value()](const HttpOptions& options) {
+        // Kubernetes renews the token in the file.
+        const std::string secret = is_federated ? read_credentials_file(value) : value;
+        std::map<std::string, std::string> form{
+            {"grant_type", "client_credentials"},
+            {"client_id", client},
+            {"scope", std::string(storage_resource) + ".default"},
+            {is_federated ? "client_assertion" : "client_secret", secret}};
+        if (is_federated) {
+            form["client_assertion_type"] =
+                "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
+        }
+        return exchange_for_token(options, service, form, secret);
+    };
+}
+
+TokenSource managed_identity() {
+    static constexpr const char* variable = "AZURE_POD_IDENTITY_AUTHORITY_HOST";
+    const auto url = parse_http_url(environment_value(variable).value_or("http://169.254.169.254"));
+    if (!url) {
+        throw Error(ErrorCode::usage, std::string(variable) + " is not the address of a service",
+                    "It looks like http://169.254.169.254.");
+    }
+    HttpRequest request;
+    request.url = *url;
+    request.url.target = "/metadata/identity/oauth2/token?api-version=2018-02-01&resource=" +
+                         percent_encode(storage_resource);
+    if (const auto client = environment_value("AZURE_CLIENT_ID")) {
+        request.url.target += "&client_id=" + percent_encode(*client);
+    }
+    request.headers = {{"metadata", "true"}};
+    return [request](const HttpOptions& options) {
+        return ask_metadata_service(
+            options, request,
+            "Set hot_backup.azure.key_file or sas_file (AZURE_STORAGE_KEY, "
+            "AZURE_STORAGE_SAS_TOKEN), or assign a managed identity; AZURE_CLIENT_ID selects one "
+            "of several.");
+    };
+}
+
+}  // namespace
+
+AzureCredentials find_azure_credentials(const ConnectionString& connection) {
+    static constexpr const char* connection_variable = "AZURE_STORAGE_CONNECTION_STRING";
+    AzureCredentials found;
+    if (!connection.key.empty()) {
+        found.shared_key = given_secret(checked_key, connection.key, connection_variable);
+    } else if (!connection.sas.empty()) {
+        found.sas = given_secret(checked_sas, connection.sas, connection_variable);
+    } else if (const auto key = environment_value("AZURE_STORAGE_KEY")) {
+        found.shared_key = given_secret(checked_key, *key, "AZURE_STORAGE_KEY");
+    } else if (const auto sas = environment_value("AZURE_STORAGE_SAS_TOKEN")) {
+        found.sas = given_secret(checked_sas, *sas, "AZURE_STORAGE_SAS_TOKEN");
+    } else if (const auto key_file = environment_value("HOT_BACKUP_AZURE_KEY_FILE")) {
+        found.shared_key = secret_in_file(checked_key, *key_file);
+    } else if (const auto sas_file = environment_value("HOT_BACKUP_AZURE_SAS_FILE")) {
+        found.sas = secret_in_file(checked_sas, *sas_file);
+    } else if (environment_value("AZURE_FEDERATED_TOKEN_FILE")) {
+        found.token_source = application_identity("AZURE_FEDERATED_TOKEN_FILE", true);
+    } else if (environment_value("AZURE_CLIENT_SECRET")) {
+        found.token_source = application_identity("AZURE_CLIENT_SECRET", false);
+    } else {
+        found.token_source = managed_identity();
+    }
+    return found;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,24 @@
+// Azure credentials: selects what authorizes requests, from the first source that is configured: a
+// shared key, a shared access signature, a workload identity or client secret, the managed
+// identity.
+#pragma once
+
+#include "sidecar/storage/azure/connection_string.hpp"
+#include "sidecar/storage/http/bearer_token.hpp"
+
+#include <functional>
+#include <string>
+
+namespace hot_backup {
+
+// Exactly one is set. Files are read at each call, so a secret can be rotated while a node runs.
+struct AzureCredentials {
+    std::function<std::string()> shared_key;  // its bytes
+    std::function<std::string()> sas;         // a query
+    TokenSource token_source;
+};
+
+// Throws Error (usage) for variables that are incomplete or malformed.
+AzureCredentials find_azure_credentials(const ConnectionString& connection);
+
+}  // namespace hot_backup

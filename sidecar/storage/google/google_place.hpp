@@ -1,0 +1,17 @@
+// Google Cloud Storage: configures the S3 client for its XML API.
+//
+// docs/google.md lists the variables. Credentials come from the first source that is configured: an
+// HMAC key, a service account file, the metadata server. No message contains a secret.
+#pragma once
+
+#include "sidecar/storage/s3/s3_store.hpp"
+
+#include <string_view>
+
+namespace hot_backup {
+
+// Of an address such as gs://BUCKET/PREFIX, and of the environment. Throws Error (usage) for what
+// is wrong in them.
+S3Place google_place_from_environment(std::string_view url);
+
+}  // namespace hot_backup

@@ -1,0 +1,14 @@
+// Service accounts: exchanges a JSON Web Token, signed with the key in a service account's file,
+// for a bearer token (RFC 7523).
+#pragma once
+
+#include "sidecar/storage/http/bearer_token.hpp"
+
+#include <string>
+
+namespace hot_backup {
+
+// Reads the file each time. Throws Error when it is not a service account's, or as a TokenSource.
+IssuedToken service_account_token(const HttpOptions& options, const std::string& path);
+
+}  // namespace hot_backup

@@ -1,0 +1,163 @@
+#include "sidecar/storage/http/token_service.hpp"
+
+#include "sidecar/base/environment.hpp"
+#include "sidecar/base/json.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/storage/http/retries.hpp"
+#include "sidecar/storage/http/store_answer.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <fstream>
+#include <system_error>
+
+namespace hot_backup {
+namespace {
+
+// Azure's services write numbers as strings.
+std::string json_field(const Json& object, const char* name) {
+    if (!object.is_object() || !object.contains(name)) {
+        return {};
+    }
+    const Json& value = object[name];
+    return value.is_string()            ? value.get<std::string>()
+           : value.is_number_unsigned() ? value.dump()
+                                        : std::string();
+}
+
+// What the service says, unless it repeats the secret or a part of it.
+std::string stated_reason(const HttpAnswer& answer, const std::string& secret) {
+    static constexpr std::size_t telling_length = 12;
+    const Json body = Json::parse(answer.body, nullptr, false);
+    std::string reason = std::to_string(answer.status);
+    for (const char* name : {"error", "error_description"}) {
+        const std::string text = as_part(json_field(body, name));
+        const std::size_t length = std::min(telling_length, secret.size());
+        bool is_safe = !text.empty();
+        for (std::size_t at = 0; is_safe && length > 0 && at + length <= text.size(); ++at) {
+            is_safe = secret.find(text.substr(at, length)) == std::string::npos;
+        }
+        if (is_safe) {
+            reason += ", " + text;
+        }
+    }
+    return reason;
+}
+
+IssuedToken token_in(const HttpAnswer& answer, const std::string& service,
+                     const std::string& secret, const std::string& hint) {
+    if (answer.status == 200) {
+        if (auto token = parse_token_answer(answer.body)) {
+            return std::move(*token);
+        }
+        throw Error(ErrorCode::failed, "the answer of " + service + " has no token in it", hint);
+    }
+    const std::string refusal = service + " gives no token (" + stated_reason(answer, secret) + ')';
+    // Azure's metadata service says 410 while it is being updated.
+    if (is_transient_status(answer.status) || answer.status == 410) {
+        throw HttpFailure(refusal, true, hint);
+    }
+    throw Error(ErrorCode::failed, refusal, hint);
+}
+
+}  // namespace
+
+std::optional<IssuedToken> parse_token_answer(std::string_view body) {
+    static constexpr std::uint64_t unstated_lifetime = 600;
+    static constexpr std::uint64_t longest_lifetime = 86'400;
+    const Json answer = Json::parse(body, nullptr, false);
+    std::string token = json_field(answer, "access_token");
+    if (token.empty() ||
+        !std::ranges::all_of(token, [](char letter) { return letter > ' ' && letter < '\x7f'; })) {
+        return std::nullopt;
+    }
+    const auto seconds = size_in(json_field(answer, "expires_in")).value_or(unstated_lifetime);
+    return IssuedToken{
+        std::move(token),
+        std::chrono::seconds(static_cast<long>(std::min(seconds, longest_lifetime)))};
+}
+
+IssuedToken exchange_for_token(const HttpOptions& options, const HttpUrl& service,
+                               const std::map<std::string, std::string>& form,
+                               const std::string& secret) {
+    std::string body;
+    for (const auto& [name, value] : form) {
+        body += (body.empty() ? "" : "&") + name + '=' + percent_encode(value);
+    }
+    HttpRequest request;
+    request.method = "POST";
+    request.url = service;
+    request.headers = {{"content-type", "application/x-www-form-urlencoded"}};
+    request.body = body;
+    return token_in(HttpClient(options).exchange(request),
+                    "the token service at " + service.origin(), secret,
+                    "Check that the identity exists and trusts this credential, and the clock of "
+                    "this machine.");
+}
+
+IssuedToken ask_metadata_service(const HttpOptions& options, HttpRequest request,
+                                 const std::string& hint) {
+    static constexpr int most_attempts = 2;
+    if (environment_value("HOT_BACKUP_NO_METADATA_SERVICE") == "true") {
+        throw Error(ErrorCode::failed, "no credentials were found", hint);
+    }
+    // Most machines are not in that cloud.
+    HttpOptions brief = options;
+    brief.silence = std::min<std::chrono::milliseconds>(options.silence, std::chrono::seconds(5));
+    request.is_direct = true;
+    for (int attempt = 1;; ++attempt) {
+        HttpAnswer answer;
+        try {
+            answer = HttpClient(brief).exchange(request);
+        } catch (const HttpFailure& failure) {
+            if (attempt < most_attempts) {
+                continue;
+            }
+            throw HttpFailure(
+                std::string("no credentials were found, and no metadata service answers (") +
+                    failure.what() + ')',
+                false, hint);
+        }
+        return token_in(answer, "the metadata service at " + request.url.origin(), {}, hint);
+    }
+}
+
+HttpUrl confidential_url(const std::string& address, const std::string& setting) {
+    const auto url = parse_http_url(address);
+    if (!url || !url->user_info.empty()) {
+        throw Error(ErrorCode::usage, setting + " is not the address of a service",
+                    "It begins with https://.");
+    }
+    if (!url->tls && url->host != "localhost" && url->host != "127.0.0.1" && url->host != "::1") {
+        throw Error(ErrorCode::usage,
+                    setting + " would send a token to " + url->host + " unencrypted",
+                    "Without https it can only name this machine.");
+    }
+    return *url;
+}
+
+std::string read_credentials_file(const std::string& path) {
+    static constexpr std::size_t largest = 64 << 10;
+    std::string content(largest, '\0');
+    errno = 0;
+    std::ifstream file(path, std::ios::binary);
+    file.read(content.data(), largest);
+    content.resize(static_cast<std::size_t>(file.gcount()));
+    const int error = errno;
+    std::string_view text = content;
+    if (text.starts_with("\xEF\xBB\xBF")) {
+        text.remove_prefix(3);
+    }
+    text = trimmed(text, " \t\r\n");
+    if (text.empty()) {
+        // Somebody may have put the secret in the place of its file's name.
+        throw Error(ErrorCode::failed,
+                    "cannot read credentials from " +
+                        (path.starts_with('/') ? path : "a file with a relative path") + ": " +
+                        (error == 0 ? "it is empty" : std::generic_category().message(error)),
+                    "Name a file that the user who runs the backup may read.");
+    }
+    return std::string(text);
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,36 @@
+// Token services: asks an OAuth 2.0 endpoint or a cloud's metadata service for a bearer token, and
+// reads the files that hold credentials.
+//
+// No message contains a token, or the secret that it was exchanged for.
+#pragma once
+
+#include "sidecar/storage/http/bearer_token.hpp"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace hot_backup {
+
+// Of the JSON of RFC 6749, section 5.1. Nothing unless it has a token that fits into a header.
+std::optional<IssuedToken> parse_token_answer(std::string_view body);
+
+// Posts a form, one of whose fields is `secret`.
+IssuedToken exchange_for_token(const HttpOptions& options, const HttpUrl& service,
+                               const std::map<std::string, std::string>& form,
+                               const std::string& secret);
+
+// The last resort of a search for credentials, never through a proxy. `hint` names the others, for
+// when nothing answers or HOT_BACKUP_NO_METADATA_SERVICE is true.
+IssuedToken ask_metadata_service(const HttpOptions& options, HttpRequest request,
+                                 const std::string& hint);
+
+// The address of a server that gets tokens or what they are exchanged for. Throws Error (usage),
+// which names `setting`, unless it is https or on this machine.
+HttpUrl confidential_url(const std::string& address, const std::string& setting);
+
+// Without the white space around it. Throws Error when it is unreadable or empty.
+std::string read_credentials_file(const std::string& path);
+
+}  // namespace hot_backup
