@@ -61,8 +61,10 @@ merge_defaults(Arguments, Options) ->
 -spec validate([binary()], map()) -> ok | {validation_failure, term()}.
 validate([], #{repository := <<"/", _/binary>>}) -> ok;
 validate([], #{repository := <<"s3://", _/binary>>}) -> ok;
+validate([], #{repository := <<"azure://", _/binary>>}) -> ok;
+validate([], #{repository := <<"gs://", _/binary>>}) -> ok;
 validate([], #{repository := _}) ->
-    {validation_failure, {bad_argument, <<"the repository has to be an absolute path, or s3://BUCKET/PREFIX">>}};
+    {validation_failure, {bad_argument, <<"the repository has to be an absolute path, or s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX">>}};
 validate([], _) -> ok;
 validate(_, _) -> {validation_failure, too_many_args}.
 

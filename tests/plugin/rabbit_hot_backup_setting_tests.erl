@@ -4,7 +4,7 @@
 
 -include_lib("eunit/include/eunit.hrl").
 
--define(TEXTS, ["/var/backups", "s3://bucket/prefix", "s3://b", "s3://", "s3:///x", "backups", "./x", "7", "+7", "007", "-1", "0", "250", "10000", "10001",
+-define(TEXTS, ["/var/backups", "s3://bucket/prefix", "s3://b", "azure://c/p", "gs://b", "10:00", "backups", "./x", "7", "+7", "007", "-1", "0", "250", "10000", "10001",
                 "86400000", "86400001", "100000", "100001", "250ms", "1ms", "0ms", "10s", "10.5s", "11s",
                 ".5s", "1s500ms", "1S", "1.5", "1m", "1m30s", "1d", "1.1d", "ms", "5 s", "fast", "true",
                 "false", "True", "yes", "cluster", "node", "zstd", "utc", "local", "mars", "5%", "05%", "99%",
@@ -32,6 +32,23 @@ a_capital_m_is_ambiguous_test_() ->
         ?assertEqual({ok, {ambiguous, "6M"}}, in_schema(schema(), Setting, "6M")),
         {error, Reason} = rabbit_hot_backup_setting:read(Setting, <<"6M">>),
         ?assertNotEqual(nomatch, string:find(Reason, "ambiguous"))
+    end}.
+
+%% Likewise. The value stays in force, so that the program refuses it and no backup goes elsewhere.
+an_unknown_scheme_does_not_stop_the_boot_test_() ->
+    {timeout, 60, fun() ->
+        Schema = schema(),
+        [begin
+             ?assertEqual({ok, Text}, in_schema(Schema, Setting, Text)),
+             ?assert(rabbit_hot_backup_setting:is_valid(Setting, Text)),
+             Shown = rabbit_hot_backup_setting:without_query(Setting, Text),
+             ?assert(rabbit_hot_backup_setting:has_unknown_scheme(Shown)),
+             {error, Reason} = rabbit_hot_backup_setting:read(Setting, list_to_binary(Text)),
+             ?assertNotEqual(nomatch, string:find(Reason, "scheme is unknown")),
+             ?assertEqual(nomatch, string:find([Shown, Reason], "hidden"))
+         end || Setting <- [setting(<<"repository">>), setting(<<"copy_to">>)],
+                Text <- ["sftp://x", "azure:backups:/", "S3://b", "s3:/b", "s3://", "s3:///x",
+                         "azure://c?sig=hidden", "https://a.example/c?sig=hidden"]]
     end}.
 
 periods_are_spelled_out_test() ->

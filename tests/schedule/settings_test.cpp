@@ -128,7 +128,7 @@ hot_backup.hook.timeout = 10ms
           "hot_backup.drill.schedule invalid, must be five fields as in crontab",
           "hot_backup.retention.keep_weekly invalid, must be a number of backups to keep",
           "hot_backup.copy_to invalid, must be an absolute path, one that begins with /, or "
-          "s3://BUCKET/PREFIX, or none",
+          "s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX, or none",
           "hot_backup.copy_to.retention.keep_daily invalid, must be a number of backups to keep",
           "hot_backup.min_free_space invalid, must be a number of bytes, as 20GB, or a part",
           "hot_backup.encryption.key_file invalid, must be an absolute path",

@@ -7,6 +7,7 @@
 
 -export([all/0, find/1]).
 -export([read/2, write/2, is_valid/2, must/1, spell_out/1]).
+-export([has_unknown_scheme/1, without_query/2]).
 
 -export_type([setting/0, key/0]).
 
@@ -128,7 +129,11 @@ is_visible(Character) ->
 
 -spec value(type(), string()) -> {ok, term()} | error | {error, Reason :: iodata()}.
 value(place, Text) ->
-    fitting(is_place(Text), Text);
+    case has_unknown_scheme(Text) of
+        %% It is not repeated: it may hold a password or a signature.
+        true -> {error, ["the scheme is unknown or the address malformed; it must be ", must(#{type => place})]};
+        false -> fitting(is_place(Text), Text)
+    end;
 value(optional_place, Text) ->
     case string:lowercase(Text) of
         "none" -> {ok, none};
@@ -174,8 +179,29 @@ value({one_of, Values}, Text) ->
     end.
 
 -spec is_place(string()) -> boolean().
-is_place("s3://" ++ [First | _]) -> First =/= $/;
-is_place(Text) -> filename:pathtype(Text) =:= absolute.
+%% With any scheme. The program refuses an unknown one, so backups fail instead of going elsewhere.
+is_place(Text) ->
+    filename:pathtype(Text) =:= absolute orelse has_scheme(Text).
+
+-spec has_scheme(unicode:chardata()) -> boolean().
+has_scheme(Text) ->
+    re:run(Text, "^[^/:]+:(?![0-9])", [unicode, {capture, none}]) =:= match.
+
+-spec has_unknown_scheme(term()) -> boolean().
+%% Whether it looks remote, and is not the address of a supported store.
+has_unknown_scheme(Place) ->
+    is_text(Place) andalso has_scheme(Place)
+        andalso re:run(Place, "^((s3|gs)://[^/]|azure://[^/?][^?]*$)", [unicode, {capture, none}]) =:= nomatch.
+
+-spec without_query(setting(), term()) -> term().
+%% The query of a misplaced URL may be a shared access signature, which must not be shown. The
+%% question mark stays, so the program still refuses the value.
+without_query(#{type := Type}, Value) ->
+    IsAddress = (Type =:= address orelse Type =:= {or_none, address}) andalso is_text(Value),
+    case IsAddress orelse (lists:member(Type, [place, optional_place]) andalso has_unknown_scheme(Value)) of
+        true -> re:replace(Value, "[?].*", "?", [unicode, {return, list}]);
+        false -> Value
+    end.
 
 -spec fitting(boolean(), Value) -> {ok, Value} | error.
 fitting(true, Value) -> {ok, Value};
@@ -251,10 +277,11 @@ spell_out(Milliseconds) ->
     iolist_to_binary([In(Unit, Word),
                       [[" (", In("d", "day"), ")"] || milliseconds_of(Unit) > milliseconds_of("d")]]).
 
--spec must(setting()) -> iodata().
+-spec must(#{type := type(), _ => _}) -> iodata().
 %% What it must be, in the words of priv/schema.
 must(#{type := path}) -> "an absolute path, one that begins with /";
-must(#{type := place} = Setting) -> [must(Setting#{type := path}), ", or s3://BUCKET/PREFIX"];
+must(#{type := place} = Setting) ->
+    [must(Setting#{type := path}), ", or s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX"];
 must(#{type := optional_place} = Setting) -> [must(Setting#{type := place}), ", or none"];
 must(#{type := address}) -> "an address that begins with https:// or http://";
 must(#{type := region}) -> "the name of a region, as eu-central-1";

@@ -64,7 +64,17 @@ problems() ->
         ++ rabbit_hot_backup_parameter:unconfirmed()
         ++ [{Name, iolist_to_binary([Name, " in this node's configuration must be ", Must])}
             || {Name, Must} <- misconfigured()]
-        ++ [Problem || Key <- [retention, copy_retention], Problem <- ambiguous_period(Key)].
+        ++ [Problem || Key <- [retention, copy_retention], Problem <- ambiguous_period(Key)]
+        ++ [Problem || Key <- [repository, copy_to], Problem <- unknown_scheme(Key)].
+
+-spec unknown_scheme(repository | copy_to) -> [rabbit_hot_backup_parameter:problem()].
+%% Only this node's configuration can have one: the parameter refuses it.
+unknown_scheme(Key) ->
+    {ok, #{name := Name} = Setting} = rabbit_hot_backup_setting:find(Key),
+    [{Name, iolist_to_binary([Name, " in this node's configuration has an unknown scheme or a malformed "
+                              "address, so nothing is stored there: it must be ",
+                              rabbit_hot_backup_setting:must(Setting)])}
+     || rabbit_hot_backup_setting:has_unknown_scheme(holds(Key))].
 
 -spec ambiguous_period(retention | copy_retention) -> [rabbit_hot_backup_parameter:problem()].
 %% Of rabbitmq.conf, unless the parameter replaces it.
@@ -366,7 +376,7 @@ configured(#{key := Key, default := Default} = Setting) ->
                 _ -> value(Key)
             end,
     case Value =/= Default andalso rabbit_hot_backup_setting:is_valid(Setting, Value) of
-        true -> {configuration, Value};
+        true -> {configuration, rabbit_hot_backup_setting:without_query(Setting, Value)};
         false -> {default, Default}
     end.
 
