@@ -4,6 +4,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/store_address.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 #include <fcntl.h>
 #include <glob.h>
@@ -34,12 +35,28 @@ struct Setting {
 
 const Setting repository_setting{"hot_backup.repository", "repository", ""};
 const Setting key_file_setting{"hot_backup.encryption.key_file", "encryption_key_file", ""};
-const std::vector<Setting> store_settings{
-    {"hot_backup.s3.endpoint", "s3_endpoint", "AWS_ENDPOINT_URL_S3"},
-    {"hot_backup.s3.region", "s3_region", "AWS_REGION"},
-    {"hot_backup.s3.ca_file", "s3_ca_file", "AWS_CA_BUNDLE"},
-    {"hot_backup.s3.lock", "s3_lock", "HOT_BACKUP_S3_LOCK"},
-    {"hot_backup.s3.path_style", "s3_path_style", "HOT_BACKUP_S3_PATH_STYLE"}};
+const Setting copy_to_setting{"hot_backup.copy_to", "copy_to", ""};
+
+// Those of the repository, and the same of the copy destination.
+std::vector<Setting> store_settings() {
+    const std::vector<Setting> of_repository{
+        {"s3.endpoint", "s3_endpoint", "AWS_ENDPOINT_URL_S3"},
+        {"s3.region", "s3_region", "AWS_REGION"},
+        {"s3.ca_file", "s3_ca_file", "AWS_CA_BUNDLE"},
+        {"s3.profile", "s3_profile", "AWS_PROFILE"},
+        {"s3.path_style", "s3_path_style", "HOT_BACKUP_S3_PATH_STYLE"},
+        {"s3.sse", "s3_sse", "HOT_BACKUP_S3_SSE"},
+        {"s3.kms_key_id", "s3_kms_key_id", "HOT_BACKUP_S3_KMS_KEY_ID"},
+        {"s3.storage_class", "s3_storage_class", "HOT_BACKUP_S3_STORAGE_CLASS"},
+        {"s3.lock", "s3_lock", "HOT_BACKUP_S3_LOCK"}};
+    std::vector<Setting> all;
+    for (const Setting& setting : of_repository) {
+        all.push_back({"hot_backup." + setting.in_settings, setting.in_terms, setting.variable});
+        all.push_back({"hot_backup.copy_to." + setting.in_settings, "copy_" + setting.in_terms,
+                       variable_for(StoreRole::copy, setting.variable)});
+    }
+    return all;
+}
 
 // Reads the files one after the other, and remembers which it could not.
 class Reader {
@@ -65,10 +82,15 @@ public:
     void look_into(const fs::path& file, std::string Setting::*name,
                    std::string (*find)(const std::string&, const std::string&)) {
         const auto text = read(file);
-        for (const auto& setting : store_settings) {
-            if (auto value = find(text, setting.*name); !value.empty()) {
+        for (const auto& setting : store_settings()) {
+            if (auto value = find(text, setting.*name); value == "auto") {
+                store.erase(setting.variable);
+            } else if (!value.empty()) {
                 store[setting.variable] = std::move(value);
             }
+        }
+        if (auto place = find(text, copy_to_setting.*name); !place.empty()) {
+            copy_to = std::move(place);
         }
         if (auto key = find(text, key_file_setting.*name); key.starts_with('/')) {
             key_file = std::move(key);
@@ -95,6 +117,7 @@ public:
     }
 
     std::string repository;
+    std::string copy_to;
     StoreVariables store;
     std::string key_file;
     fs::path from;
@@ -237,7 +260,9 @@ std::string value_in_terms(const std::string& advanced_config, const std::string
             do {
                 token = tokens.next();
             } while (token == "," || token == "<");
-            found = token.starts_with('"') ? token.substr(1) : token == "true" ? token : found;
+            found = token.starts_with('"')                ? token.substr(1)
+                    : token == "true" || token == "false" ? token
+                                                          : found;
         }
         before = token;
     }
@@ -306,6 +331,13 @@ ConfiguredRepository configured_repository() {
         reader.look_into(file, &Setting::in_settings, value_in_settings);
     }
     reader.look_into(terms, &Setting::in_terms, value_in_terms);
+    const bool has_copy_settings = std::ranges::any_of(reader.store, [](const auto& variable) {
+        return variable.first.starts_with(copy_variable_prefix);
+    });
+    if (has_copy_settings && has_scheme(reader.copy_to) &&
+        !is_same_location(reader.copy_to, reader.repository)) {
+        reader.store[copy_destination_variable] = reader.copy_to;
+    }
     return {reader.repository, reader.from, reader.store, reader.key_file, reader.unread};
 }
 

@@ -11,7 +11,8 @@ using StoreVariables = std::map<std::string, std::string>;
 
 // Sets those that this program's environment does not have. The node says them, or RabbitMQ's
 // configuration: so whoever may use both needs to set none. Any other variable is left out, and
-// so is a file that this user cannot read.
+// so is a file that this user cannot read. Those of the copy destination are left out when the
+// user has named another one.
 void complete_environment(const StoreVariables& variables);
 
 }  // namespace hot_backup

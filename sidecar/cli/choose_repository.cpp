@@ -6,6 +6,7 @@
 #include "sidecar/broker/store_environment.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/storage/store_address.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 namespace hot_backup {
 namespace {
@@ -49,11 +50,13 @@ std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& no
     const auto answer =
         connection.rpc("rabbit_hot_backup_settings", "repository", {}, node.timeout);
     const auto* path = answer.as<erlang::Binary>();
-    if (path != nullptr && has_scheme(path->bytes)) {
-        complete_environment(
-            store_variables(connection.rpc("rabbit_hot_backup_store", "told", {}, node.timeout)));
-    } else if (path == nullptr || !path->bytes.starts_with('/')) {
+    if (path == nullptr || !(has_scheme(path->bytes) || path->bytes.starts_with('/'))) {
         return std::nullopt;  // the plugin is not enabled
+    }
+    const auto variables =
+        store_variables(connection.rpc("rabbit_hot_backup_store", "told", {}, node.timeout));
+    if (has_scheme(path->bytes) || variables.contains(copy_destination_variable)) {
+        complete_environment(variables);
     }
     ChosenRepository chosen{path->bytes, "as the node " + connection.node() + " is configured",
                             "The node " + connection.node() +

@@ -10,6 +10,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/store_address.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -107,6 +108,10 @@ bool has_repository(const Path& place) {
 ExitCode run_in_repository(Arguments arguments, Output& output) {
     const auto command = arguments.command;
     refuse_unknown_schemes(arguments);
+    if (is_in_store(arguments.copy.to) &&
+        !is_same_location(arguments.copy.to, arguments.repository)) {
+        propose_copy_destination(arguments.copy.to);
+    }
     if (names_store(arguments)) {
         complete_environment(configured_repository().store);
     }

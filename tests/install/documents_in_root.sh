@@ -20,7 +20,7 @@ why_not() {
         "sh plugin/archive.sh "*) echo "it needs a network; without other releases it ran before" ;;
         "docker "* | "kubectl "*) echo "wants an engine: install.container" ;;
         *amqps://*) echo "wants a broker with TLS: transfer.amqp" ;;
-        *s3://* | aws_*) echo "wants a store: storage.s3" ;;
+        *s3://* | aws_* | "rclone "*) echo "wants a store: storage.s3" ;;
         *azure://* | *gs://*) echo "wants a store: clouds.azurite, clouds.stand_ins" ;;
         "cmake --preset"*) echo "the build that is tested" ;;
         *"--allow-missing "* | *"--with "*) echo "wants a cluster: integration.cluster, sandbox.cluster" ;;

@@ -246,6 +246,33 @@ TEST_CASE("only uploads below the prefix are aborted") {
     CHECK(server.requests().back().target == "/backups/p/x/1?uploadId=1");
 }
 
+TEST_CASE("uploads are listed by prefix where the whole bucket cannot be") {
+    const std::string root = "ListMultipartUploadsResult>";
+    const StandInAnswer none{.body = '<' + root + "</" + root};
+    const StandInAnswer many{.body = '<' + root + "<IsTruncated>true</IsTruncated></" + root};
+    for (const StandInAnswer& first : {many, refusal(403, "AccessDenied")}) {
+        const StandIn server(in_turn({first, none}));
+        open_s3_store(place_of(server))->abort_uploads("");
+        CHECK(server.requests().at(0).target == "/backups?uploads=");
+        CHECK(server.requests().at(1).target == "/backups?prefix=p%2F&uploads=");
+    }
+    for (const StandInAnswer& no : {refusal(403, "AccessDenied"), refusal(501, "NotImplemented")}) {
+        const StandIn server(in_turn({no}));
+        CHECK_NOTHROW(open_s3_store(place_of(server))->abort_uploads(""));
+    }
+}
+
+TEST_CASE("content always has its digest, which a default retention demands") {
+    const StandIn server(in_turn({stored(), upload_begun(), stored(), upload_completed()}));
+    const auto store = open_s3_store(place_of(server));
+    store->put("a", "b");
+    const auto upload = store->begin_upload("c");
+    upload->put_part(0, "b");
+    upload->complete();
+    CHECK(server.requests().at(0).headers.at("content-md5") == "kutf/uauL+w61xx3dTFXjw==");
+    CHECK(server.requests().at(2).headers.at("content-md5") == "kutf/uauL+w61xx3dTFXjw==");
+}
+
 TEST_CASE("a proxy is told the whole address") {
     const StandIn proxy(in_turn({stored()}));
     // Also an address of this machine, but not one that needs no proxy.

@@ -89,6 +89,9 @@ TEST_CASE("each setting that is wrong is named") {
     CHECK_THAT(refusal_with("HOT_BACKUP_S3_PATH_STYLE", "yes"), Contains("PATH_STYLE is yes"));
     CHECK_THAT(refusal_with("HTTPS_PROXY", "socks5://me:SECRET@proxy.test"),
                Contains("HTTPS_PROXY") && !Contains("SECRET"));
+    CHECK_THAT(refusal_with("HOT_BACKUP_S3_SSE", "yes"), Contains("SSE is yes"));
+    CHECK_THAT(refusal_with("HOT_BACKUP_S3_KMS_KEY_ID", "a\r\nb: c"), Contains("KMS_KEY_ID"));
+    CHECK_THAT(refusal_with("HOT_BACKUP_S3_STORAGE_CLASS", "GLACIER"), Contains("read at once"));
     CHECK_THAT(refusal_with("AWS_PROFILE", "absent"), Contains("no profile absent"));
 }
 
@@ -128,12 +131,97 @@ TEST_CASE("the profile of AWS is read") {
                         {"AWS_SHARED_CREDENTIALS_FILE", files / "credentials"},
                         {"AWS_PROFILE", "night"}};
     CHECK(s3_place_from_environment("s3://backups").region == "eu-x");
-    CHECK(aws_profile().at("aws_access_key_id") == "new");
+    CHECK(Profile(StoreRole::repository)["aws_access_key_id"] == "new");
+}
+
+TEST_CASE("NO_PROXY knows networks and ports") {
+    const Variables set{{"HTTPS_PROXY", "proxy.test"},
+                        {"NO_PROXY", "10.16.0.0/12,fd00::/8,2001:db8::1,one.test:9000,1.2.3.4/x"}};
+    const auto is_direct = [](const std::string& host) {
+        return !proxy_for(*parse_http_url("https://" + host));
+    };
+    for (const char* host : {"10.31.255.1", "[fd12::1]", "[2001:db8:0::1]:9", "one.test:9000"}) {
+        INFO(host);
+        CHECK(is_direct(host));
+    }
+    for (const char* host : {"10.32.0.1", "[fe80::1]", "one.test", "1.2.3.4", "127.0.0.1.test"}) {
+        INFO(host);
+        CHECK(!is_direct(host));
+    }
+}
+
+TEST_CASE("AWS's endpoints follow the partition, FIPS and IPv6") {
+    {
+        const Variables set{{"AWS_REGION", "eusc-de-east-1"}};
+        CHECK(server_of("s3://b") == "https://b.s3.eusc-de-east-1.amazonaws.eu");
+    }
+    const Variables set{{"AWS_USE_FIPS_ENDPOINT", "True"}, {"AWS_USE_DUALSTACK_ENDPOINT", "true"}};
+    CHECK(server_of("s3://b") == "https://b.s3-fips.dualstack.us-east-1.amazonaws.com");
+    CHECK(aws_sts_endpoint("us-east-1", {.fips = true}) ==
+          "https://sts-fips.us-east-1.amazonaws.com");
+    CHECK(aws_sts_endpoint("cn-north-1", {}) == "https://sts.cn-north-1.amazonaws.com.cn");
+}
+
+TEST_CASE("an IP address is never given a bucket's name as a subdomain") {
+    const Variables set{{"AWS_ENDPOINT_URL_S3", "http://192.0.2.1:9000"},
+                        {"HOT_BACKUP_S3_PATH_STYLE", "false"}};
+    CHECK(server_of("s3://b") == "http://192.0.2.1:9000");
+}
+
+TEST_CASE("a profile names the endpoint and its authority, unless the environment does") {
+    const harness::TempDir files;
+    harness::write_file(files / "config",
+                        "[default]\nendpoint_url = https://all.test\nca_bundle = /ca.pem\n"
+                        "[profile one]\nendpoint_url = https://all.test\nservices = own\n"
+                        "s3 =\n  addressing_style = virtual\n"
+                        "[services own]\ns3 =\n  endpoint_url = https://s3.test\n");
+    const Variables set{{"AWS_CONFIG_FILE", files / "config"}};
+    CHECK(server_of("s3://b") == "https://all.test");
+    CHECK(s3_place_from_environment("s3://b").ca_file == "/ca.pem");
+    ::setenv("AWS_PROFILE", "one", 1);
+    CHECK(server_of("s3://b") == "https://b.s3.test");
+    ::setenv("AWS_ENDPOINT_URL", "https://variable.test", 1);
+    CHECK(server_of("s3://b") == "https://b.variable.test");
+}
+
+TEST_CASE("the copy destination has its own settings, and inherits the others") {
+    const harness::TempDir files;
+    harness::write_file(files / "config", "[profile far]\nendpoint_url = https://profile.test\n");
+    const Variables set{{"AWS_CONFIG_FILE", files / "config"},
+                        {"AWS_ENDPOINT_URL_S3", "https://near.test"},
+                        {"AWS_REGION", "here"},
+                        {"HOT_BACKUP_S3_KMS_KEY_ID", "key"},
+                        {"HOT_BACKUP_S3_LOCK", "1d"},
+                        {"HOT_BACKUP_COPY_S3_SSE", "AES256"},
+                        {"HOT_BACKUP_COPY_S3_LOCK", "30d"}};
+    propose_copy_destination("s3://far/p/");
+    propose_copy_destination("s3://near");
+    const S3Place near = s3_place_from_environment("s3://near");
+    CHECK(near.lock.count() == 1);
+    CHECK(near.sse == "aws:kms");
+    const S3Place far = s3_place_from_environment("s3://far/p");
+    CHECK(far.lock.count() == 30);
+    CHECK(far.sse == "AES256");
+    CHECK(far.kms_key_id.empty());
+    CHECK(far.region == "here");
+    CHECK(far.endpoint == "https://near.test");
+
+    ::setenv("HOT_BACKUP_COPY_AWS_PROFILE", "far", 1);
+    CHECK(server_of("s3://far/p") == "https://profile.test");
+    ::setenv("HOT_BACKUP_COPY_AWS_ENDPOINT_URL", "https://far.test", 1);
+    CHECK(server_of("s3://far/p") == "https://far.test");
+    ::setenv("HOT_BACKUP_COPY_AWS_ENDPOINT_URL_S3", "none", 1);
+    CHECK(server_of("s3://far/p") == "https://far.s3.here.amazonaws.com");
+    CHECK(server_of("s3://near") == "https://near.test");
+    ::setenv("HOT_BACKUP_COPY_S3_LOCK", "none", 1);
+    CHECK(s3_place_from_environment("s3://far/p").lock.count() == 0);
+    ::setenv("HOT_BACKUP_COPY_S3_LOCK", "long", 1);
+    CHECK_THAT(refusal_of("s3://far/p"), Contains("HOT_BACKUP_COPY_S3_LOCK is long"));
 }
 
 TEST_CASE("a token for containers does not leave the machine unencrypted") {
     {
-        const Variables set{{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://keys.test/a"}};
+        const Variables set{{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://127.keys.test/a"}};
         CHECK_THROWS_WITH(container_service(), Contains("unencrypted"));
     }
     {

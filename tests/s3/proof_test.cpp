@@ -278,7 +278,9 @@ TEST_CASE("object lock is tried on a probe before a real object gets it") {
          {Fault::ignores_headers, Fault::ignores_retention, Fault::overwrites}) {
         LockingStore objects{fault};
         const StandIn server(std::ref(objects));
-        const auto store = open_s3_store(place_of(server));
+        S3Place place = place_of(server);
+        place.lock = std::chrono::days(30);
+        const auto store = open_s3_store(place);
         CHECK_THAT(error_of([&] { store->retain("pack", lock_end); }), Contains("object lock"));
         CHECK_THAT(error_of([&] { store->put_retained("new", "x", lock_end); }),
                    Contains("object lock"));

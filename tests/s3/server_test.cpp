@@ -215,6 +215,12 @@ TEST_CASE("who is not who he says is refused at once") {
     ::setenv("SSL_CERT_FILE", server.ca_file().c_str(), 1);
     CHECK(error_of(stranger) == "none");
     ::unsetenv("SSL_CERT_FILE");
+    const harness::TempDir authorities;
+    std::filesystem::copy(server.ca_file(), authorities.path());
+    REQUIRE(harness::run("openssl", {"rehash", authorities.path()}).exit_code == 0);
+    ::setenv("SSL_CERT_DIR", authorities.path().c_str(), 1);
+    CHECK(error_of(stranger) == "none");
+    ::unsetenv("SSL_CERT_DIR");
     S3Place other_name = right;
     // This machine, by a name that is not in the certificate.
     other_name.endpoint = "https://127.1:" + std::to_string(server.port());

@@ -11,7 +11,7 @@ add_hot_backup_test(storage.objects
 add_hot_backup_test(storage.s3
     LABEL integration
     TIMEOUT 900
-    SOURCES s3_test.cpp
+    SOURCES s3_test.cpp company_test.cpp
     LIBRARIES schedule_support)
 
 add_hot_backup_test(storage.server

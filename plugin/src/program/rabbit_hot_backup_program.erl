@@ -161,6 +161,7 @@ open(Arguments, How) ->
                 {env, [{"RABBITMQ_ERLANG_COOKIE", atom_to_list(erlang:get_cookie())}
                        | rabbit_hot_backup_settings:environment()
                        ++ rabbit_hot_backup_store:variables()
+                       ++ rabbit_hot_backup_store:copy_variables()
                        ++ rabbit_hot_backup_compat:variables()]}],
     try open_port({spawn_executable, Executable}, Settings) of
         Port -> watched(Port, rabbit_hot_backup_os_process:of_port(Port))

@@ -20,7 +20,7 @@
 %% stores secrets is up to the owner of the configuration file.
 
 -type type() :: place | optional_place | path | address | region | hook | pause | hook_timeout | age | bytes | space | schedule | count
-              | days | {one_of, [atom()]}.
+              | days | word | {one_of, [atom()]} | {or_none, type()}.
 
 %% A path has no more characters, and nothing else nearly as many.
 -define(LONGEST, 4096).
@@ -46,18 +46,30 @@ all() ->
          setting("max_pause", max_pause, pause, 250),
          setting("rate_limit", rate_limit, bytes, 0),
          setting("compression", compression, {one_of, [zstd, none]}, zstd),
-         setting("min_free_space", min_free_space, space, {percent, 5}),
-         %% The node's credentials are sent there.
-         file_only("s3.endpoint", s3_endpoint, address, none),
-         file_only("s3.region", s3_region, region, none),
-         file_only("s3.path_style", s3_path_style, Switch, false),
-         file_only("s3.ca_file", s3_ca_file, path, none),
-         file_only("s3.lock", s3_lock, days, none),
-         file_only("secrets", secrets, Switch, false),
+         setting("min_free_space", min_free_space, space, {percent, 5})]
+        ++ s3_settings("s3", "s3", fun(Type) -> Type end)
+        ++ s3_settings("copy_to.s3", "copy_s3", fun(Type) -> {or_none, Type} end)
+        ++
+        [file_only("secrets", secrets, Switch, false),
          file_only("encryption.key_file", encryption_key_file, hook, none),
          file_only("hook.before", hook_before, hook, none),
          file_only("hook.after", hook_after, hook, none),
          file_only("hook.timeout", hook_timeout, hook_timeout, 60000)].
+
+-spec s3_settings(Prefix :: string(), KeyPrefix :: string(), fun((type()) -> type())) -> [setting()].
+%% Only the file may set them: the node's credentials are sent to the endpoint, and a profile can
+%% run a command.
+s3_settings(Prefix, KeyPrefix, Widen) ->
+    [file_only(Prefix ++ "." ++ Name, list_to_atom(KeyPrefix ++ "_" ++ Name), Type, Default)
+     || {Name, Type, Default} <- [{"endpoint", Widen(address), none},
+                                  {"region", region, none},
+                                  {"path_style", {one_of, [auto, true, false]}, auto},
+                                  {"ca_file", Widen(path), none},
+                                  {"profile", word, none},
+                                  {"sse", word, none},
+                                  {"kms_key_id", word, none},
+                                  {"storage_class", word, none},
+                                  {"lock", Widen(days), none}]].
 
 -spec rules(Prefix :: string(), retention | copy_retention) -> [setting()].
 rules(Prefix, Key) ->
@@ -286,6 +298,8 @@ must(#{type := optional_place} = Setting) -> [must(Setting#{type := place}), ", 
 must(#{type := address}) -> "an address that begins with https:// or http://";
 must(#{type := region}) -> "the name of a region, as eu-central-1";
 must(#{type := days}) -> "a number of days from 1d to 9999d, as 30d";
+must(#{type := word}) -> "one word";
+must(#{type := {or_none, Type}} = Setting) -> [must(Setting#{type := Type}), ", or none"];
 must(#{type := hook} = Setting) -> must(Setting#{type := path});
 must(#{type := pause}) -> "from 1ms to 10s";
 must(#{type := hook_timeout}) -> "from 1s to 1d";
@@ -342,6 +356,11 @@ is_valid(#{type := days}, Days) ->
     Days =:= none
         orelse (is_text(Days)
                 andalso re:run(Days, "^[1-9][0-9]{0,3}d$", [unicode, {capture, none}]) =:= match);
+is_valid(#{type := word}, Word) ->
+    Word =:= none
+        orelse (is_text(Word) andalso re:run(Word, "^\\S+$", [unicode, {capture, none}]) =:= match);
+is_valid(#{type := {or_none, Type}} = Setting, Value) ->
+    Value =:= "none" orelse Value =:= <<"none">> orelse is_valid(Setting#{type := Type}, Value);
 is_valid(#{type := region}, Region) ->
     Region =:= none
         orelse (is_text(Region)

@@ -331,11 +331,11 @@ copy_to() ->
 copy_retention() ->
     retention(copy_retention).
 
--spec store(s3_endpoint | s3_region | s3_path_style | s3_ca_file | s3_lock) ->
-          none | boolean() | string() | binary().
-store(Key) ->
+-spec store(Name :: binary()) -> none | auto | boolean() | string() | binary().
+%% A setting of object storage, such as <<"s3.endpoint">>.
+store(Name) ->
     %% Only the file counts, so nobody waits for the metadata store.
-    {ok, Setting} = rabbit_hot_backup_setting:find(Key),
+    {ok, Setting} = rabbit_hot_backup_setting:find(Name),
     {_, Value} = configured(Setting),
     Value.
 

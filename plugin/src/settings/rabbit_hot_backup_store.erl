@@ -1,42 +1,80 @@
 %% Object storage settings: what the program needs besides the location s3://BUCKET/PREFIX. It reads
-%% them from its environment, as other S3 tools do.
+%% them from its environment, as other S3 tools do. The variables of the copy destination are
+%% described in sidecar/storage/store_settings.hpp.
 %%
 %% Credentials are not a setting. The program finds them through the node's environment, or in the
 %% credentials file of RabbitMQ's user.
 -module(rabbit_hot_backup_store).
 
--export([variables/0, told/0]).
+-export([variables/0, copy_variables/0, told/0]).
 
-%% Whoever may ask the node may know these. None of them is a secret.
--define(TOLD, ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_REGION", "AWS_DEFAULT_REGION",
-               "AWS_CA_BUNDLE", "AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE",
-               "HOT_BACKUP_S3_PATH_STYLE", "HOT_BACKUP_S3_LOCK"]).
+-type variable() :: {Name :: string(), Value :: string()}.
 
--spec variables() -> [{Name :: string(), Value :: string()}].
-%% As it is set. What is not is as the node's own environment has it.
+-define(SETTINGS, [{"AWS_ENDPOINT_URL_S3", "s3.endpoint"},
+                   {"AWS_REGION", "s3.region"},
+                   {"AWS_CA_BUNDLE", "s3.ca_file"},
+                   {"AWS_PROFILE", "s3.profile"},
+                   {"HOT_BACKUP_S3_PATH_STYLE", "s3.path_style"},
+                   {"HOT_BACKUP_S3_SSE", "s3.sse"},
+                   {"HOT_BACKUP_S3_KMS_KEY_ID", "s3.kms_key_id"},
+                   {"HOT_BACKUP_S3_STORAGE_CLASS", "s3.storage_class"},
+                   {"HOT_BACKUP_S3_LOCK", "s3.lock"}]).
+
+%% Whoever may ask the node may know these, and the variables of the settings. None is a secret.
+-define(TOLD, ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_STS", "AWS_DEFAULT_REGION", "AWS_CONFIG_FILE",
+               "AWS_SHARED_CREDENTIALS_FILE", "AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT"]).
+
+-define(COPY_PREFIX, "HOT_BACKUP_COPY_").
+
+-spec variables() -> [variable()].
+%% Of the repository, as it is set. What is not is as the node's own environment has it.
 variables() ->
-    [{Name, Value} || {Name, Setting} <- [{"AWS_ENDPOINT_URL_S3", s3_endpoint},
-                                          {"AWS_REGION", s3_region},
-                                          {"AWS_CA_BUNDLE", s3_ca_file},
-                                          {"HOT_BACKUP_S3_LOCK", s3_lock},
-                                          {"HOT_BACKUP_S3_PATH_STYLE", s3_path_style}],
-                      Value <- written(rabbit_hot_backup_settings:store(Setting))].
+    [{Name, Value} || {Name, Setting} <- ?SETTINGS, Value <- written(Setting)].
 
--spec written(none | boolean() | string() | binary()) -> [string()].
-written(Off) when Off =:= none; Off =:= false -> [];
-written(true) -> ["true"];
-written(Text) -> [unicode:characters_to_list(Text)].
+-spec copy_variables() -> [variable()].
+%% The same of the copy destination, with its location. None unless it has settings of its own.
+copy_variables() ->
+    Set = [{for_copy(Name), Value} || {Name, Setting} <- ?SETTINGS,
+                                      Value <- written("copy_to." ++ Setting)],
+    case Set =/= [] orelse lists:any(fun(Entry) -> lists:prefix(?COPY_PREFIX, Entry) end, os:getenv()) of
+        true -> with_destination(rabbit_hot_backup_settings:copy_to(), Set);
+        false -> []
+    end.
+
+-spec with_destination(binary() | none, [variable()]) -> [variable()].
+%% The program tells the two stores apart by their locations. If these are equal, backups must still
+%% go to the repository's store.
+with_destination(none, _) ->
+    [];
+with_destination(Destination, Set) ->
+    Repository = rabbit_hot_backup_settings:repository(),
+    case string:equal(string:trim(Destination, trailing, "/"), string:trim(Repository, trailing, "/")) of
+        true -> [];
+        false -> [{?COPY_PREFIX "TO", unicode:characters_to_list(Destination)} | Set]
+    end.
+
+-spec for_copy(Name :: string()) -> string().
+for_copy("HOT_BACKUP_" ++ Name) -> ?COPY_PREFIX ++ Name;
+for_copy(Name) -> ?COPY_PREFIX ++ Name.
+
+-spec written(Setting :: string()) -> [string()].
+written(Setting) ->
+    case rabbit_hot_backup_settings:store(list_to_binary(Setting)) of
+        Unset when Unset =:= none; Unset =:= auto -> [];
+        Switch when is_boolean(Switch) -> [atom_to_list(Switch)];
+        Text -> [unicode:characters_to_list(Text)]
+    end.
 
 -spec told() -> [{Name :: binary(), Value :: binary()}].
 %% The same for a program that a person starts: it has another environment, and another home.
 told() ->
-    Set = variables(),
-    Inherited = [{Name, Value} || Name <- ?TOLD, not lists:keymember(Name, 1, Set),
+    Names = ?TOLD ++ [Name || {Name, _} <- ?SETTINGS],
+    Inherited = [{Name, Value} || Name <- Names ++ lists:map(fun for_copy/1, Names),
                                   Value <- [os:getenv(Name)], is_list(Value)],
-    Home = filename:join(os:getenv("HOME", "/"), ".aws/credentials"),
-    All = Set ++ Inherited,
-    Files = [{"AWS_SHARED_CREDENTIALS_FILE", Home}
-             || not lists:keymember("AWS_SHARED_CREDENTIALS_FILE", 1, All),
-                filelib:is_regular(Home)],
+    Files = [{Name, Path} || {Name, File} <- [{"AWS_SHARED_CREDENTIALS_FILE", "credentials"},
+                                              {"AWS_CONFIG_FILE", "config"}],
+                             Path <- [filename:join([os:getenv("HOME", "/"), ".aws", File])],
+                             filelib:is_regular(Path)],
+    %% The first value of a name counts.
     [{unicode:characters_to_binary(Name), unicode:characters_to_binary(Value)}
-     || {Name, Value} <- All ++ Files].
+     || {Name, Value} <- lists:ukeysort(1, variables() ++ copy_variables() ++ Inherited ++ Files)].

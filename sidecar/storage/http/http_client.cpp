@@ -37,29 +37,39 @@ constexpr std::size_t piece = 256 << 10;
 // Answers that are not asked into memory of the caller are listings and errors.
 constexpr std::size_t most_text = 64 << 20;
 
-std::string trusted_certificates(const HttpOptions& options) {
-    if (!options.ca_file.empty()) {
-        return options.ca_file;
+// Adds the directories in SSL_CERT_DIR, whose files OpenSSL looks up by hash. Whether it names any.
+bool trust_certificate_directories(asio::ssl::context& context) {
+    const auto directories = environment_value("SSL_CERT_DIR");
+    error_code error;
+    if (directories) {
+        context.add_verify_path(*directories, error);
     }
-    if (auto file = system_ca_file()) {
-        return *file;
+    return directories && !error;
+}
+
+void trust_certificates(asio::ssl::context& context, const HttpOptions& options) {
+    const bool has_directories = options.ca_file.empty() && trust_certificate_directories(context);
+    const auto file = options.ca_file.empty() ? system_ca_file() : options.ca_file;
+    if (!file && !has_directories) {
+        throw HttpFailure("this system has no list of authorities that it trusts", false,
+                          std::string("Install the package ca-certificates, or name a file by ") +
+                              options.ca_variable + '.');
     }
-    throw HttpFailure("this system has no list of authorities that it trusts", false,
-                      std::string("Install the package ca-certificates, or name a file by ") +
-                          options.ca_variable + '.');
+    error_code error;
+    if (file) {
+        context.load_verify_file(*file, error);
+    }
+    if (error) {
+        throw HttpFailure("cannot read certificates from " + *file, false,
+                          "It has to be a file with certificates in the form PEM.");
+    }
 }
 
 }  // namespace
 
 struct TlsContext {
     explicit TlsContext(const HttpOptions& options) : context(asio::ssl::context::tls_client) {
-        const std::string file = trusted_certificates(options);
-        error_code error;
-        context.load_verify_file(file, error);
-        if (error) {
-            throw HttpFailure("cannot read certificates from " + file, false,
-                              "It has to be a file with certificates in the form PEM.");
-        }
+        trust_certificates(context, options);
         context.set_verify_mode(asio::ssl::verify_peer);
         SSL_CTX_set_min_proto_version(context.native_handle(), TLS1_2_VERSION);
     }

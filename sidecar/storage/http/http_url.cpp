@@ -4,6 +4,8 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -55,25 +57,66 @@ bool read_authority(std::string_view text, HttpUrl& url) {
     return port.empty() || (port.starts_with(':') && read_port(port.substr(1), url.port));
 }
 
-// Whether an entry of NO_PROXY is about a host: its name, a domain above it, or all.
-bool covers(std::string_view entry, const std::string& host) {
-    if (entry == "*") {
+// Its 4 or 16 bytes; empty when the text is no IP address.
+std::string ip_address_bytes(const std::string& text) {
+    std::array<char, 16> bytes{};
+    if (::inet_pton(AF_INET, text.c_str(), bytes.data()) == 1) {
+        return {bytes.data(), 4};
+    }
+    if (::inet_pton(AF_INET6, text.c_str(), bytes.data()) == 1) {
+        return {bytes.data(), bytes.size()};
+    }
+    return {};
+}
+
+// `network`: ADDRESS/BITS, or one address.
+bool is_in_network(const std::string& host, std::string_view network) {
+    const auto slash = network.find('/');
+    const std::string address = ip_address_bytes(host);
+    const std::string base = ip_address_bytes(std::string(network.substr(0, slash)));
+    std::size_t bits = base.size() * 8;
+    if (slash != network.npos) {
+        const char* end = network.data() + network.size();
+        const auto read = std::from_chars(network.data() + slash + 1, end, bits);
+        if (read.ec != std::errc() || read.ptr != end) {
+            return false;
+        }
+    }
+    if (address.empty() || address.size() != base.size() || bits > base.size() * 8) {
+        return false;
+    }
+    for (std::size_t bit = 0; bit < bits; ++bit) {
+        if (((address[bit / 8] ^ base[bit / 8]) & (0x80 >> bit % 8)) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+// Whether an entry of NO_PROXY is about a server: all, its network, or its name or a domain above
+// it, with or without its port.
+bool covers(std::string_view entry, const HttpUrl& server) {
+    if (entry == "*" || is_in_network(server.host, entry)) {
         return true;
     }
     if (entry.starts_with("*.")) {
         entry.remove_prefix(1);
     }
-    const std::string name = lower_case(entry);
-    if (name.empty()) {
+    HttpUrl named;
+    if (!read_authority(entry, named)) {
         return false;
     }
-    const std::string domain = name.front() == '.' ? name : '.' + name;
-    return host == name || host.ends_with(domain);
+    const bool has_port = entry.find(':') != entry.npos && !entry.ends_with(']');
+    if (has_port && named.port != server.port) {
+        return false;
+    }
+    const std::string host = lower_case(server.host);
+    const std::string name = lower_case(named.host);
+    return host == name || host.ends_with(name.front() == '.' ? name : '.' + name);
 }
 
 bool goes_without_proxy(const HttpUrl& server) {
-    const std::string host = lower_case(server.host);
-    if (host == "localhost" || host.starts_with("127.") || host == "::1") {
+    if (is_loopback(server.host)) {
         return true;
     }
     auto list = environment_value("NO_PROXY");
@@ -83,7 +126,7 @@ bool goes_without_proxy(const HttpUrl& server) {
     std::string_view rest = list ? std::string_view(*list) : std::string_view();
     while (!rest.empty()) {
         const auto end = std::min(rest.find_first_of(", "), rest.size());
-        if (covers(rest.substr(0, end), host)) {
+        if (covers(rest.substr(0, end), server)) {
             return true;
         }
         rest.remove_prefix(std::min(end + 1, rest.size()));
@@ -123,6 +166,15 @@ std::optional<HttpUrl> parse_http_url(std::string_view text) {
         authority.remove_prefix(at + 1);
     }
     return read_authority(authority, url) ? std::optional(url) : std::nullopt;
+}
+
+bool is_ip_address(const std::string& host) {
+    return !ip_address_bytes(host).empty();
+}
+
+bool is_loopback(const std::string& host) {
+    return lower_case(host) == "localhost" || is_in_network(host, "127.0.0.0/8") ||
+           is_in_network(host, "::1");
 }
 
 std::optional<HttpUrl> proxy_for(const HttpUrl& server) {

@@ -24,6 +24,10 @@ struct HttpUrl {
 // Nothing unless it is an address that begins with http:// or https://.
 std::optional<HttpUrl> parse_http_url(std::string_view text);
 
+bool is_ip_address(const std::string& host);
+// Whether the host is localhost or a loopback address.
+bool is_loopback(const std::string& host);
+
 // The proxy on the way to a server, as HTTPS_PROXY, https_proxy, HTTP_PROXY, http_proxy and
 // NO_PROXY have it. Throws Error (usage) for one that cannot be used.
 std::optional<HttpUrl> proxy_for(const HttpUrl& server);

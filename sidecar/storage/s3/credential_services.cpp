@@ -1,9 +1,15 @@
 #include "sidecar/storage/s3/credential_services.hpp"
 
+#include "sidecar/base/crypto.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/json.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/storage/http/xml.hpp"
+#include "sidecar/storage/http/store_answer.hpp"
+#include "sidecar/storage/s3/aws_endpoints.hpp"
+#include "sidecar/storage/s3/credential_process.hpp"
+
+#include <strings.h>
 
 #include <algorithm>
 #include <array>
@@ -25,97 +31,142 @@ std::string read_token(const std::string& name) {
     return token;
 }
 
-// The answer itself stays out of messages: it may have a secret in it.
+// Of a refusal only the code and the message are shown: the rest may have a secret in it.
 HttpAnswer ask_service(HttpClient& http, const HttpRequest& request, const std::string& service) {
     HttpAnswer answer = http.exchange(request);
-    const std::string refusal =
-        service + " gives no credentials (" + std::to_string(answer.status) + ")";
-    if (answer.status >= 500 || answer.status == 429) {
+    if (answer.status == 200) {
+        return answer;
+    }
+    const auto document = xml_in(answer);
+    const XmlElement* error = document ? document->find("Error") : nullptr;
+    const std::string code = error == nullptr ? "" : (*error)["Code"];
+    const std::string message = error == nullptr ? "" : (*error)["Message"];
+    const std::string refusal = service + " gives no credentials (" +
+                                std::to_string(answer.status) +
+                                (code.empty() ? "" : ' ' + as_part(code)) +
+                                (message.empty() ? "" : ", " + as_part(message)) + ')';
+    if (answer.status >= 500 || answer.status == 429 || code == "IDPCommunicationError" ||
+        code == "Throttling" || code == "RequestLimitExceeded") {
         throw HttpFailure(refusal, true);
     }
-    if (answer.status != 200) {
-        throw Error(ErrorCode::failed, refusal, "Check the role that it is asked for.");
+    throw Error(ErrorCode::failed, refusal,
+                "Check the role that it is asked for, and whom its trust policy admits.");
+}
+
+// RFC 3339. Programs also write it with an offset from UTC.
+std::optional<Timestamp> parse_expiration(const std::string& text) {
+    const auto sign = text.find_last_of("+-");
+    if (sign == text.npos || sign + std::string_view("+00:00").size() != text.size()) {
+        return parse_timestamp(text);
     }
-    return answer;
+    const auto local = parse_timestamp(text.substr(0, sign) + 'Z');
+    const auto offset = parse_timestamp("1970-01-01T" + text.substr(sign + 1) + ":00Z");
+    if (!local || !offset) {
+        return std::nullopt;
+    }
+    return *local + offset->time_since_epoch() * (text[sign] == '+' ? -1 : 1);
 }
 
 IssuedKey issued_key(AccessKey key, const std::string& end, const std::string& service) {
-    const auto time = parse_timestamp(end);
+    const auto time = parse_expiration(end);
     if (key.id.empty() || key.secret.empty() || (!end.empty() && !time)) {
         throw Error(ErrorCode::failed, "the answer of " + service + " has no credentials in it");
     }
-    IssuedKey issued{std::move(key), std::nullopt};
+    IssuedKey issued{std::move(key), std::nullopt, service};
     if (time) {
         issued.end = std::chrono::floor<std::chrono::seconds>(*time);
     }
     return issued;
 }
 
-// As containers and machines get it.
-IssuedKey key_in_json(const std::string& text, const std::string& service) {
+IssuedKey key_in_json(const std::string& text, const std::string& service,
+                      const char* token_field = "Token") {
     const Json answer = Json::parse(text, nullptr, false);
     const auto field = [&answer](const char* name) {
         const bool is_there =
             answer.is_object() && answer.contains(name) && answer[name].is_string();
         return is_there ? answer[name].get<std::string>() : std::string();
     };
-    return issued_key({field("AccessKeyId"), field("SecretAccessKey"), field("Token")},
+    return issued_key({field("AccessKeyId"), field("SecretAccessKey"), field(token_field)},
                       field("Expiration"), service);
 }
 
-HttpUrl service_url(const std::string& text, const char* variable) {
+HttpUrl service_url(const std::string& text, const std::string& variable) {
     const auto url = parse_http_url(text);
     if (!url) {
-        throw Error(ErrorCode::usage, std::string(variable) + " is no address of a service");
+        throw Error(ErrorCode::usage, variable + " is no address of a service");
     }
     return *url;
 }
 
-HttpUrl security_token_service(const std::string& region) {
-    for (const char* name : {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}) {
-        if (const auto value = environment_value(name)) {
-            return service_url(*value, name);
-        }
+HttpUrl security_token_service(const CredentialContext& context) {
+    auto named = aws_setting(context.role, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"},
+                             {"sts.endpoint_url", "endpoint_url"});
+    if (!named) {
+        named = {"the region", aws_sts_endpoint(context.region, endpoint_variant(context.role))};
     }
-    return *parse_http_url("https://sts." + region + ".amazonaws.com" +
-                           (region.starts_with("cn-") ? ".cn" : ""));
+    return service_url(named->value, named->name);
 }
 
-bool is_neighbour(const std::string& host) {
-    // This machine, and where ECS and EKS have their services.
-    static constexpr std::array<std::string_view, 5> hosts{"localhost", "::1", "169.254.170.2",
-                                                           "169.254.170.23", "fd00:ec2::23"};
-    return host.starts_with("127.") || std::find(hosts.begin(), hosts.end(), host) != hosts.end();
-}
-
-}  // namespace
-
-std::optional<IssuedKey> key_of_web_identity(const HttpOptions& options,
-                                             const std::string& region) {
-    const auto file = environment_value("AWS_WEB_IDENTITY_TOKEN_FILE");
-    const auto role = environment_value("AWS_ROLE_ARN");
-    if (!file || !role) {
-        return std::nullopt;
-    }
-    // The file is read each time: its token is renewed, too.
-    const std::string form =
-        "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=" + percent_encode(*role) +
-        "&RoleSessionName=" +
-        percent_encode(environment_value("AWS_ROLE_SESSION_NAME").value_or("rabbitmq-hot-backup")) +
-        "&WebIdentityToken=" + percent_encode(read_token(*file));
+// Without a caller the request is not signed.
+IssuedKey ask_for_role(const CredentialContext& context, const std::string& action,
+                       const RoleRequest& role, std::map<std::string, std::string> fields,
+                       const std::optional<AccessKey>& caller) {
+    fields.insert(
+        {{"Action", action},
+         {"Version", "2011-06-15"},
+         {"RoleArn", role.arn},
+         {"RoleSessionName", role.session_name.empty() ? "rabbitmq-hot-backup" : role.session_name},
+         {"DurationSeconds", role.duration_seconds}});
+    std::erase_if(fields, [](const auto& field) { return field.second.empty(); });
+    const std::string form = canonical_query(fields);
     HttpRequest request;
     request.method = "POST";
-    request.url = security_token_service(region);
-    request.headers = {{"content-type", "application/x-www-form-urlencoded"}};
+    request.url = security_token_service(context);
+    request.headers = {{"content-type", "application/x-www-form-urlencoded"},
+                       {"host", request.url.authority()}};
     request.body = form;
-    HttpClient http(options);
-    const std::string service = "the security token service at " + request.url.origin();
-    const XmlElement answer = parse_xml(ask_service(http, request, service).body);
-    const XmlElement* result = answer.find("AssumeRoleWithWebIdentityResult");
+    if (caller) {
+        SignedRequest to_sign{request.method, request.url.target, {}, request.headers, "sts"};
+        sign(to_sign, *caller, context.region, to_hex(sha256(form)),
+             std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()));
+        request.headers = to_sign.headers;
+    }
+    HttpClient http(context.options);
+    const std::string service =
+        "the security token service at " + request.url.origin() + " for the role " + role.arn;
+    const XmlElement answer = xml_in(ask_service(http, request, service)).value_or(XmlElement());
+    const XmlElement* result = answer.find(action + "Result");
     const XmlElement* found = result == nullptr ? nullptr : result->find("Credentials");
     const XmlElement& key = found == nullptr ? answer : *found;
     return issued_key({key["AccessKeyId"], key["SecretAccessKey"], key["SessionToken"]},
                       key["Expiration"], service);
+}
+
+bool is_neighbour(const std::string& host) {
+    // Where ECS and EKS have their services.
+    static constexpr std::array<std::string_view, 3> hosts{"169.254.170.2", "169.254.170.23",
+                                                           "fd00:ec2::23"};
+    return is_loopback(host) || std::find(hosts.begin(), hosts.end(), host) != hosts.end();
+}
+
+}  // namespace
+
+IssuedKey assume_role(const CredentialContext& context, const RoleRequest& role,
+                      const AccessKey& caller) {
+    return ask_for_role(context, "AssumeRole", role, {{"ExternalId", role.external_id}}, caller);
+}
+
+IssuedKey assume_role_with_web_identity(const CredentialContext& context, const RoleRequest& role,
+                                        const std::string& token_file) {
+    // The file is read each time: its token is renewed, too.
+    return ask_for_role(context, "AssumeRoleWithWebIdentity", role,
+                        {{"WebIdentityToken", read_token(token_file)}}, std::nullopt);
+}
+
+IssuedKey key_of_process(const CredentialContext& context, const Profile& profile) {
+    return key_in_json(run_credential_process(profile, context.options.while_waiting),
+                       "credential_process of the profile " + profile.name(), "SessionToken");
 }
 
 std::optional<HttpUrl> container_service() {
@@ -137,7 +188,7 @@ std::optional<HttpUrl> container_service() {
     return url;
 }
 
-std::optional<IssuedKey> key_of_container(const HttpOptions& options) {
+std::optional<IssuedKey> key_of_container(const CredentialContext& context) {
     const auto url = container_service();
     if (!url) {
         return std::nullopt;
@@ -150,19 +201,20 @@ std::optional<IssuedKey> key_of_container(const HttpOptions& options) {
     } else if (const auto token = environment_value("AWS_CONTAINER_AUTHORIZATION_TOKEN")) {
         request.headers["authorization"] = *token;
     }
-    HttpClient http(options);
+    HttpClient http(context.options);
     const std::string service = "the service for containers at " + url->origin();
     return key_in_json(ask_service(http, request, service).body, service);
 }
 
-std::optional<IssuedKey> key_of_instance(const HttpOptions& options) {
-    if (environment_value("AWS_EC2_METADATA_DISABLED") == "true") {
+std::optional<IssuedKey> key_of_instance(const CredentialContext& context) {
+    const std::string disabled = environment_value("AWS_EC2_METADATA_DISABLED").value_or("");
+    if (::strcasecmp(disabled.c_str(), "true") == 0) {
         return std::nullopt;
     }
     static constexpr const char* variable = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
     const std::string base = environment_value(variable).value_or("http://169.254.169.254");
-    HttpOptions brief = options;
-    brief.silence = std::min<std::chrono::milliseconds>(options.silence, std::chrono::seconds(2));
+    HttpOptions brief = context.options;
+    brief.silence = std::min<std::chrono::milliseconds>(brief.silence, std::chrono::seconds(2));
     HttpClient http(brief);
     HttpRequest request;
     request.is_direct = true;
@@ -175,12 +227,16 @@ std::optional<IssuedKey> key_of_instance(const HttpOptions& options) {
     };
     request.headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "21600"}};
     std::string token;
-    try {
-        token = ask("PUT", "/latest/api/token");
-    } catch (const Error& error) {
-        if (error.code() == ErrorCode::interrupted) {
-            throw;
+    for (int attempts = 2; token.empty() && attempts > 0; --attempts) {
+        try {
+            token = ask("PUT", "/latest/api/token");
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
+            }
         }
+    }
+    if (token.empty()) {
         return std::nullopt;
     }
     request.headers = {{"x-aws-ec2-metadata-token", token}};

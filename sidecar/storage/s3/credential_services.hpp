@@ -1,11 +1,12 @@
-// Credential services: fetch access keys that are valid for some hours, for a pod with a web
-// identity, a container or a cloud instance.
+// Credential services: fetch access keys that are valid for some hours: for a role, from a
+// profile's command, for a container or a cloud instance.
 //
-// Each function returns nothing if the environment indicates no such service. It throws Error if
-// the service provides no key, and HttpFailure if it does not respond.
+// Each function throws Error if the service provides no key, and HttpFailure if it does not respond
+// or fails transiently.
 #pragma once
 
 #include "sidecar/storage/http/http_client.hpp"
+#include "sidecar/storage/s3/profile.hpp"
 #include "sidecar/storage/s3/signature.hpp"
 
 #include <chrono>
@@ -14,21 +15,43 @@
 
 namespace hot_backup {
 
+// Of the store that the key is for.
+struct CredentialContext {
+    HttpOptions options;
+    std::string region;
+    StoreRole role = StoreRole::repository;
+};
+
 struct IssuedKey {
     AccessKey key;
     std::optional<std::chrono::sys_seconds> end;  // none: it does not end
+    std::string source;                           // for messages
 };
 
-// AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN: Kubernetes with roles for service accounts.
-std::optional<IssuedKey> key_of_web_identity(const HttpOptions& options, const std::string& region);
+// All but the first may be empty.
+struct RoleRequest {
+    std::string arn;
+    std::string session_name = {};
+    std::string external_id = {};
+    std::string duration_seconds = {};
+};
 
-// AWS_CONTAINER_CREDENTIALS_RELATIVE_URI or _FULL_URI: ECS, EKS.
-std::optional<IssuedKey> key_of_container(const HttpOptions& options);
+// These two ask the security token service (STS).
+IssuedKey assume_role(const CredentialContext& context, const RoleRequest& role,
+                      const AccessKey& caller);
+IssuedKey assume_role_with_web_identity(const CredentialContext& context, const RoleRequest& role,
+                                        const std::string& token_file);
+
+// Of a profile that has a credential_process.
+IssuedKey key_of_process(const CredentialContext& context, const Profile& profile);
+
+// ECS, EKS. Nothing without AWS_CONTAINER_CREDENTIALS_RELATIVE_URI or _FULL_URI.
+std::optional<IssuedKey> key_of_container(const CredentialContext& context);
 // Where that key is asked for. A token goes there, so it has to be https or a neighbour.
 std::optional<HttpUrl> container_service();
 
 // Unless AWS_EC2_METADATA_DISABLED is true. Nothing when nobody answers: most machines are not in
 // that cloud.
-std::optional<IssuedKey> key_of_instance(const HttpOptions& options);
+std::optional<IssuedKey> key_of_instance(const CredentialContext& context);
 
 }  // namespace hot_backup

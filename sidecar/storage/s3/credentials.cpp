@@ -1,7 +1,8 @@
 #include "sidecar/storage/s3/credentials.hpp"
 
-#include "sidecar/base/environment.hpp"
 #include "sidecar/storage/s3/profile.hpp"
+
+#include <set>
 
 namespace hot_backup {
 namespace {
@@ -9,55 +10,133 @@ namespace {
 // How long before its end a key is renewed.
 constexpr std::chrono::minutes reserve{5};
 
-std::optional<IssuedKey> key_of_environment() {
-    const auto id = environment_value("AWS_ACCESS_KEY_ID");
-    const auto secret = environment_value("AWS_SECRET_ACCESS_KEY");
+std::optional<IssuedKey> key_of_environment(StoreRole role) {
+    const auto id = own_store_setting(role, "AWS_ACCESS_KEY_ID");
+    const auto secret = own_store_setting(role, "AWS_SECRET_ACCESS_KEY");
     if (!id && !secret) {
         return std::nullopt;
     }
     if (!id || !secret) {
         throw Error(ErrorCode::usage,
-                    std::string(id ? "AWS_SECRET_ACCESS_KEY" : "AWS_ACCESS_KEY_ID") +
+                    variable_for(role, id ? "AWS_SECRET_ACCESS_KEY" : "AWS_ACCESS_KEY_ID") +
                         " is not set, but the other half of the key is");
     }
-    return IssuedKey{{*id, *secret, environment_value("AWS_SESSION_TOKEN").value_or("")}, {}};
+    const auto token = own_store_setting(role, "AWS_SESSION_TOKEN");
+    return IssuedKey{{id->value, secret->value, token ? token->value : ""}, {}, id->name};
 }
 
-std::optional<IssuedKey> key_of_profile() {
-    ProfileSettings profile = aws_profile();
-    if (!profile["aws_access_key_id"].empty() && !profile["aws_secret_access_key"].empty()) {
-        return IssuedKey{{profile["aws_access_key_id"], profile["aws_secret_access_key"],
-                          profile["aws_session_token"]},
-                         {}};
+std::optional<IssuedKey> key_of_pod(const CredentialContext& context) {
+    const auto file = store_setting(context.role, "AWS_WEB_IDENTITY_TOKEN_FILE");
+    const auto role = own_store_setting(role_with_credentials(context.role), "AWS_ROLE_ARN");
+    if (!file || !role) {
+        return std::nullopt;
     }
-    for (const char* way : {"role_arn", "sso_session", "sso_start_url", "credential_process"}) {
-        if (!profile[way].empty()) {
-            throw Error(ErrorCode::usage,
-                        std::string("the profile of AWS gets its key by ") + way +
-                            ", which is not supported",
-                        "`aws configure export-credentials --format env` gives a key for the "
-                        "environment.");
-        }
+    const auto session = store_setting(context.role, "AWS_ROLE_SESSION_NAME");
+    return assume_role_with_web_identity(
+        context, {.arn = role->value, .session_name = session ? session->value : ""}, file->value);
+}
+
+Error profile_error(const Profile& profile, const std::string& problem, const std::string& hint) {
+    return {ErrorCode::usage, "the AWS profile " + profile.name() + ' ' + problem, hint};
+}
+
+// Without regard to the profile's role.
+std::optional<IssuedKey> key_in_profile(const CredentialContext& context, const Profile& profile) {
+    if (!profile["aws_access_key_id"].empty() && !profile["aws_secret_access_key"].empty()) {
+        return IssuedKey{
+            {profile["aws_access_key_id"], profile["aws_secret_access_key"],
+             profile["aws_session_token"]},
+            {},
+            "the profile " + profile.name() + " in " + profile.file_of("aws_access_key_id").path};
+    }
+    if (!profile["credential_process"].empty()) {
+        return key_of_process(context, profile);
+    }
+    if (!profile["sso_session"].empty() || !profile["sso_start_url"].empty()) {
+        throw profile_error(profile, "uses single sign-on, which is not supported",
+                            "Use another profile with `credential_process = aws configure "
+                            "export-credentials --format process --profile " +
+                                profile.name() + "`.");
     }
     return std::nullopt;
+}
+
+std::optional<IssuedKey> key_of_credential_source(const CredentialContext& context,
+                                                  const Profile& profile) {
+    const std::string source = profile["credential_source"];
+    if (source == "Environment") {
+        return key_of_environment(StoreRole::repository);
+    }
+    if (source == "EcsContainer") {
+        return key_of_container(context);
+    }
+    if (source == "Ec2InstanceMetadata") {
+        return key_of_instance(context);
+    }
+    throw profile_error(profile, "has the credential_source " + source,
+                        "It can be Environment, EcsContainer or Ec2InstanceMetadata.");
+}
+
+// `chain`: the profiles that are waiting for this one's key.
+IssuedKey key_of_role(const CredentialContext& context, const Profile& profile,
+                      std::set<std::string> chain = {}) {
+    if (!chain.insert(profile.name()).second) {
+        throw profile_error(profile, "is its own source", "Check each source_profile on the way.");
+    }
+    if (!profile["mfa_serial"].empty()) {
+        throw profile_error(profile, "needs a one-time password (mfa_serial)",
+                            "Backups run unattended: use a role that needs none.");
+    }
+    const RoleRequest role{profile["role_arn"], profile["role_session_name"],
+                           profile["external_id"], profile["duration_seconds"]};
+    if (const std::string file = profile["web_identity_token_file"]; !file.empty()) {
+        return assume_role_with_web_identity(context, role, file);
+    }
+    std::optional<IssuedKey> caller;
+    if (const std::string name = profile["source_profile"];
+        !name.empty() && name != profile.name()) {
+        const Profile source(context.role, name);
+        source.require();
+        // As in the AWS tools, a source's own key comes before its role.
+        caller = source["role_arn"].empty() || !source["aws_access_key_id"].empty()
+                     ? key_in_profile(context, source)
+                     : key_of_role(context, source, chain);
+    } else if (!profile["credential_source"].empty()) {
+        caller = key_of_credential_source(context, profile);
+    } else {
+        caller = key_in_profile(context, profile);
+    }
+    if (!caller) {
+        throw profile_error(profile, "has no credentials with which to assume its role_arn",
+                            "Give it a source_profile or a credential_source that has some.");
+    }
+    return assume_role(context, role, caller->key);
 }
 
 }  // namespace
 
 IssuedKey Credentials::find_key() const {
-    if (auto key = key_of_environment()) {
+    const StoreRole role = role_with_credentials(context_.role);
+    if (auto key = key_of_environment(role)) {
         return *key;
     }
-    if (auto key = key_of_profile()) {
+    const Profile profile(context_.role);
+    profile.require();
+    // The copy destination's own role comes before a profile that it inherits.
+    const bool is_pod_first = role_that_sets(role, {"AWS_ROLE_ARN"}) == StoreRole::copy;
+    if (!is_pod_first && !profile["role_arn"].empty()) {
+        return key_of_role(context_, profile);
+    }
+    if (auto key = key_of_pod(context_)) {
         return *key;
     }
-    if (auto key = key_of_web_identity(options_, region_)) {
+    if (auto key = key_in_profile(context_, profile)) {
         return *key;
     }
-    if (auto key = key_of_container(options_)) {
+    if (auto key = key_of_container(context_)) {
         return *key;
     }
-    if (auto key = key_of_instance(options_)) {
+    if (auto key = key_of_instance(context_)) {
         return *key;
     }
     const std::string message = "no credentials were found";
@@ -65,22 +144,29 @@ IssuedKey Credentials::find_key() const {
         throw HttpFailure(message + " in the place of those that have ended", true);
     }
     throw Error(ErrorCode::failed, message,
-                "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write them into "
-                "~/.aws/credentials.");
+                "Set " + variable_for(role, "AWS_ACCESS_KEY_ID") + " and " +
+                    variable_for(role, "AWS_SECRET_ACCESS_KEY") +
+                    ", or write them into the profile " + profile.name() +
+                    " in ~/.aws/credentials. A container on EC2 gets the instance's role only if "
+                    "the hop limit of the metadata service is 2 or more.");
 }
 
 AccessKey Credentials::key() {
     const std::lock_guard lock(mutex_);
-    const auto now = std::chrono::system_clock::now();
-    if (!key_ || (key_->end && *key_->end - reserve <= now)) {
+    const auto ends_within = [this](std::chrono::minutes time) {
+        return !key_ || (key_->end && *key_->end - time <= std::chrono::system_clock::now());
+    };
+    if (ends_within({}) ||
+        (ends_within(reserve) && std::chrono::steady_clock::now() >= next_attempt_)) {
         try {
             key_ = find_key();
-        } catch (const Error&) {
+        } catch (const Error& error) {
             // The old one is good for some minutes, and the service perhaps again by then.
-            if (!key_ || !key_->end || *key_->end <= now) {
+            if (ends_within({}) || error.code() == ErrorCode::interrupted) {
                 throw;
             }
         }
+        next_attempt_ = std::chrono::steady_clock::now() + pause_;
     }
     return key_->key;
 }
@@ -91,6 +177,11 @@ bool Credentials::replace(const AccessKey& refused) {
         key_ = find_key();
     }
     return !key_ || key_->key != refused;
+}
+
+std::string Credentials::source() {
+    const std::lock_guard lock(mutex_);
+    return key_ ? key_->source : std::string();
 }
 
 }  // namespace hot_backup

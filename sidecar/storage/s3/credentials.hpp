@@ -1,5 +1,6 @@
-// Credentials: provides the access key that signs requests, from the first source that has one: the
-// environment, the profile, then the credential services.
+// Credentials: provides the access key that signs requests, from the first source that has one, in
+// the order of the AWS command line: the environment, the profile's role, a web identity, the
+// profile's key or command, the container, the instance.
 //
 // Thread-safe. Temporary credentials are renewed some minutes before they expire.
 #pragma once
@@ -14,8 +15,10 @@ namespace hot_backup {
 
 class Credentials {
 public:
-    Credentials(HttpOptions options, std::string region)
-        : options_(std::move(options)), region_(std::move(region)) {}
+    // `pause`: between two attempts to renew a key that is still valid.
+    Credentials(HttpOptions options, std::string region, StoreRole role = StoreRole::repository,
+                std::chrono::seconds pause = std::chrono::seconds(30))
+        : context_{std::move(options), std::move(region), role}, pause_(pause) {}
 
     // Throws Error when there is none; HttpFailure (may pass) when one cannot be renewed now.
     AccessKey key();
@@ -24,13 +27,17 @@ public:
     // it into the profile. Whether there is one.
     bool replace(const AccessKey& refused);
 
+    // Where the last key came from, for messages; empty when there was none.
+    std::string source();
+
 private:
     IssuedKey find_key() const;
 
-    const HttpOptions options_;
-    const std::string region_;
+    const CredentialContext context_;
+    const std::chrono::seconds pause_;
     std::mutex mutex_;
     std::optional<IssuedKey> key_;
+    std::chrono::steady_clock::time_point next_attempt_;
 };
 
 }  // namespace hot_backup

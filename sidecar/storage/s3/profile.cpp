@@ -1,36 +1,50 @@
 #include "sidecar/storage/s3/profile.hpp"
 
+#include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/storage/http/http_url.hpp"
+
+#include <fcntl.h>
 
 #include <algorithm>
-#include <fstream>
-#include <sstream>
+#include <array>
 
 namespace hot_backup {
 namespace {
 
-std::string settings_file(const char* variable, const char* name) {
-    if (auto named = environment_value(variable)) {
-        return *named;
-    }
+ProfileFile locate_profile_file(StoreRole role, const char* variable, const char* name) {
     const auto home = environment_value("HOME");
-    return home ? *home + "/.aws/" + name : std::string();
+    const std::string usual = home ? *home + "/.aws/" + name : std::string();
+    const auto named = store_setting(role, variable);
+    ProfileFile file;
+    file.path = named ? named->value : usual;
+    file.is_named_by_node = named && is_adopted(named->name) && file.path != usual;
+    return file;
 }
 
-std::string read_settings_file(const std::string& name) {
-    std::ostringstream content;
-    content << std::ifstream(name).rdbuf();
-    return content.str();
+// Empty when it cannot be read. Owner and content come from one descriptor.
+std::string read_profile_file(ProfileFile& file) {
+    const Descriptor descriptor(::open(file.path.c_str(), O_RDONLY | O_CLOEXEC));
+    std::string text;
+    if (!descriptor || ::fstat(descriptor.number(), &file.status) != 0) {
+        return text;
+    }
+    std::array<char, 4096> buffer{};
+    const auto read_more = [&] {
+        return ::read(descriptor.number(), buffer.data(), buffer.size());
+    };
+    for (auto size = retry(read_more); size > 0; size = retry(read_more)) {
+        text.append(buffer.data(), static_cast<std::size_t>(size));
+    }
+    return text;
 }
 
-}  // namespace
-
-ProfileSettings read_section(std::string_view text, std::string_view section) {
-    ProfileSettings settings;
+std::map<std::string, std::string> read_section(std::string_view text, std::string_view section) {
+    std::map<std::string, std::string> settings;
     bool is_inside = false;
+    std::string parent;  // a setting without a value: those that are indented more belong to it
+    std::size_t parent_indent = 0;
     while (!text.empty()) {
         const auto end = std::min(text.find('\n'), text.size());
         const std::string_view line = text.substr(0, end);
@@ -39,38 +53,105 @@ ProfileSettings read_section(std::string_view text, std::string_view section) {
         if (content.empty() || content.front() == '#' || content.front() == ';') {
             continue;
         }
+        const auto equals = content.find('=');
         if (content.front() == '[') {
             is_inside = trimmed(content.substr(1, content.find(']') - 1)) == section;
-        } else if (const auto equals = content.find('=');
-                   // An indented line belongs to the setting above it.
-                   is_inside && equals != content.npos && content.front() == line.front()) {
-            settings[std::string(trimmed(content.substr(0, equals)))] =
-                trimmed(content.substr(equals + 1));
+            parent.clear();
+        } else if (is_inside && equals != content.npos) {
+            const std::string key(trimmed(content.substr(0, equals)));
+            const std::string_view value = trimmed(content.substr(equals + 1));
+            const auto indent = line.find_first_not_of(" \t");
+            if (!parent.empty() && indent > parent_indent) {
+                settings[parent + '.' + key] = value;
+            } else {
+                settings[key] = value;
+                parent = value.empty() ? key : "";
+                parent_indent = indent;
+            }
         }
     }
     return settings;
 }
 
-ProfileSettings aws_profile() {
-    const auto named = environment_value("AWS_PROFILE");
-    const std::string name = named.value_or("default");
-    const std::string credentials_file =
-        settings_file("AWS_SHARED_CREDENTIALS_FILE", "credentials");
-    const std::string config_file = settings_file("AWS_CONFIG_FILE", "config");
+StoreRole role_with_profile(StoreRole role) {
+    return role_that_sets(role, {"AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"});
+}
 
-    ProfileSettings settings = read_section(read_settings_file(credentials_file), name);
-    const std::string config = read_settings_file(config_file);
-    settings.merge(read_section(config, "profile " + name));
-    if (name == "default") {
-        settings.merge(read_section(config, name));
+}  // namespace
+
+Profile::Profile(StoreRole role) : name_("default") {
+    if (const auto named = own_store_setting(role_with_profile(role), "AWS_PROFILE")) {
+        name_ = named->value;
+        named_by_ = named->name;
     }
-    if (named && settings.empty()) {
-        throw Error(
-            ErrorCode::usage,
-            "there is no profile " + name + " in " + credentials_file + " and " + config_file,
-            "AWS_PROFILE names it.");
+    read(role);
+}
+
+Profile::Profile(StoreRole role, std::string name)
+    : name_(std::move(name)), named_by_("source_profile") {
+    read(role);
+}
+
+void Profile::read(StoreRole role) {
+    credentials_file_ = locate_profile_file(role, "AWS_SHARED_CREDENTIALS_FILE", "credentials");
+    config_file_ = locate_profile_file(role, "AWS_CONFIG_FILE", "config");
+    credentials_ = read_section(read_profile_file(credentials_file_), name_);
+    const std::string config = read_profile_file(config_file_);
+    config_ = read_section(config, "profile " + name_);
+    if (name_ == "default") {
+        config_.merge(read_section(config, name_));
     }
-    return settings;
+    if (const std::string services = (*this)["services"]; !services.empty()) {
+        config_.merge(read_section(config, "services " + services));
+    }
+}
+
+void Profile::require() const {
+    if (!named_by_.empty() && credentials_.empty() && config_.empty()) {
+        throw Error(ErrorCode::usage,
+                    "there is no profile " + name_ + " in " + credentials_file_.path + " and " +
+                        config_file_.path,
+                    named_by_ + " names it. Check the name, and that this user can read the file.");
+    }
+}
+
+std::string Profile::operator[](const std::string& key) const {
+    const Settings& settings = credentials_.contains(key) ? credentials_ : config_;
+    const auto found = settings.find(key);
+    return found == settings.end() ? std::string() : found->second;
+}
+
+const ProfileFile& Profile::file_of(const std::string& key) const {
+    return credentials_.contains(key) ? credentials_file_ : config_file_;
+}
+
+std::optional<StoreSetting> aws_setting(StoreRole role,
+                                        std::initializer_list<std::string_view> variables,
+                                        std::initializer_list<const char*> keys) {
+    const StoreRole setter = role_that_sets(role, variables);
+    std::optional<StoreSetting> in_profile;
+    const Profile profile(role);
+    for (const char* key : keys) {
+        if (!in_profile && !profile[key].empty()) {
+            in_profile = {key + (" of the profile " + profile.name()), profile[key]};
+        }
+    }
+    if (in_profile && setter != role && role_with_profile(role) == role) {
+        return in_profile;
+    }
+    for (const std::string_view variable : variables) {
+        if (environment_value(variable_for(setter, variable).c_str())) {
+            return own_store_setting(setter, variable);
+        }
+    }
+    return in_profile;
+}
+
+StoreRole role_with_credentials(StoreRole role) {
+    return role_with_profile(role) == role
+               ? role
+               : role_that_sets(role,
+                                {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_ROLE_ARN"});
 }
 
 }  // namespace hot_backup

@@ -1,21 +1,61 @@
-// AWS profile: reads the settings of the AWS command line tools from ~/.aws/config and
-// ~/.aws/credentials.
+// AWS profiles: reads the settings of the AWS command line tools from ~/.aws/config and
+// ~/.aws/credentials, or the files that AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE name.
 #pragma once
+
+#include "sidecar/storage/store_settings.hpp"
+
+#include <sys/stat.h>
 
 #include <map>
 #include <string>
-#include <string_view>
 
 namespace hot_backup {
 
-using ProfileSettings = std::map<std::string, std::string>;
+// Where a setting was read. That decides whether a command in it may be run.
+struct ProfileFile {
+    std::string path;
+    bool is_named_by_node = false;
+    struct stat status {};  // of the file that was read
+};
 
-// Those of one section; none when it is not there.
-ProfileSettings read_section(std::string_view text, std::string_view section);
+class Profile {
+public:
+    // The one that AWS_PROFILE names for the role, or the default one.
+    explicit Profile(StoreRole role);
+    // Another one in the same files.
+    Profile(StoreRole role, std::string name);
 
-// Those of the profile that AWS_PROFILE names, or of the default one; what is in the file of
-// credentials counts more. AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE name other files.
-// Throws Error (usage) when the environment names a profile that is not there.
-ProfileSettings aws_profile();
+    const std::string& name() const noexcept { return name_; }
+    // Throws Error (usage) if it was asked for by name and is in neither file.
+    void require() const;
+
+    // Empty when it is not set. The credentials file overrides the other one. A nested setting, of
+    // the profile or of its `services` section, has a name such as s3.endpoint_url.
+    std::string operator[](const std::string& key) const;
+    // Of a setting that is set.
+    const ProfileFile& file_of(const std::string& key) const;
+
+private:
+    using Settings = std::map<std::string, std::string>;
+
+    void read(StoreRole role);
+
+    std::string name_;
+    std::string named_by_;  // empty: nobody asked for it
+    ProfileFile credentials_file_;
+    ProfileFile config_file_;
+    Settings credentials_;
+    Settings config_;
+};
+
+// A setting as the AWS tools find it: the first of the variables that is set, else the first of the
+// keys in the profile. The copy destination's own variables and own profile come before what it
+// inherits.
+std::optional<StoreSetting> aws_setting(StoreRole role,
+                                        std::initializer_list<std::string_view> variables,
+                                        std::initializer_list<const char*> keys);
+
+// Whose credential variables count for the role: the copy destination inherits all or none.
+StoreRole role_with_credentials(StoreRole role);
 
 }  // namespace hot_backup

@@ -3,6 +3,7 @@
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/storage/http/retries.hpp"
+#include "sidecar/storage/s3/s3_hints.hpp"
 
 #include <algorithm>
 #include <array>
@@ -14,32 +15,6 @@ HttpOptions http_options(const S3Place& place) {
     return {place.ca_file, place.silence, place.while_waiting, place.dialect.ca_variable};
 }
 
-constexpr const char* not_s3_hint =
-    "Check that the endpoint is an S3 service, and what a proxy in front of it answers.";
-
-struct Advice {
-    std::string_view code;
-    const char* hint;
-};
-
-const char* hint_for(const std::string& code) {
-    static constexpr std::array<Advice, 9> advice{{
-        {"AccessDenied", "Check what this access key may do with the bucket."},
-        {"AllAccessDisabled", "The account of the store is closed."},
-        {"AuthorizationHeaderMalformed", "AWS_REGION has to name the region of the bucket."},
-        {"ExpiredToken", "Get a new session token."},
-        {"InvalidAccessKeyId", "Check AWS_ACCESS_KEY_ID: the store does not know that key."},
-        {"InvalidToken", "AWS_SESSION_TOKEN does not belong to this access key."},
-        {"NoSuchBucket", "Create the bucket, or check its name."},
-        {"QuotaExceeded",
-         "The bucket or its user has no room left: `prune` there, or raise the quota."},
-        {"SignatureDoesNotMatch", "Check AWS_SECRET_ACCESS_KEY."},
-    }};
-    const auto found = std::find_if(advice.begin(), advice.end(),
-                                    [&code](const Advice& one) { return one.code == code; });
-    return found == advice.end() ? "" : found->hint;
-}
-
 }  // namespace
 
 std::string s3_code_in(const HttpAnswer& answer) {
@@ -49,9 +24,7 @@ std::string s3_code_in(const HttpAnswer& answer) {
 
 HttpUrl bucket_server(const S3Place& place, const std::string& region) {
     const std::string endpoint =
-        place.endpoint.empty()
-            ? "https://s3." + region + ".amazonaws.com" + (region.starts_with("cn-") ? ".cn" : "")
-            : place.endpoint;
+        place.endpoint.empty() ? aws_s3_endpoint(region, place.variant) : place.endpoint;
     auto url = parse_http_url(endpoint);
     if (!url) {
         throw Error(ErrorCode::usage, "there is no store at " + endpoint);
@@ -65,7 +38,7 @@ HttpUrl bucket_server(const S3Place& place, const std::string& region) {
 S3Client::S3Client(const S3Place& place)
     : place_(place),
       http_(http_options(place)),
-      credentials_(http_options(place), place.region),
+      credentials_(http_options(place), place.region, place.role),
       token_(place.dialect.token_source, http_options(place)),
       server_{bucket_server(place, place.region), place.region} {}
 
@@ -164,7 +137,7 @@ std::string S3Client::subject(const S3Request& request) const {
 }
 
 S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
-                            const Complaint& complaint) const {
+                            const Complaint& complaint) {
     if (complaint.code == "InvalidObjectState") {
         return {ErrorCode::failed,
                 subject(request) + ": it is in cold storage (InvalidObjectState)",
@@ -189,16 +162,10 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
                                      ? !has_seen_bucket_
                                      : !request.is_bucket && (complaint.code == "NoSuchKey" ||
                                                               complaint.code == "NoSuchVersion"));
-    const char* hint = hint_for(complaint.code);
-    if (*hint == '\0' && answer.status == 403) {
-        hint = hint_for("AccessDenied");
-    } else if (*hint == '\0' && answer.status >= 500) {
-        hint = "See whether the store has space left, and what its own log says.";
-    } else if (answer.status == 404 && complaint.code.empty()) {
-        hint = not_s3_hint;
-    }
-    if (place_.dialect.access_hint != nullptr && (answer.status == 401 || answer.status == 403)) {
-        hint = place_.dialect.access_hint;
+    std::string hint = refusal_hint(place_, request, answer.status, complaint.code);
+    if (const std::string source = answer.status == 403 ? credentials_.source() : "";
+        !source.empty()) {
+        hint += " The key in use comes from " + source + '.';
     }
     return {is_absent ? ErrorCode::not_found : ErrorCode::failed,
             subject(request) + ": the store refuses it (" + reason + ')', hint, answer.status,

@@ -107,7 +107,7 @@ private:
     bool follow(const HttpAnswer& answer, const Complaint& complaint, Server& server);
     std::string subject(const S3Request& request) const;
     S3Refusal refusal(const S3Request& request, const HttpAnswer& answer,
-                      const Complaint& complaint) const;
+                      const Complaint& complaint);
     S3Refusal unproven(const S3Request& request, const HttpAnswer& answer,
                        const std::string& doubt) const;
 

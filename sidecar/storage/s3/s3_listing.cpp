@@ -26,12 +26,10 @@ bool is_well_formed(const XmlElement& entry) {
 
 // Of an entry that is well-formed.
 StoredObject listed_object(std::string key, const XmlElement& entry) {
-    return {std::move(key),
-            size_in(entry["Size"]).value_or(0),
-            tag_in(entry["ETag"]),
-            time_in(entry["LastModified"]).value(),
-            {},
-            is_cold_storage(entry["StorageClass"])};
+    const std::uint64_t size = size_in(entry["Size"]).value_or(0);
+    const StoreTime written = time_in(entry["LastModified"]).value();
+    return {std::move(key), size, object_tag(entry["ETag"], size, written),
+            written,        {},   is_cold_storage(entry["StorageClass"])};
 }
 
 struct PagedRequest {
@@ -143,6 +141,27 @@ Query after_markers(const XmlElement& page, const char* id_parameter, const char
     return key.empty() ? Query() : Query{{"key-marker", key}, {id_parameter, page[id_element]}};
 }
 
+// MinIO finds no upload by a prefix, so the whole bucket is asked first. Nothing when that is a
+// long list, or not allowed.
+std::optional<XmlElement> all_uploads_in_one_page(S3Client& client, const PagedRequest& paged) {
+    try {
+        XmlElement page = client.call_for_xml(
+            {.purpose = paged.purpose,
+             .method = "GET",
+             .is_bucket = true,
+             .query = {{"uploads", ""}}},
+            [&paged](const XmlElement& answer) {
+                return answer.name == paged.root ? paged.doubt(answer) : "it is no list of uploads";
+            });
+        return page["IsTruncated"] == "true" ? std::nullopt : std::optional(std::move(page));
+    } catch (const S3Refusal& refusal) {
+        if (refusal.status() != 403) {
+            throw;
+        }
+        return std::nullopt;
+    }
+}
+
 }  // namespace
 
 ObjectStore::Listing list_objects(S3Client& client, const std::string& prefix,
@@ -218,15 +237,20 @@ std::vector<UnfinishedUpload> list_uploads(S3Client& client, const std::string& 
                              },
                              doubt_about_uploads};
     std::vector<UnfinishedUpload> uploads;
-    try {
-        for_each_page(client, paged, [&](const XmlElement& page) {
-            for (const XmlElement& entry : page.children) {
-                // Those of others must not suffer from a store that ignores the prefix.
-                if (entry.name == "Upload" && entry["Key"].starts_with(begin)) {
-                    uploads.push_back({entry["Key"].substr(own), entry["UploadId"]});
-                }
+    const auto consume = [&](const XmlElement& page) {
+        for (const XmlElement& entry : page.children) {
+            // Those of others must not suffer.
+            if (entry.name == "Upload" && entry["Key"].starts_with(begin)) {
+                uploads.push_back({entry["Key"].substr(own), entry["UploadId"]});
             }
-        });
+        }
+    };
+    try {
+        if (const auto all = all_uploads_in_one_page(client, paged)) {
+            consume(*all);
+        } else {
+            for_each_page(client, paged, consume);
+        }
     } catch (const S3Refusal& refusal) {
         // How `rclone serve s3` says that the bucket has never had one.
         if (refusal.s3_code() != "NoSuchUpload") {

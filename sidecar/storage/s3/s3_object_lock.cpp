@@ -10,10 +10,11 @@
 namespace hot_backup {
 namespace {
 
-Error object_lock_error(const std::string& message) {
+Error object_lock_error(const S3Client& client, const std::string& message) {
     return {ErrorCode::failed, message,
-            "hot_backup.s3.lock needs a bucket with object lock, and the permissions "
-            "PutObjectRetention and GetObjectRetention."};
+            setting_name(client.place().role, "lock") +
+                " needs a bucket with object lock, and the permissions "
+                "PutObjectRetention and GetObjectRetention."};
 }
 
 // The answer to a PUT does not show a retention, so only a HEAD proves it.
@@ -21,9 +22,9 @@ StoredObject read_back_retention(S3Client& client, const std::string& key,
                                  std::chrono::sys_seconds until) {
     const auto object = find_object(client, key);
     if (!object || object->retained_until < until) {
-        throw object_lock_error("the store accepts an object lock for s3://" +
-                                client.place().bucket + '/' + client.place().prefix + key +
-                                ", but does not report it afterwards");
+        throw object_lock_error(client, "the store accepts an object lock for s3://" +
+                                            client.place().bucket + '/' + client.place().prefix +
+                                            key + ", but does not report it afterwards");
     }
     return *object;
 }
@@ -31,8 +32,7 @@ StoredObject read_back_retention(S3Client& client, const std::string& key,
 StoredObject put_with_retention(S3Client& client, const std::string& key, std::string_view bytes,
                                 std::chrono::sys_seconds until) {
     put_object(client, key, bytes,
-               {{"content-md5", to_base64(md5(bytes))},
-                {"x-amz-object-lock-mode", "COMPLIANCE"},
+               {{"x-amz-object-lock-mode", "COMPLIANCE"},
                 {"x-amz-object-lock-retain-until-date", iso_time(until)}});
     return read_back_retention(client, key, until);
 }
@@ -51,9 +51,15 @@ StoredObject set_retention(S3Client& client, const std::string& key,
                                  {"content-type", "application/xml"}},
                      .body = retention});
     } catch (const S3Refusal& refusal) {
-        throw object_lock_error(refusal.what());
+        throw object_lock_error(client, refusal.what());
     }
     return read_back_retention(client, key, until);
+}
+
+// This program sets no such retention: it is the bucket's default.
+bool has_governance_retention(S3Client& client, const std::string& key) {
+    return client.call({.purpose = "look at", .method = "HEAD", .key = key, .expected = 404})
+               .header("x-amz-object-lock-mode") == "GOVERNANCE";
 }
 
 // With the real time, because a bucket's policy may allow only certain periods.
@@ -62,11 +68,13 @@ void try_object_lock(S3Client& client, const std::string& key, std::chrono::sys_
     try {
         before = put_with_retention(client, key, "probe", until - std::chrono::seconds(1));
     } catch (const S3Refusal& refusal) {
-        throw object_lock_error(std::string("object lock does not work: ") + refusal.what());
+        throw object_lock_error(client,
+                                std::string("object lock does not work: ") + refusal.what());
     }
     const StoredObject after = set_retention(client, key, until);
     if (after.tag != before.tag || after.size != before.size) {
-        throw object_lock_error("the store overwrites an object when it is given an object lock");
+        throw object_lock_error(client,
+                                "the store overwrites an object when it is given an object lock");
     }
 }
 
@@ -79,6 +87,11 @@ void S3ObjectLock::retain(const std::string& key, StoreTime until) {
 }
 
 void S3ObjectLock::put_retained(const std::string& key, std::string_view bytes, StoreTime until) {
+    // Unless the operator asks for locks, a replacement must not make a retention irrevocable.
+    if (client_.place().lock.count() == 0 && has_governance_retention(client_, key)) {
+        put_object(client_, key, bytes);
+        return;
+    }
     const auto end = std::chrono::ceil<std::chrono::seconds>(until);
     probe_once(end);
     put_with_retention(client_, key, bytes, end);

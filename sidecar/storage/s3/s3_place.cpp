@@ -1,9 +1,9 @@
-#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/http/http_url.hpp"
 #include "sidecar/storage/s3/profile.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
+#include "sidecar/storage/s3/s3_reading.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
 #include "sidecar/storage/store_address.hpp"
 
@@ -15,31 +15,27 @@ namespace hot_backup {
 namespace {
 
 void read_endpoint(S3Place& place) {
-    for (const char* name : {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}) {
-        if (const auto value = environment_value(name)) {
-            const auto url = parse_http_url(*value);
-            if (!url || url->target != "/" || !url->user_info.empty()) {
-                throw Error(ErrorCode::usage, std::string(name) + " is no address of a store",
-                            "It looks like https://s3.example.com:9000, without a path.");
-            }
-            place.endpoint = url->origin();
-            return;
-        }
+    place.variant = endpoint_variant(place.role);
+    const auto setting = aws_setting(place.role, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"},
+                                     {"s3.endpoint_url", "endpoint_url"});
+    if (!setting) {
+        return;
     }
-}
-
-std::string named_region() {
-    for (const char* name : {"AWS_REGION", "AWS_DEFAULT_REGION"}) {
-        if (const auto value = environment_value(name)) {
-            return *value;
-        }
+    const auto url = parse_http_url(setting->value);
+    if (!url || url->target != "/" || !url->user_info.empty()) {
+        throw Error(ErrorCode::usage, setting->name + " is no address of a store",
+                    "It looks like https://s3.example.com:9000, without a path.");
     }
-    const std::string region = aws_profile()["region"];
-    return region.empty() ? "us-east-1" : region;
+    place.endpoint = url->origin();
 }
 
 void read_region(S3Place& place) {
-    place.region = named_region();
+    const auto setting = aws_setting(place.role, {"AWS_REGION", "AWS_DEFAULT_REGION"}, {"region"});
+    if (!setting) {
+        Profile(place.role).require();
+        return;
+    }
+    place.region = setting->value;
     const auto is_allowed = [](char letter) {
         return std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '-' ||
                letter == '_';
@@ -47,42 +43,88 @@ void read_region(S3Place& place) {
     // It becomes a part of the host's name.
     if (!std::all_of(place.region.begin(), place.region.end(), is_allowed)) {
         throw Error(ErrorCode::usage, "there is no region " + place.region,
-                    "AWS_REGION looks like eu-central-1.");
+                    setting->name + " looks like eu-central-1.");
     }
 }
 
 void read_path_style(S3Place& place) {
-    // No certificate of AWS is good for a bucket with dots in its name as a host.
-    place.path_style = !place.endpoint.empty() || place.bucket.find('.') != std::string::npos;
-    if (const auto value = environment_value("HOT_BACKUP_S3_PATH_STYLE")) {
-        if (*value != "true" && *value != "false") {
-            throw Error(ErrorCode::usage, "HOT_BACKUP_S3_PATH_STYLE is " + *value,
-                        "It can be true or false.");
-        }
-        place.path_style = *value == "true";
+    const auto setting =
+        aws_setting(place.role, {"HOT_BACKUP_S3_PATH_STYLE"}, {"s3.addressing_style"});
+    const std::string style = setting ? setting->value : "auto";
+    if (style == "auto") {
+        // No certificate of AWS is good for a bucket with dots in its name as a host.
+        place.path_style = !place.endpoint.empty() || place.bucket.find('.') != std::string::npos;
+    } else if (style == "true" || style == "path") {
+        place.path_style = true;
+    } else if (style == "false" || style == "virtual") {
+        // These have no subdomains.
+        const auto url = parse_http_url(place.endpoint);
+        place.path_style = url && (is_ip_address(url->host) || is_loopback(url->host));
+    } else {
+        throw Error(ErrorCode::usage, setting->name + " is " + style,
+                    "It can be auto, true or false.");
     }
+}
+
+// Its value goes into a header.
+std::optional<StoreSetting> header_setting(std::optional<StoreSetting> setting) {
+    if (setting && !std::ranges::all_of(
+                       setting->value, [](char letter) { return letter > ' ' && letter <= '~'; })) {
+        throw Error(ErrorCode::usage, setting->name + " has a blank or a special character",
+                    "It is one word.");
+    }
+    return setting;
+}
+
+void read_server_side_encryption(S3Place& place) {
+    const StoreRole role =
+        role_that_sets(place.role, {"HOT_BACKUP_S3_SSE", "HOT_BACKUP_S3_KMS_KEY_ID"});
+    const auto sse = own_store_setting(role, "HOT_BACKUP_S3_SSE");
+    const auto key = header_setting(own_store_setting(role, "HOT_BACKUP_S3_KMS_KEY_ID"));
+    if (sse && sse->value != "AES256" && sse->value != "aws:kms" && sse->value != "aws:kms:dsse") {
+        throw Error(ErrorCode::usage, sse->name + " is " + sse->value,
+                    "It can be AES256, aws:kms or aws:kms:dsse.");
+    }
+    if (key && sse && sse->value == "AES256") {
+        throw Error(ErrorCode::usage, key->name + " is set, but " + sse->name + " is AES256",
+                    "A KMS key needs aws:kms.");
+    }
+    place.sse = sse ? sse->value : key ? "aws:kms" : "";
+    place.kms_key_id = key ? key->value : "";
+}
+
+void read_storage_class(S3Place& place) {
+    const auto setting = header_setting(store_setting(place.role, "HOT_BACKUP_S3_STORAGE_CLASS"));
+    if (setting && is_cold_storage(setting->value)) {
+        throw Error(
+            ErrorCode::usage,
+            setting->name + " is " + setting->value + ", which cannot be read at once",
+            "Backups are verified and build on each other: take STANDARD_IA or GLACIER_IR.");
+    }
+    place.storage_class = setting ? setting->value : "";
 }
 
 void read_lock(S3Place& place) {
     constexpr int most_days = 9999;
-    const auto value = environment_value("HOT_BACKUP_S3_LOCK");
-    if (!value) {
+    const auto setting = store_setting(place.role, "HOT_BACKUP_S3_LOCK");
+    if (!setting) {
         return;
     }
+    const std::string& value = setting->value;
     int days = 0;
-    const char* unit = std::from_chars(value->data(), value->data() + value->size(), days).ptr;
+    const char* unit = std::from_chars(value.data(), value.data() + value.size(), days).ptr;
     if (days < 1 || days > most_days || std::string_view(unit) != "d") {
-        throw Error(ErrorCode::usage, "HOT_BACKUP_S3_LOCK is " + *value,
+        throw Error(ErrorCode::usage, setting->name + " is " + value,
                     "It is a number of days from 1d to 9999d, such as 30d.");
     }
     place.lock = std::chrono::days(days);
 }
 
 void read_as_of(S3Place& place) {
-    if (const auto value = environment_value("HOT_BACKUP_S3_AS_OF")) {
-        place.as_of = parse_timestamp(*value);
+    if (const auto setting = store_setting(place.role, "HOT_BACKUP_S3_AS_OF")) {
+        place.as_of = parse_timestamp(setting->value);
         if (!place.as_of) {
-            throw Error(ErrorCode::usage, "HOT_BACKUP_S3_AS_OF is " + *value,
+            throw Error(ErrorCode::usage, setting->name + " is " + setting->value,
                         "It is a time in UTC, such as 2026-12-18T14:05:00Z.");
         }
     }
@@ -90,17 +132,33 @@ void read_as_of(S3Place& place) {
 
 }  // namespace
 
+std::string setting_name(StoreRole role, std::string_view setting) {
+    std::string variable = "HOT_BACKUP_S3_";
+    for (const char letter : setting) {
+        variable += static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
+    }
+    return (role == StoreRole::copy ? "hot_backup.copy_to.s3." : "hot_backup.s3.") +
+           std::string(setting) + " (" + variable_for(role, variable) + ')';
+}
+
 S3Place s3_place_from_environment(std::string_view url) {
     const StoreAddress address = parse_store_address(url, StoreKind::s3);
     S3Place place;
+    place.role = role_of(url);
     place.bucket = address.bucket;
     place.prefix = address.prefix;
     read_endpoint(place);
     read_region(place);
     read_path_style(place);
+    read_server_side_encryption(place);
+    read_storage_class(place);
     read_lock(place);
     read_as_of(place);
-    place.ca_file = environment_value("AWS_CA_BUNDLE").value_or("");
+    const auto ca_file = aws_setting(place.role, {"AWS_CA_BUNDLE"}, {"ca_bundle"});
+    place.ca_file = ca_file ? ca_file->value : "";
+    if (place.role == StoreRole::copy) {
+        place.dialect.ca_variable = "HOT_BACKUP_COPY_AWS_CA_BUNDLE";
+    }
     // So that a proxy that cannot be used is refused now, not when the first request goes out.
     proxy_for(bucket_server(place, place.region));
     return place;

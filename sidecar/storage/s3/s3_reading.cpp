@@ -52,17 +52,18 @@ bool is_proven_absent(S3Client& client, const HttpAnswer& answer, const std::str
 std::optional<StoredObject> described_object(const std::string& key, const HttpAnswer& answer) {
     const auto size = size_in(answer.header("content-length"));
     const auto written = parse_http_date(answer.header("last-modified"));
-    const std::string tag = tag_in(answer.header("etag"));
+    const std::string etag = answer.header("etag");
     const std::string lock = answer.header("x-amz-object-lock-retain-until-date");
     const auto retained_until = lock.empty() ? std::optional(StoreTime()) : time_in(lock);
     // Some stores have no tag for what stands for a directory.
-    if (!size || !written || !retained_until || (tag.empty() && *size > 0)) {
+    if (!size || !written || !retained_until || (etag.empty() && *size > 0)) {
         return std::nullopt;
     }
     // The second header is Intelligent-Tiering's, which has it only in its archive tiers.
     const bool archived = is_cold_storage(answer.header("x-amz-storage-class")) ||
                           !answer.header("x-amz-archive-status").empty();
-    return StoredObject{key, *size, tag, *written, *retained_until, archived};
+    return StoredObject{key,      *size,           object_tag(etag, *size, *written),
+                        *written, *retained_until, archived};
 }
 
 }  // namespace
@@ -127,6 +128,13 @@ std::optional<StoreTime> time_in(std::string text) {
         text += 'Z';
     }
     return parse_timestamp(text);
+}
+
+std::string object_tag(const std::string& etag, std::uint64_t size, StoreTime written) {
+    const std::string tag = tag_in(etag);
+    return tag.empty() ? std::to_string(size) + '@' +
+                             iso_time(std::chrono::floor<std::chrono::seconds>(written))
+                       : tag;
 }
 
 bool is_cold_storage(std::string_view storage_class) {

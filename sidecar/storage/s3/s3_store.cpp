@@ -5,6 +5,7 @@
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/http/xml.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
+#include "sidecar/storage/s3/s3_directory.hpp"
 #include "sidecar/storage/s3/s3_listing.hpp"
 #include "sidecar/storage/s3/s3_object_lock.hpp"
 #include "sidecar/storage/s3/s3_point_in_time.hpp"
@@ -38,7 +39,11 @@ public:
         return read_object(client_, key, offset, buffer);
     }
     void put(const std::string& key, std::string_view bytes) override {
-        put_object(client_, key, bytes);
+        if (key.ends_with('/') && bytes.empty()) {
+            put_directory_marker(client_, key);
+        } else {
+            put_object(client_, key, bytes);
+        }
     }
 
     std::uint64_t part_size() const noexcept override { return 8 << 20; }
@@ -55,7 +60,9 @@ public:
         object_lock().put_retained(key, bytes, until);
     }
     Listing list(const std::string& prefix, std::string_view delimiter) override {
-        return list_objects(client_, prefix, delimiter);
+        Listing listing = list_objects(client_, prefix, delimiter);
+        normalize_directory_markers(listing);
+        return listing;
     }
     void abort_uploads(const std::string& prefix) override;
     StoreTime now() override;
@@ -139,8 +146,15 @@ void S3Store::remove(const std::vector<std::string>& keys) {
 }
 
 void S3Store::abort_uploads(const std::string& prefix) {
-    for (const auto& [key, id] : list_uploads(client_, prefix)) {
-        abort_upload(client_, key, id, client_.place().patience);
+    try {
+        for (const auto& [key, id] : list_uploads(client_, prefix)) {
+            abort_upload(client_, key, id, client_.place().patience);
+        }
+    } catch (const S3Refusal& refusal) {
+        // A policy or a store that does not allow this cleanup must not stop the backups.
+        if (refusal.s3_code() != "AccessDenied" && refusal.s3_code() != "NotImplemented") {
+            throw;
+        }
     }
 }
 
@@ -150,7 +164,12 @@ StoreTime S3Store::now() {
         time = parse_http_date(answer.header("date"));
         return time ? "" : "it has no date";
     };
-    client_.call({.purpose = "look at", .method = "HEAD", .is_bucket = true, .doubt = doubt});
+    // Any key will do, but not the bucket itself: a policy may allow nothing outside the prefix.
+    client_.call({.purpose = "look at",
+                  .method = "HEAD",
+                  .key = "repository.json",
+                  .expected = 404,
+                  .doubt = doubt});
     return time.value();
 }
 

@@ -1,13 +1,12 @@
 // S3 store: implements ObjectStore for S3-compatible storage: AWS, Ceph, MinIO, SeaweedFS and
 // others.
 //
-// Credentials are searched as other tools do, in this order: AWS_ACCESS_KEY_ID and
-// AWS_SECRET_ACCESS_KEY, the profile in ~/.aws, a web identity, the container, the instance.
-// Temporary ones are renewed before they expire. No message contains a secret.
+// Credentials are searched as other tools do (credentials.hpp). No message contains a secret.
 #pragma once
 
 #include "sidecar/storage/http/bearer_token.hpp"
 #include "sidecar/storage/object_store.hpp"
+#include "sidecar/storage/s3/aws_endpoints.hpp"
 #include "sidecar/storage/s3/signature.hpp"
 
 #include <chrono>
@@ -34,12 +33,19 @@ struct S3Dialect {
 
 struct S3Place {
     S3Dialect dialect;
+    StoreRole role = StoreRole::repository;
     std::string bucket;
     std::string prefix;    // before all keys: empty, or with a slash at its end
     std::string endpoint;  // such as https://s3.example.com:9000; empty: AWS's own for the region
     std::string region = "us-east-1";
     bool path_style = false;  // the bucket is in the path, not in the name of the host
     std::string ca_file;      // empty: whom the system trusts
+    EndpointVariant variant;  // of AWS's own endpoint
+
+    // Sent with each new object, unless empty; the storage class only with packs.
+    std::string sse;
+    std::string kms_key_id;
+    std::string storage_class;
 
     // For how long backups are to be kept by object lock; 0: they are not.
     std::chrono::days lock{0};
@@ -56,11 +62,13 @@ struct S3Place {
     std::function<void()> while_waiting;
 };
 
-// Of an address such as s3://BUCKET/PREFIX, and of the environment: AWS_ENDPOINT_URL_S3,
-// AWS_ENDPOINT_URL, AWS_REGION, AWS_DEFAULT_REGION, AWS_CA_BUNDLE, HOT_BACKUP_S3_PATH_STYLE,
-// HOT_BACKUP_S3_LOCK and HOT_BACKUP_S3_AS_OF.
+// Of an address such as s3://BUCKET/PREFIX, and of the environment and the AWS profile for the role
+// of that address (store_settings.hpp). docs/s3.md lists the variables.
 // Throws Error (usage) for what is wrong in them, or in the settings of a proxy.
 S3Place s3_place_from_environment(std::string_view url);
+
+// For hints: "hot_backup.s3.sse (HOT_BACKUP_S3_SSE)", or the copy destination's.
+std::string setting_name(StoreRole role, std::string_view setting);
 
 // Does not speak to the store yet.
 std::unique_ptr<ObjectStore> open_s3_store(const S3Place& place);

@@ -8,12 +8,27 @@
 namespace hot_backup {
 namespace {
 
-std::map<std::string, std::string> headers_of_content(const S3Place& place,
-                                                      std::string_view bytes) {
-    // A bucket that locks objects by itself takes none without this digest.
-    return place.lock.count() == 0
-               ? std::map<std::string, std::string>()
-               : std::map<std::string, std::string>{{"content-md5", to_base64(md5(bytes))}};
+// A bucket with a default retention takes no content without this digest.
+std::map<std::string, std::string> headers_of_content(std::string_view bytes) {
+    return {{"content-md5", to_base64(md5(bytes))}};
+}
+
+std::map<std::string, std::string> headers_of_encryption(const S3Place& place) {
+    std::map<std::string, std::string> headers{
+        {"x-amz-server-side-encryption", place.sse},
+        {"x-amz-server-side-encryption-aws-kms-key-id", place.kms_key_id}};
+    std::erase_if(headers, [](const auto& header) { return header.second.empty(); });
+    return headers;
+}
+
+std::map<std::string, std::string> headers_of_new_object(const S3Place& place,
+                                                         const std::string& key) {
+    auto headers = headers_of_encryption(place);
+    // The cheaper classes bill a minimum size and age, which only packs reach.
+    if (!place.storage_class.empty() && key.ends_with(".pack")) {
+        headers["x-amz-storage-class"] = place.storage_class;
+    }
+    return headers;
 }
 
 // A store acknowledges what it has stored with an ETag and no body.
@@ -41,6 +56,7 @@ S3Upload::S3Upload(S3Client& client, std::string key) : client_(client), key_(st
                                             .method = "POST",
                                             .key = key_,
                                             .query = {{"uploads", ""}},
+                                            .headers = headers_of_new_object(client_.place(), key_),
                                             .doubt = doubt});
     begun_ = parse_http_date(answer.header("date"));
 }
@@ -56,15 +72,34 @@ S3Upload::~S3Upload() {
     }
 }
 
+// AWS refuses the encryption headers after the first request of an upload. MinIO applies a policy
+// that demands them to every request.
+void S3Upload::send(S3Request request, const std::function<void(const S3Request&)>& call) {
+    if (!repeats_encryption_) {
+        try {
+            call(request);
+            return;
+        } catch (const S3Refusal& refusal) {
+            if (refusal.s3_code() != "AccessDenied" || client_.place().sse.empty()) {
+                throw;
+            }
+        }
+    }
+    request.headers.merge(headers_of_encryption(client_.place()));
+    call(request);
+    repeats_encryption_ = true;
+}
+
 void S3Upload::put_part(std::size_t index, std::string_view bytes) {
-    const HttpAnswer answer =
-        client_.call({.purpose = "write",
-                      .method = "PUT",
-                      .key = key_,
-                      .query = {{"partNumber", std::to_string(index + 1)}, {"uploadId", id_}},
-                      .headers = headers_of_content(client_.place(), bytes),
-                      .body = bytes,
-                      .doubt = doubt_about_put});
+    HttpAnswer answer;
+    send({.purpose = "write",
+          .method = "PUT",
+          .key = key_,
+          .query = {{"partNumber", std::to_string(index + 1)}, {"uploadId", id_}},
+          .headers = headers_of_content(bytes),
+          .body = bytes,
+          .doubt = doubt_about_put},
+         [&](const S3Request& request) { answer = client_.call(request); });
     const std::lock_guard lock(mutex_);
     tags_.resize(std::max(tags_.size(), index + 1));
     tags_[index] = answer.header("etag");
@@ -82,19 +117,19 @@ void S3Upload::complete() {
                  xml_escape(tags_[n]) + "</ETag></Part>";
     }
     parts += "</CompleteMultipartUpload>";
+    const auto doubt = [](const XmlElement& result) {
+        const bool is_result =
+            result.name == "CompleteMultipartUploadResult" && !result["ETag"].empty();
+        return is_result ? "" : "it does not say that the upload is complete";
+    };
     try {
-        client_.call_for_xml(
-            {.purpose = "write",
-             .method = "POST",
-             .key = key_,
-             .query = {{"uploadId", id_}},
-             .headers = {{"content-type", "application/xml"}},
-             .body = parts},
-            [](const XmlElement& result) {
-                const bool is_result =
-                    result.name == "CompleteMultipartUploadResult" && !result["ETag"].empty();
-                return is_result ? "" : "it does not say that the upload is complete";
-            });
+        send({.purpose = "write",
+              .method = "POST",
+              .key = key_,
+              .query = {{"uploadId", id_}},
+              .headers = {{"content-type", "application/xml"}},
+              .body = parts},
+             [&](const S3Request& request) { client_.call_for_xml(request, doubt); });
     } catch (const S3Refusal& refusal) {
         // When the answer to the first try was lost, the second one finds no upload any more.
         if (refusal.status() != 404 || !is_complete()) {
@@ -130,7 +165,8 @@ void abort_upload(S3Client& client, const std::string& key, const std::string& i
 
 void put_object(S3Client& client, const std::string& key, std::string_view bytes,
                 std::map<std::string, std::string> headers) {
-    headers.merge(headers_of_content(client.place(), bytes));
+    headers.merge(headers_of_content(bytes));
+    headers.merge(headers_of_new_object(client.place(), key));
     S3Request request{.purpose = "write",
                       .method = "PUT",
                       .key = key,

@@ -4,6 +4,7 @@
 #include "sidecar/storage/object_store.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <string>
@@ -20,6 +21,7 @@ public:
     void complete() override;
 
 private:
+    void send(S3Request request, const std::function<void(const S3Request&)>& call);
     // Whether the object is there as this upload makes it.
     bool is_complete();
 
@@ -27,6 +29,7 @@ private:
     const std::string key_;
     std::string id_;
     std::optional<StoreTime> begun_;
+    std::atomic<bool> repeats_encryption_{false};
     std::mutex mutex_;  // of the next two
     std::vector<std::string> tags_;
     std::uint64_t size_ = 0;

@@ -45,13 +45,14 @@ void sign(SignedRequest& request, const AccessKey& key, std::string_view region,
                                   canonical_query(request.query) + '\n' + headers + '\n' + names +
                                   '\n' + std::string(payload_digest);
     const std::string day = now.substr(0, 8);
-    const std::string scope = day + '/' + std::string(region) + "/s3/aws4_request";
+    const std::string scope =
+        day + '/' + std::string(region) + '/' + request.service + "/aws4_request";
     const std::string to_sign =
         std::string(algorithm) + '\n' + now + '\n' + scope + '\n' + to_hex(sha256(canonical));
 
     std::string signing_key = hmac_sha256("AWS4" + key.secret, day);
     for (const std::string_view part :
-         {region, std::string_view("s3"), std::string_view("aws4_request")}) {
+         {region, std::string_view(request.service), std::string_view("aws4_request")}) {
         signing_key = hmac_sha256(signing_key, part);
     }
     request.headers["authorization"] = std::string(algorithm) + " Credential=" + key.id + '/' +

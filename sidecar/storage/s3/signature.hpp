@@ -23,6 +23,7 @@ struct SignedRequest {
     std::string path;                            // encoded
     std::map<std::string, std::string> query;    // not encoded
     std::map<std::string, std::string> headers;  // names in lower case; host is among them
+    std::string service = "s3";
 };
 
 // The query as it is sent and signed.

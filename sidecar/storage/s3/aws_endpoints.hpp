@@ -1,0 +1,21 @@
+// AWS endpoints: the addresses of AWS's own services in a region.
+#pragma once
+
+#include "sidecar/storage/store_settings.hpp"
+
+#include <string>
+
+namespace hot_backup {
+
+struct EndpointVariant {
+    bool fips = false;
+    bool dual_stack = false;  // IPv6 too
+};
+
+// As AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT, or the profile, have it.
+EndpointVariant endpoint_variant(StoreRole role);
+
+std::string aws_s3_endpoint(const std::string& region, EndpointVariant variant);
+std::string aws_sts_endpoint(const std::string& region, EndpointVariant variant);
+
+}  // namespace hot_backup

@@ -1,0 +1,188 @@
+#include "sidecar/storage/s3/credential_process.hpp"
+
+#include "sidecar/base/descriptor.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/name_services.hpp"
+#include "sidecar/base/text.hpp"
+
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+
+#include <array>
+#include <chrono>
+#include <csignal>
+#include <filesystem>
+#include <system_error>
+#include <thread>
+#include <vector>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::chrono::seconds process_time_limit{60};
+
+struct ProcessUser {
+    uid_t uid = 0;
+    gid_t gid = 0;
+    std::vector<std::string> environment;
+};
+
+// Whether no other user could have redirected the path, by a link or by renaming.
+bool is_path_of_root(const std::string& file) {
+    std::error_code error;
+    for (const auto& path :
+         {std::filesystem::absolute(file, error), std::filesystem::canonical(file, error)}) {
+        std::filesystem::path walked;
+        for (const auto& part : path) {
+            walked /= part;
+            struct stat status {};
+            if (::lstat(walked.c_str(), &status) != 0 || status.st_uid != 0) {
+                return false;
+            }
+        }
+    }
+    return !error;
+}
+
+// Why the command must not be run; empty when it may.
+std::string objection_to(const ProfileFile& file) {
+    const uid_t owner = file.status.st_uid;
+    const bool is_root = ::geteuid() == 0;
+    if ((file.status.st_mode & S_IWOTH) != 0) {
+        return "everybody can write to that file";
+    }
+    if (owner != 0) {
+        return is_root || owner == ::geteuid() ? "" : "that file belongs to another user";
+    }
+    if (file.is_named_by_node) {
+        return "the node chose that file, which is root's";
+    }
+    if (is_root && (file.status.st_mode & S_IWGRP) != 0 && file.status.st_gid != 0) {
+        return "a group other than root's can write to that file";
+    }
+    return is_root && !is_path_of_root(file.path) ? "another user controls the path to that file"
+                                                  : "";
+}
+
+// With none of root's environment, which may hold secrets. Nothing if there is no such user.
+std::optional<ProcessUser> process_user(uid_t uid) {
+    use_own_name_services();
+    passwd entry{};
+    passwd* found = nullptr;
+    std::array<char, 4096> buffer{};
+    if (::getpwuid_r(uid, &entry, buffer.data(), buffer.size(), &found) != 0 || found == nullptr) {
+        return std::nullopt;
+    }
+    return ProcessUser{uid,
+                       entry.pw_gid,
+                       {"PATH=/usr/local/bin:/usr/bin:/bin", std::string("HOME=") + entry.pw_dir,
+                        std::string("USER=") + entry.pw_name}};
+}
+
+// Less than 0 when it cannot be started.
+pid_t start_shell(const std::string& command, std::optional<ProcessUser> user, int output,
+                  int error_output) {
+    std::vector<char*> environment;
+    if (user) {
+        for (std::string& variable : user->environment) {
+            environment.push_back(variable.data());
+        }
+        environment.push_back(nullptr);
+    }
+    const pid_t pid = ::fork();
+    if (pid != 0) {
+        return pid;
+    }
+    // Other threads may hold locks, so only system calls follow. In its own session the command
+    // cannot reach the terminal.
+    sigset_t none;
+    ::sigemptyset(&none);
+    ::sigprocmask(SIG_SETMASK, &none, nullptr);
+    ::signal(SIGPIPE, SIG_DFL);
+    if (::setsid() >= 0 && ::dup2(output, STDOUT_FILENO) >= 0 &&
+        ::dup2(error_output, STDERR_FILENO) >= 0 &&
+        ::dup2(::open("/dev/null", O_RDONLY), STDIN_FILENO) >= 0 &&
+        (!user || (::chdir("/") == 0 && ::setgroups(0, nullptr) == 0 && ::setgid(user->gid) == 0 &&
+                   ::setuid(user->uid) == 0))) {
+        ::closefrom(STDERR_FILENO + 1);
+        ::execle("/bin/sh", "sh", "-c", command.c_str(), static_cast<char*>(nullptr),
+                 user ? environment.data() : ::environ);
+    }
+    ::_exit(126);
+}
+
+// Its status as waitpid() gives it. Kills it with all that it has started when waiting ends early.
+int await_shell(pid_t pid, const std::string& subject, const std::function<void()>& while_waiting) {
+    const auto deadline = std::chrono::steady_clock::now() + process_time_limit;
+    int status = 0;
+    try {
+        while (retry([&] { return ::waitpid(pid, &status, WNOHANG); }) == 0) {
+            if (std::chrono::steady_clock::now() > deadline) {
+                throw Error(ErrorCode::failed, subject + " did not end within a minute",
+                            "It must not wait for input.");
+            }
+            if (while_waiting) {
+                while_waiting();
+            }
+            std::this_thread::sleep_for(std::chrono::milliseconds(10));
+        }
+    } catch (...) {
+        ::kill(-pid, SIGKILL);
+        ::kill(pid, SIGKILL);  // it may not have its own group yet
+        retry([&] { return ::waitpid(pid, &status, 0); });
+        throw;
+    }
+    return status;
+}
+
+std::string captured_text(const Descriptor& file, std::size_t most) {
+    std::string text(most, '\0');
+    const auto size = ::pread(file.number(), text.data(), text.size(), 0);
+    text.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
+    return text;
+}
+
+}  // namespace
+
+std::string run_credential_process(const Profile& profile,
+                                   const std::function<void()>& while_waiting) {
+    const ProfileFile& file = profile.file_of("credential_process");
+    const std::string subject =
+        "credential_process of the profile " + profile.name() + " in " + file.path;
+    std::string objection = objection_to(file);
+    std::optional<ProcessUser> user;
+    if (objection.empty() && ::geteuid() == 0 && file.status.st_uid != 0) {
+        user = process_user(file.status.st_uid);
+        objection = user ? "" : "the owner of that file is not in /etc/passwd";
+    }
+    if (!objection.empty()) {
+        throw Error(ErrorCode::failed, subject + " is not run: " + objection,
+                    "Run this as the user whom the profile is for, as with `sudo -u rabbitmq`, and "
+                    "let only the owner write to the file.");
+    }
+    const Descriptor output(::memfd_create("output", MFD_CLOEXEC));
+    const Descriptor error_output(::memfd_create("error output", MFD_CLOEXEC));
+    const pid_t pid = output && error_output ? start_shell(profile["credential_process"], user,
+                                                           output.number(), error_output.number())
+                                             : -1;
+    if (pid < 0) {
+        throw Error(ErrorCode::failed,
+                    "cannot start " + subject + ": " + std::system_category().message(errno));
+    }
+    const int status = await_shell(pid, subject, while_waiting);
+    if (status != 0) {
+        const std::string said(trimmed(captured_text(error_output, 300), " \t\r\n"));
+        throw Error(ErrorCode::failed,
+                    subject +
+                        (WIFEXITED(status) ? " exited with " + std::to_string(WEXITSTATUS(status))
+                                           : " was killed") +
+                        (said.empty() ? "" : ": " + said.substr(0, said.find('\n'))),
+                    "Try the command as the user whom the profile is for.");
+    }
+    return captured_text(output, 64 << 10);
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,82 @@
+#include "sidecar/storage/s3/s3_hints.hpp"
+
+#include <map>
+
+namespace hot_backup {
+namespace {
+
+std::string permission_for(const S3Request& request) {
+    const auto asks = [&request](const char* name) { return request.query.contains(name); };
+    if (request.method == "GET" && request.is_bucket) {
+        return asks("versions")  ? "ListBucketVersions"
+               : asks("uploads") ? "ListBucketMultipartUploads"
+                                 : "ListBucket";
+    }
+    if (request.method == "GET" || request.method == "HEAD") {
+        return asks("versionId") ? "GetObjectVersion" : "GetObject";
+    }
+    if (request.method == "DELETE" || asks("delete")) {
+        return asks("uploadId") ? "AbortMultipartUpload" : "DeleteObject";
+    }
+    return asks("retention") ? "PutObjectRetention" : "PutObject";
+}
+
+std::string access_denied_hint(const S3Place& place, const S3Request& request) {
+    const std::string permission = permission_for(request);
+    const std::string hint =
+        "Check what this access key may do with the bucket: it needs s3:" + permission + " here";
+    if (permission == "PutObject" && place.sse.empty()) {
+        return hint + ". If a policy demands server-side encryption, set " +
+               setting_name(place.role, "sse") + '.';
+    }
+    if (permission == "PutObject") {
+        return hint + ", with the encryption that the policy demands (" + place.sse + " was sent)" +
+               (place.sse == "AES256" ? "." : ", and kms:GenerateDataKey and kms:Decrypt.");
+    }
+    return hint + (permission == "GetObject" ? ", and kms:Decrypt if KMS encrypts it." : ".");
+}
+
+}  // namespace
+
+std::string refusal_hint(const S3Place& place, const S3Request& request, unsigned status,
+                         const std::string& code) {
+    if (place.dialect.access_hint != nullptr && (status == 401 || status == 403)) {
+        return place.dialect.access_hint;
+    }
+    const std::map<std::string, std::string> hints{
+        {"AllAccessDisabled", "The account of the store is closed."},
+        {"AuthorizationHeaderMalformed",
+         variable_for(place.role, "AWS_REGION") + " has to name the region of the bucket."},
+        {"ExpiredToken", "Get a new session token."},
+        {"InvalidAccessKeyId", "Check AWS_ACCESS_KEY_ID: the store does not know that key."},
+        {"InvalidStorageClass",
+         "The store does not have the class in " + setting_name(place.role, "storage_class") + '.'},
+        {"InvalidToken", "AWS_SESSION_TOKEN does not belong to this access key."},
+        {"NoSuchBucket", "Create the bucket, or check its name and the endpoint."},
+        {"QuotaExceeded",
+         "The bucket or its user has no room left: `prune` there, or raise the quota."},
+        {"SignatureDoesNotMatch", "Check AWS_SECRET_ACCESS_KEY."},
+    };
+    if (const auto found = hints.find(code); found != hints.end()) {
+        return found->second;
+    }
+    // AWS's begin with "KMS.", MinIO's with "kms:".
+    if (code.starts_with("KMS") || code.starts_with("kms")) {
+        return "Check that the KMS key exists in the bucket's region and is enabled: the one in " +
+               setting_name(place.role, "kms_key_id") + ", or else the bucket's default.";
+    }
+    if (status == 403) {
+        return access_denied_hint(place, request);
+    }
+    if ((status == 400 || status == 501) &&
+        request.headers.contains("x-amz-server-side-encryption")) {
+        return "Check that the store supports the encryption in " +
+               setting_name(place.role, "sse") + '.';
+    }
+    if (status >= 500) {
+        return "See whether the store has space left, and what its own log says.";
+    }
+    return status == 404 && code.empty() ? not_s3_hint : "";
+}
+
+}  // namespace hot_backup
