@@ -1,6 +1,6 @@
 #include "sidecar/storage/store_address.hpp"
 
-#include "sidecar/base/environment.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>
 #include <array>
@@ -136,16 +136,18 @@ void refuse_unknown_scheme(std::string_view location) {
                     "SFTP and other storage work through `rclone serve s3`.");
 }
 
-std::chrono::days unsupported_lock(StoreKind kind) {
+std::chrono::days unsupported_lock(std::string_view location) {
+    const StoreKind kind = store_kind(location).value();
+    const StoreRole role = role_of(location);
     std::chrono::days lock{0};
     for (const StoreKind named : {StoreKind::s3, kind}) {
         const std::string start(scheme_of(named).variables);
-        if (environment_value((start + "AS_OF").c_str())) {
+        if (const auto as_of = store_setting(role, start + "AS_OF")) {
             throw Error(ErrorCode::usage,
-                        start + "AS_OF is not supported for " + std::string(scheme_of(kind).start),
+                        as_of->name + " is not supported for " + std::string(scheme_of(kind).start),
                         "Unset it. Only a versioned S3 bucket can be read as it was earlier.");
         }
-        if (environment_value((start + "LOCK").c_str())) {
+        if (store_setting(role, start + "LOCK")) {
             lock = std::chrono::days(1);
         }
     }
@@ -154,7 +156,8 @@ std::chrono::days unsupported_lock(StoreKind kind) {
 
 Error no_object_lock(std::string_view scheme) {
     return {ErrorCode::usage, "object lock is not supported for " + std::string(scheme),
-            "Remove hot_backup.s3.lock or HOT_BACKUP_S3_LOCK, or use an s3:// repository."};
+            "Remove hot_backup.s3.lock or HOT_BACKUP_S3_LOCK, or use an s3:// repository. For the "
+            "copies alone, set hot_backup.copy_to.s3.lock = none."};
 }
 
 }  // namespace hot_backup

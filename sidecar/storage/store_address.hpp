@@ -35,7 +35,7 @@ void refuse_unknown_scheme(std::string_view location);
 // For a store that has neither object lock nor a view of the past. Throws Error (usage) when the
 // environment asks for that view. A lock that it asks for is returned as one day, for the store to
 // refuse when a backup is written: reading must stay possible.
-std::chrono::days unsupported_lock(StoreKind kind);
+std::chrono::days unsupported_lock(std::string_view location);
 // What a store says to retain() when only S3's object lock is implemented.
 Error no_object_lock(std::string_view scheme);
 

@@ -4,6 +4,7 @@
 #include "sidecar/storage/s3/profile.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "sidecar/storage/s3/s3_store.hpp"
+#include "sidecar/storage/store_address.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/s3/variables.hpp"
 
@@ -217,6 +218,17 @@ TEST_CASE("the copy destination has its own settings, and inherits the others") 
     CHECK(s3_place_from_environment("s3://far/p").lock.count() == 0);
     ::setenv("HOT_BACKUP_COPY_S3_LOCK", "long", 1);
     CHECK_THAT(refusal_of("s3://far/p"), Contains("HOT_BACKUP_COPY_S3_LOCK is long"));
+}
+
+TEST_CASE("the copy destination's lock counts at a provider without object lock, too") {
+    const Variables set{{"HOT_BACKUP_COPY_TO", "azure://far"}, {"HOT_BACKUP_COPY_S3_LOCK", "30d"}};
+    CHECK(unsupported_lock("azure://far").count() > 0);
+    CHECK(unsupported_lock("gs://near").count() == 0);
+    ::setenv("HOT_BACKUP_S3_LOCK", "30d", 1);
+    ::setenv("HOT_BACKUP_COPY_S3_LOCK", "none", 1);
+    CHECK(unsupported_lock("azure://far").count() == 0);
+    CHECK(unsupported_lock("gs://near").count() > 0);
+    ::unsetenv("HOT_BACKUP_S3_LOCK");
 }
 
 TEST_CASE("a token for containers does not leave the machine unencrypted") {

@@ -20,8 +20,7 @@ public:
                                        "http_proxy",  "NO_PROXY",    "no_proxy"};
         for (char** entry = ::environ; *entry != nullptr; ++entry) {
             const std::string text = *entry;
-            if (text.starts_with("AWS_") || text.starts_with("HOT_BACKUP_S3_") ||
-                text.starts_with("HOT_BACKUP_COPY_")) {
+            if (text.starts_with("AWS_") || text.starts_with("HOT_BACKUP_S3_")) {
                 names.push_back(text.substr(0, text.find('=')));
             }
         }

@@ -85,7 +85,7 @@ void read_blob_endpoint(const ConnectionString& connection, AzurePlace& place) {
 AzurePlace azure_place_from_environment(std::string_view url) {
     AzurePlace place;
     read_address(url, place);
-    place.lock = unsupported_lock(StoreKind::azure);
+    place.lock = unsupported_lock(url);
     const ConnectionString connection = configured_connection();
     place.credentials = find_azure_credentials(connection);
     read_account(connection, place);

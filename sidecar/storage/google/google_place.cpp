@@ -104,7 +104,7 @@ S3Place google_place_from_environment(std::string_view url) {
     S3Place place;
     place.bucket = address.bucket;
     place.prefix = address.prefix;
-    place.lock = unsupported_lock(StoreKind::google);
+    place.lock = unsupported_lock(url);
     place.dialect = google_dialect();
     find_google_credentials(place.dialect);
     const HttpUrl endpoint = google_endpoint(place.dialect);
