@@ -32,8 +32,8 @@ tests_of() {
         tests/bench/* | tests/matrix/*) ;; # run by hand
         erlang_port/*) echo erlang_port backup 'integration[.](backup|session)' ;;
         sidecar/base/*) echo base repository cli ;;
-        sidecar/storage/s3/* | sidecar/storage/http/*) echo s3 clouds ;;
-        sidecar/storage/azure/* | sidecar/storage/google/*) echo clouds ;;
+        sidecar/storage/s3/* | sidecar/storage/http/*) echo s3 clouds conformance ;;
+        sidecar/storage/azure/* | sidecar/storage/google/*) echo clouds conformance ;;
         sidecar/storage/object/*) echo storage ;;
         sidecar/storage/node_file.* | sidecar/rabbitmq/file_rules.* | sidecar/rabbitmq/raft_log.*) echo rabbitmq capture exactness ;;
         sidecar/storage/*) echo repository 'storage[.]objects' 'restore[.]restore' ;;

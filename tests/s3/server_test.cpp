@@ -45,14 +45,6 @@ std::string part(std::size_t size, int number) {
     return text;
 }
 
-std::vector<std::string> keys_of(const ObjectStore::Listing& listing) {
-    std::vector<std::string> keys;
-    for (const StoredObject& object : listing.objects) {
-        keys.push_back(object.key);
-    }
-    return keys;
-}
-
 std::string error_of(const S3Place& where) {
     try {
         open_s3_store(where)->find("a");
@@ -64,71 +56,9 @@ std::string error_of(const S3Place& where) {
 
 }  // namespace
 
-TEST_CASE("objects are written, found, read, listed and deleted") {
-    use_server();
-    const auto store = open_s3_store(place("objects"));
-    CHECK(!store->find("a/1"));
-    store->put("a/1", "first");
-    store->put("a/1", "hello");
-    const auto object = store->find("a/1");
-    REQUIRE(object);
-    CHECK(object->size == 5);
-    CHECK(std::chrono::abs(store->now() - object->written) < std::chrono::minutes(1));
-
-    std::string buffer(100, '-');
-    CHECK(store->read("a/1", 1, buffer) == 4);
-    CHECK(buffer.substr(0, 5) == "ello-");
-    CHECK(store->read("a/1", 5, buffer) == 0);
-    try {
-        store->read("absent", 0, buffer);
-        FAIL("there is no such object");
-    } catch (const Error& error) {
-        CHECK(error.code() == ErrorCode::not_found);
-    }
-
-    const std::vector<std::string> odd{"a/2", "b+c d/%41", "b+c d/ü&<>'\"=?#"};
-    for (const std::string& key : odd) {
-        store->put(key, key);
-    }
-    CHECK(keys_of(store->list("")) == std::vector<std::string>{"a/1", odd[0], odd[1], odd[2]});
-    CHECK(store->list("").objects[0].tag == object->tag);
-    CHECK(store->list("", "/").prefixes == std::vector<std::string>{"a/", "b+c d/"});
-    CHECK(store->list("", "/").objects.empty());
-    CHECK(keys_of(store->list("a/", "/")) == std::vector<std::string>{"a/1", "a/2"});
-    store->remove({"absent", "a/1", odd[1], odd[2]});
-    CHECK(keys_of(store->list("")) == std::vector<std::string>{"a/2"});
-    store->remove({"a/2"});
-    CHECK(store->list("").objects.empty());
-}
-
-TEST_CASE("a list of more than a thousand objects is complete") {
-    use_server();
-    const auto store = open_s3_store(place("many"));
-    std::vector<std::string> keys;
-    for (int n = 1000; n < 2100; ++n) {
-        keys.push_back(std::to_string(n));
-        store->put(keys.back(), "x");
-    }
-    CHECK(keys_of(store->list("")) == keys);
-    store->remove(keys);
-    CHECK(store->list("").objects.empty());
-}
-
-TEST_CASE("an upload is there when it is complete, and not before") {
+TEST_CASE("an upload that was left is aborted") {
     use_server();
     const auto store = open_s3_store(place("uploads"));
-    const auto first = part(store->part_size(), 1);
-    auto upload = store->begin_upload("pack");
-    upload->put_part(1, "rest");
-    upload->put_part(0, first);
-    CHECK(!store->find("pack"));
-    upload->complete();
-    upload.reset();
-    CHECK(store->find("pack")->size == first.size() + 4);
-    std::string buffer(10, '-');
-    CHECK(store->read("pack", first.size() - 2, buffer) == 6);
-    CHECK(buffer == first.substr(first.size() - 2) + "rest----");
-
     auto left = store->begin_upload("left");
     left->put_part(0, "x");
     store->abort_uploads("");

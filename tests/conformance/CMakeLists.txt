@@ -1,0 +1,12 @@
+# The same cases on each server of object storage. HOT_BACKUP_TEST_STORE names the server.
+add_hot_backup_test(conformance.seaweedfs
+    LABEL server
+    TIMEOUT 1200
+    SOURCES backend.cpp faulty_replies_test.cpp objects_test.cpp ../s3/stand_in.cpp
+    LIBRARIES test_azure_server)
+get_property(arguments DIRECTORY PROPERTY watched_test_conformance.seaweedfs)
+add_watched_test(conformance.minio ${arguments})
+add_watched_test(conformance.azurite ${arguments})
+foreach(server seaweedfs minio azurite)
+    set_property(TEST conformance.${server} APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_STORE=${server})
+endforeach()
