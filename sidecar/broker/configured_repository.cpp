@@ -48,7 +48,17 @@ std::vector<Setting> store_settings() {
         {"s3.sse", "s3_sse", "HOT_BACKUP_S3_SSE"},
         {"s3.kms_key_id", "s3_kms_key_id", "HOT_BACKUP_S3_KMS_KEY_ID"},
         {"s3.storage_class", "s3_storage_class", "HOT_BACKUP_S3_STORAGE_CLASS"},
-        {"s3.lock", "s3_lock", "HOT_BACKUP_S3_LOCK"}};
+        {"s3.lock", "s3_lock", "HOT_BACKUP_S3_LOCK"},
+        {"azure.account", "azure_account", "AZURE_STORAGE_ACCOUNT"},
+        {"azure.endpoint", "azure_endpoint", "HOT_BACKUP_AZURE_ENDPOINT"},
+        {"azure.ca_file", "azure_ca_file", "HOT_BACKUP_AZURE_CA_FILE"},
+        {"azure.key_file", "azure_key_file", "HOT_BACKUP_AZURE_KEY_FILE"},
+        {"azure.sas_file", "azure_sas_file", "HOT_BACKUP_AZURE_SAS_FILE"},
+        {"azure.client_id", "azure_client_id", "AZURE_CLIENT_ID"},
+        {"gs.endpoint", "gs_endpoint", "HOT_BACKUP_GS_ENDPOINT"},
+        {"gs.ca_file", "gs_ca_file", "HOT_BACKUP_GS_CA_FILE"},
+        {"gs.hmac_file", "gs_hmac_file", "HOT_BACKUP_GS_HMAC_FILE"},
+        {"gs.credentials_file", "gs_credentials_file", "GOOGLE_APPLICATION_CREDENTIALS"}};
     std::vector<Setting> all;
     for (const Setting& setting : of_repository) {
         all.push_back({"hot_backup." + setting.in_settings, setting.in_terms, setting.variable});

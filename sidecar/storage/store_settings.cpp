@@ -66,6 +66,15 @@ std::optional<StoreSetting> own_store_setting(StoreRole role, std::string_view n
     return StoreSetting{variable, *value};
 }
 
+std::optional<std::string> store_value(StoreRole role, std::string_view name) {
+    return own_store_value(role_that_sets(role, {name}), name);
+}
+
+std::optional<std::string> own_store_value(StoreRole role, std::string_view name) {
+    const auto setting = own_store_setting(role, name);
+    return setting ? std::optional(setting->value) : std::nullopt;
+}
+
 void propose_copy_destination(const std::string& location) {
     if (has_copy_variables() && !environment_value(copy_destination_variable)) {
         ::setenv(copy_destination_variable, location.c_str(), 1);

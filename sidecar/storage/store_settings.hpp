@@ -41,6 +41,10 @@ std::optional<StoreSetting> store_setting(StoreRole role, std::string_view name)
 StoreRole role_that_sets(StoreRole role, std::initializer_list<std::string_view> names);
 std::optional<StoreSetting> own_store_setting(StoreRole role, std::string_view name);
 
+// The values alone.
+std::optional<std::string> store_value(StoreRole role, std::string_view name);
+std::optional<std::string> own_store_value(StoreRole role, std::string_view name);
+
 // For `copy --to`: makes the location the copy destination, if the environment has variables for
 // one and does not name it.
 void propose_copy_destination(const std::string& location);

@@ -75,6 +75,17 @@ TEST_CASE("an Azure place comes from its address and the environment") {
     }
 }
 
+TEST_CASE("a copy destination in Azure may have its own account and credentials") {
+    const Variables set{{"AZURE_STORAGE_CONNECTION_STRING", "AccountName=firm;AccountKey=a2V5cw=="},
+                        {"HOT_BACKUP_COPY_TO", "azure://copies"},
+                        {"HOT_BACKUP_COPY_AZURE_STORAGE_ACCOUNT", "offsite"},
+                        {"HOT_BACKUP_COPY_AZURE_STORAGE_SAS_TOKEN", "sig=a"}};
+    CHECK(azure_place_from_environment("azure://backups").account == "firm");
+    const auto copies = azure_place_from_environment("azure://copies");
+    CHECK(copies.account == "offsite");
+    CHECK(copies.credentials.sas() == "sig=a");
+}
+
 TEST_CASE("wrong Azure settings are refused, and no secret is repeated") {
     const Variables none;
     CHECK_THAT(refusal_of("azure://backups"), Contains("AZURE_STORAGE_ACCOUNT"));

@@ -49,6 +49,8 @@ all() ->
          setting("min_free_space", min_free_space, space, {percent, 5})]
         ++ s3_settings("s3", "s3", fun(Type) -> Type end)
         ++ s3_settings("copy_to.s3", "copy_s3", fun(Type) -> {or_none, Type} end)
+        ++ cloud_settings("", "", fun(Type) -> Type end)
+        ++ cloud_settings("copy_to.", "copy_", fun(Type) -> {or_none, Type} end)
         ++
         [file_only("secrets", secrets, Switch, false),
          file_only("encryption.key_file", encryption_key_file, hook, none),
@@ -70,6 +72,21 @@ s3_settings(Prefix, KeyPrefix, Widen) ->
                                   {"kms_key_id", word, none},
                                   {"storage_class", word, none},
                                   {"lock", Widen(days), none}]].
+
+-spec cloud_settings(Prefix :: string(), KeyPrefix :: string(), fun((type()) -> type())) -> [setting()].
+%% The same of azure:// and gs://.
+cloud_settings(Prefix, KeyPrefix, Widen) ->
+    [file_only(Prefix ++ Store ++ "." ++ Name, list_to_atom(KeyPrefix ++ Store ++ "_" ++ Name), Type, none)
+     || {Store, Name, Type} <- [{"azure", "account", word},
+                                {"azure", "endpoint", Widen(address)},
+                                {"azure", "ca_file", Widen(path)},
+                                {"azure", "key_file", Widen(path)},
+                                {"azure", "sas_file", Widen(path)},
+                                {"azure", "client_id", word},
+                                {"gs", "endpoint", Widen(address)},
+                                {"gs", "ca_file", Widen(path)},
+                                {"gs", "hmac_file", Widen(path)},
+                                {"gs", "credentials_file", Widen(path)}]].
 
 -spec rules(Prefix :: string(), retention | copy_retention) -> [setting()].
 rules(Prefix, Key) ->

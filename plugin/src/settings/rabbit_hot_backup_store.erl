@@ -18,7 +18,17 @@
                    {"HOT_BACKUP_S3_SSE", "s3.sse"},
                    {"HOT_BACKUP_S3_KMS_KEY_ID", "s3.kms_key_id"},
                    {"HOT_BACKUP_S3_STORAGE_CLASS", "s3.storage_class"},
-                   {"HOT_BACKUP_S3_LOCK", "s3.lock"}]).
+                   {"HOT_BACKUP_S3_LOCK", "s3.lock"},
+                   {"AZURE_STORAGE_ACCOUNT", "azure.account"},
+                   {"HOT_BACKUP_AZURE_ENDPOINT", "azure.endpoint"},
+                   {"HOT_BACKUP_AZURE_CA_FILE", "azure.ca_file"},
+                   {"HOT_BACKUP_AZURE_KEY_FILE", "azure.key_file"},
+                   {"HOT_BACKUP_AZURE_SAS_FILE", "azure.sas_file"},
+                   {"AZURE_CLIENT_ID", "azure.client_id"},
+                   {"HOT_BACKUP_GS_ENDPOINT", "gs.endpoint"},
+                   {"HOT_BACKUP_GS_CA_FILE", "gs.ca_file"},
+                   {"HOT_BACKUP_GS_HMAC_FILE", "gs.hmac_file"},
+                   {"GOOGLE_APPLICATION_CREDENTIALS", "gs.credentials_file"}]).
 
 %% Whoever may ask the node may know these, and the variables of the settings. None is a secret.
 -define(TOLD, ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_STS", "AWS_DEFAULT_REGION", "AWS_CONFIG_FILE",

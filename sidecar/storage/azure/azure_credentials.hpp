@@ -5,6 +5,7 @@
 
 #include "sidecar/storage/azure/connection_string.hpp"
 #include "sidecar/storage/http/bearer_token.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 #include <functional>
 #include <string>
@@ -18,7 +19,10 @@ struct AzureCredentials {
     TokenSource token_source;
 };
 
+// Whose credentials count: a role that sets any of their variables inherits none of them.
+StoreRole azure_credentials_role(StoreRole role);
+
 // Throws Error (usage) for variables that are incomplete or malformed.
-AzureCredentials find_azure_credentials(const ConnectionString& connection);
+AzureCredentials find_azure_credentials(const ConnectionString& connection, StoreRole wanted);
 
 }  // namespace hot_backup

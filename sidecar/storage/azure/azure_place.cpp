@@ -1,4 +1,3 @@
-#include "sidecar/base/environment.hpp"
 #include "sidecar/storage/azure/azure_store.hpp"
 #include "sidecar/storage/http/token_service.hpp"
 #include "sidecar/storage/store_address.hpp"
@@ -32,8 +31,12 @@ void read_address(std::string_view url, AzurePlace& place) {
     }
 }
 
-ConnectionString configured_connection() {
-    if (const auto text = environment_value("AZURE_STORAGE_CONNECTION_STRING")) {
+ConnectionString configured_connection(StoreRole role) {
+    const bool has_own_account =
+        role_that_sets(role, {"AZURE_STORAGE_ACCOUNT", "HOT_BACKUP_AZURE_ENDPOINT"}) ==
+        StoreRole::copy;
+    const StoreRole owner = has_own_account ? role : azure_credentials_role(role);
+    if (const auto text = own_store_value(owner, "AZURE_STORAGE_CONNECTION_STRING")) {
         const auto parsed = parse_connection_string(*text);
         if (!parsed) {
             throw Error(ErrorCode::usage, "AZURE_STORAGE_CONNECTION_STRING is malformed",
@@ -42,8 +45,8 @@ ConnectionString configured_connection() {
         return *parsed;
     }
     ConnectionString connection;
-    connection.account = environment_value("AZURE_STORAGE_ACCOUNT").value_or("");
-    connection.endpoint = environment_value("HOT_BACKUP_AZURE_ENDPOINT")
+    connection.account = store_value(role, "AZURE_STORAGE_ACCOUNT").value_or("");
+    connection.endpoint = store_value(role, "HOT_BACKUP_AZURE_ENDPOINT")
                               .value_or("https://" + connection.account + ".blob.core.windows.net");
     return connection;
 }
@@ -86,11 +89,12 @@ AzurePlace azure_place_from_environment(std::string_view url) {
     AzurePlace place;
     read_address(url, place);
     place.lock = unsupported_lock(url);
-    const ConnectionString connection = configured_connection();
-    place.credentials = find_azure_credentials(connection);
+    const StoreRole role = role_of(url);
+    const ConnectionString connection = configured_connection(role);
+    place.credentials = find_azure_credentials(connection, role);
     read_account(connection, place);
     read_blob_endpoint(connection, place);
-    place.ca_file = environment_value("HOT_BACKUP_AZURE_CA_FILE").value_or("");
+    place.ca_file = store_value(role, "HOT_BACKUP_AZURE_CA_FILE").value_or("");
     // So that a proxy that cannot be used is refused now, not when the first request goes out.
     proxy_for(place.endpoint);
     return place;
