@@ -16,6 +16,19 @@ void log_line(const std::string& text) {
     std::cerr << "rabbitmq-hot-backup: " << text << std::endl;
 }
 
+// A location or a store setting that is refused fails the job. Otherwise the node would wait for
+// the backup to begin, and then blame the program.
+FileSystem& storage_for_job(Broker& broker, const std::string& repository, std::uint64_t job) {
+    try {
+        return storage_of(repository);
+    } catch (const Error& error) {
+        JobOutcome outcome;
+        outcome.error = &error;
+        broker.end_job(broker.begin_job(repository, job).number, outcome);
+        throw;
+    }
+}
+
 }  // namespace
 
 void run_port_program(std::unique_ptr<erlang::Channel> channel) {
@@ -38,16 +51,17 @@ void run_port_program(std::unique_ptr<erlang::Channel> channel) {
             }
         });
         try {
-            const auto result = back_up(broker, storage_of(order->repository),
-                                        {.repository = order->repository,
-                                         .job = order->job,
-                                         .max_pause = order->max_pause,
-                                         .rate_limit = order->rate_limit,
-                                         .lock_patience = order->lock_patience,
-                                         .new_repository = order->new_repository,
-                                         .full = order->full,
-                                         .part = order->part},
-                                        {});
+            const auto result =
+                back_up(broker, storage_for_job(broker, order->repository, order->job),
+                        {.repository = order->repository,
+                         .job = order->job,
+                         .max_pause = order->max_pause,
+                         .rate_limit = order->rate_limit,
+                         .lock_patience = order->lock_patience,
+                         .new_repository = order->new_repository,
+                         .full = order->full,
+                         .part = order->part},
+                        {});
             log_line("backup " + result.id + " is published in " + order->repository);
             for (const auto& warning : result.warnings) {
                 log_line("warning: " + warning);
