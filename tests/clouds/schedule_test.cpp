@@ -39,7 +39,7 @@ TEST_CASE("a node's schedule keeps encrypted backups in Azure, and copies at gs:
                                                       {"azure.endpoint", azure.endpoint()},
                                                       {"azure.key_file", files / "azure"},
                                                       {"copy_to", copies},
-                                                      {"gs.endpoint", google.endpoint()},
+                                                      {"copy_to.gs.endpoint", google.endpoint()},
                                                       {"gs.ca_file", google.ca_file()},
                                                       {"gs.hmac_file", files / "hmac"},
                                                       {"encryption.key_file", key},
