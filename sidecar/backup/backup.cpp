@@ -404,6 +404,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         const auto repository = open_pinned_repository(file_system, request, plan.node);
         ProgressMeter progress(broker, job.number, listener);
         CreationLog log;
+        std::optional<HeldListing> listing(std::in_place, file_system);
         const auto lock = take_lock(broker, repository, request, progress, log);
         if (log.has_waited()) {
             plan = make_plan(broker, request, job);
@@ -429,6 +430,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         result.summary = write_and_publish({broker, plan, writer, compatibility_check, space,
                                             progress, result.warnings, log, parent_backup,
                                             job.known, part ? &*part : nullptr, request.original});
+        listing.reset();
         if (part) {
             progress("waiting for the other nodes", 0);
             // Whether it becomes a backup is no longer decided here.

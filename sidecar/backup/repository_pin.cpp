@@ -3,18 +3,28 @@
 namespace hot_backup {
 namespace {
 
-// Why the repository that is known is not there; empty when it is.
-std::string why_gone(FileSystem& file_system, const Path& directory, const std::string& known) {
+Repository open_known(FileSystem& file_system, const BackupRequest& request,
+                      const NodeDescription& node) {
+    std::string why = "another repository is in its place";
     try {
-        return Repository::open(file_system, directory).id() == known
-                   ? ""
-                   : "another repository is in its place";
+        auto repository = Repository::open(file_system, request.repository);
+        if (repository.id() == node.repository_id) {
+            repository.refuse_if_plain(keys_at_hand());
+            return repository;
+        }
     } catch (const Error& error) {
         if (error.code() != ErrorCode::not_found) {
             throw;
         }
-        return error.what();
+        why = error.what();
     }
+    throw Error(ErrorCode::not_found,
+                "the repository that " + node.identity.node + " has in " + request.repository +
+                    " is gone: " + why,
+                "Look whether its disk is mounted. If it is gone for good, begin another "
+                "one there on purpose, by one backup with --new-repository: "
+                "`rabbitmqctl hot_backup --new-repository`, or `rabbitmq-hot-backup create "
+                "--new-repository`.");
 }
 
 // Whoever can write to the repository can roll back all of it, but not what the node remembers.
@@ -35,19 +45,9 @@ void throw_unless_it_has_pinned_master(const Repository& repository, const NodeD
 
 Repository open_pinned_repository(FileSystem& file_system, const BackupRequest& request,
                                   const NodeDescription& node) {
-    if (!node.repository_id.empty() && !request.new_repository) {
-        const auto why = why_gone(file_system, request.repository, node.repository_id);
-        if (!why.empty()) {
-            throw Error(ErrorCode::not_found,
-                        "the repository that " + node.identity.node + " has in " +
-                            request.repository + " is gone: " + why,
-                        "Look whether its disk is mounted. If it is gone for good, begin another "
-                        "one there on purpose, by one backup with --new-repository: "
-                        "`rabbitmqctl hot_backup --new-repository`, or `rabbitmq-hot-backup create "
-                        "--new-repository`.");
-        }
-    }
-    auto repository = Repository::open_or_create(file_system, request.repository);
+    auto repository = node.repository_id.empty() || request.new_repository
+                          ? Repository::open_or_create(file_system, request.repository)
+                          : open_known(file_system, request, node);
     if (!request.new_repository) {
         throw_unless_it_has_pinned_master(repository, node);
     }

@@ -11,6 +11,8 @@ namespace {
 
 // Together with what follows, an extent that is shorter is stored anew.
 constexpr std::uint64_t short_extent = std::uint64_t{1} << 20;
+// Storing this much again costs less than depending on one more pack.
+constexpr std::uint64_t tiny_tail = std::uint64_t{16} << 10;
 // What changes in place does so here and there. In so many blocks, and no smaller ones, most of a
 // file stays what was copied.
 constexpr std::uint64_t blocks_in_place = 16;
@@ -156,12 +158,14 @@ private:
 }  // namespace
 
 std::size_t begin_of_short_ones(std::span<const Extent> extents, std::size_t first,
-                                std::size_t block) {
+                                std::size_t block, std::uint64_t added) {
     const std::uint64_t limit = std::min<std::uint64_t>(short_extent, block);
     std::size_t begin = extents.size();
     for (std::uint64_t size = 0; begin > first; --begin) {
-        size += extents[begin - 1].size;
-        if (size >= limit) {
+        const std::uint64_t length = extents[begin - 1].size;
+        const bool is_too_long = size + length > tiny_tail && length > 2 * (size + added);
+        size += length;
+        if (size >= limit || is_too_long) {
             break;
         }
     }
@@ -173,7 +177,8 @@ Blocks::Blocks(const FileCopyPtr& before, const ReadPlan& plan, std::size_t most
     if (before) {
         extents_ = before->extents;
         if (plan.size > before->size) {
-            extents_ = extents_.first(begin_of_short_ones(extents_, 0, plan.block));
+            extents_ = extents_.first(
+                begin_of_short_ones(extents_, 0, plan.block, plan.size - before->size));
         }
     }
 }

@@ -87,9 +87,11 @@ private:
     std::uint64_t offset_ = 0;  // where that one begins
 };
 // Which of the extents, none before `first`, is the first of those at the end that are short: all
-// together shorter than 1 MiB, and than `block`.
+// together shorter than 1 MiB, and than `block`. Beyond the last 16 KiB, an extent counts only if
+// it is at most twice as long as all that follows it, with the `added` bytes: so a byte is stored
+// again a few times, not by every backup until its megabyte is full.
 std::size_t begin_of_short_ones(std::span<const Extent> extents, std::size_t first,
-                                std::size_t block);
+                                std::size_t block, std::uint64_t added);
 
 // Bytes of the file from `offset` on, valid until the next call; fewer than `size` only where the
 // file ends. Nothing: they are known to be those of the earlier copy, which has an extent of them.

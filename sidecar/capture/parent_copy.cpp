@@ -114,7 +114,8 @@ std::shared_ptr<FileCopy> confirm(const Descriptor& file, const NodeFileStatus& 
     }
     copy->front_extents = *front_extents;
     const std::size_t kept = status.size > before.size
-                                 ? begin_of_short_ones(before.extents, *front_extents, block_size)
+                                 ? begin_of_short_ones(before.extents, *front_extents, block_size,
+                                                       status.size - before.size)
                                  : before.extents.size();
     if (!has_same_end(file, task, *front_extents, kept)) {
         return nullptr;

@@ -214,6 +214,7 @@ struct Arguments {
     // verify; the sandbox also restore --into
     bool boot = false;
     bool only_new = false;
+    std::optional<std::chrono::milliseconds> reread_period;
     SandboxArguments sandbox;
 
     // restore

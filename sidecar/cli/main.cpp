@@ -104,6 +104,15 @@ bool has_repository(const Path& place) {
     }
 }
 
+// The commands of a schedule. All others read what the store itself has.
+bool uses_object_cache(const Arguments& arguments) {
+    using Command = Arguments::Command;
+    const auto command = arguments.command;
+    return command == Command::create || command == Command::port || command == Command::list ||
+           command == Command::prune || command == Command::copy ||
+           (command == Command::verify && arguments.only_new);
+}
+
 // A command that was told no repository works in the node's.
 ExitCode run_in_repository(Arguments arguments, Output& output) {
     const auto command = arguments.command;
@@ -111,6 +120,9 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
     if (is_in_store(arguments.copy.to) &&
         !is_same_location(arguments.copy.to, arguments.repository)) {
         propose_copy_destination(arguments.copy.to);
+    }
+    if (uses_object_cache(arguments)) {
+        enable_object_cache(command != Arguments::Command::create);
     }
     if (names_store(arguments)) {
         complete_environment(configured_repository().store);

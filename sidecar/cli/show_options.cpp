@@ -1,5 +1,6 @@
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/parser.hpp"
+#include "sidecar/cli/quantity.hpp"
 
 namespace hot_backup {
 namespace {
@@ -105,11 +106,25 @@ void add_verify(Parser& parser) {
                                 "Restore it into a scratch directory, boot an isolated broker "
                                 "from it and compare what that serves.")
                      ->excludes(all);
+    auto* only_new =
+        verify
+            ->add_flag("--new", parser.arguments.only_new,
+                       "Leave out what it shares with the backup before, if that was found intact.")
+            ->excludes(boot);
     verify
-        ->add_flag("--new", parser.arguments.only_new,
-                   "Leave out what it shares with the backup before, if that was found intact in "
-                   "this hour.")
-        ->excludes(boot);
+        ->add_option_function<std::string>(
+            "--period",
+            [&period = parser.arguments.reread_period](const std::string& text) {
+                period = parse_duration(text, {});
+            },
+            "With --new: spread the re-reading of shared bytes over this time. Default: 30d in "
+            "object storage; in a directory all is read once an hour.")
+        ->type_name("TIME")
+        ->check([](const std::string& text) {
+            using namespace std::chrono_literals;
+            return duration_problem(text, {0ms, 1min, 9999 * 24h, "1min to 9999d", "12h or 30d"});
+        })
+        ->needs(only_new);
     verify
         ->add_option("--with", parser.arguments.cluster.with,
                      "Of a cluster's backup: further repositories that have parts of it, "

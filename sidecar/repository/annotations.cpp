@@ -181,7 +181,11 @@ void record_check(const Repository& repository, std::string_view backup_id, Chec
     lines.insert(lines.end(), findings.begin(),
                  findings.begin() + static_cast<std::ptrdiff_t>(kept));
     const AnnotationsLock lock(repository);
-    if (!check.partial || check.findings > 0 || !was_found_damaged(repository, backup_id)) {
+    // A held listing may be older than the lock.
+    const bool replaces =
+        repository.file_system().probe(annotation_path(repository, backup_id, words.annotation));
+    if (!check.partial || check.findings > 0 || !replaces ||
+        !was_found_damaged(repository, backup_id)) {
         write_annotation(repository, lock, backup_id, words.annotation, lines);
     }
 }

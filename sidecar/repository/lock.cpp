@@ -14,6 +14,7 @@ constexpr std::chrono::seconds longest_step{10};
 // Where each look is a request.
 constexpr std::chrono::seconds longest_step_in_store{60};
 constexpr std::chrono::milliseconds next_look{10};
+constexpr std::chrono::milliseconds next_look_in_store{250};
 
 }  // namespace
 
@@ -67,40 +68,57 @@ void Lock::exclusively(const std::function<void()>& step) const {
 }
 
 std::unique_ptr<LockFile> Lock::take_moment() const {
-    const auto deadline = std::chrono::steady_clock::now() +
-                          (is_in_store(directory_) ? longest_step_in_store : longest_step);
+    const bool in_store = is_in_store(directory_);
+    const auto deadline =
+        std::chrono::steady_clock::now() + (in_store ? longest_step_in_store : longest_step);
     LockHolder self = self_;
     self.moment = true;
-    for (;;) {
+    bool was_for_long = false;
+    for (int tries = 0;; ++tries) {
         try {
             return std::make_unique<LockFile>(file_system_, lock_path(), directory_, self);
         } catch (const Error& error) {
             // One that has just taken it may not have said so yet.
-            const auto holder = read_holder(file_system_, lock_path());
-            const bool for_long = holder && !holder->moment;
-            if (error.code() != ErrorCode::locked || for_long ||
+            const auto* held = dynamic_cast<const HeldByOther*>(&error);
+            const bool for_long = held != nullptr && held->holder && !held->holder->moment;
+            // A claim that is seen once may be of a process that only tries, too.
+            if (error.code() != ErrorCode::locked || (for_long && (was_for_long || !in_store)) ||
                 std::chrono::steady_clock::now() >= deadline) {
                 throw;
             }
+            was_for_long = for_long;
         }
-        std::this_thread::sleep_for(next_look);
+        std::this_thread::sleep_for(in_store ? next_look_in_store * std::min(tries + 1, 4)
+                                             : next_look);
     }
 }
 
 std::vector<Lock::Lease> Lock::read_leases() const {
     std::vector<Lease> found;
+    const bool is_part_in_store = !group().empty() && is_in_store(directory_);
     // The directory is there from the first part on.
-    if (!file_system_.status(leases())) {
+    if (!is_part_in_store && !file_system_.status(leases())) {
         return found;
     }
+    file_system_.refresh_listing(leases());
     for (const std::string& name : file_system_.list(leases())) {
         const Path path = leases() / name;
         if (file_ && path == file_->path()) {
             continue;
         }
-        if (auto holder = find_holder(file_system_, path, directory_, self_.process)) {
+        // It takes many requests to tell whether a holder lives. If one of this group does not,
+        // the backup fails, and the next writer cleans up.
+        auto holder = is_part_in_store ? read_holder(file_system_, path) : std::nullopt;
+        if (!holder || holder->group != group()) {
+            holder = find_holder(file_system_, path, directory_, self_.process);
+        }
+        if (holder) {
             found.push_back({path, std::move(*holder)});
         }
+    }
+    if (group().empty()) {
+        // A holder may have finished after the listing that showed the directory.
+        file_system_.refresh_listing(directory_);
     }
     return found;
 }

@@ -127,9 +127,17 @@ Error locked_error(const Path& repository, const Path& file,
 LockFile::LockFile(FileSystem& file_system, const Path& path, const Path& repository,
                    const LockHolder& self)
     : file_system_(file_system), path_(path), repository_(repository) {
+    // A lease is found by its file.
+    if (self.group.empty() || self.moment) {
+        file_ = file_system_.open_claim(path_, content_for(self));
+        is_claim_ = file_ != nullptr;
+    }
+    if (is_claim_ && file_->try_lock()) {
+        return;
+    }
     // A file that is no longer called so when its flock is ours was removed by a holder that had
     // finished: each further try means that one more has.
-    for (int tries = 0; tries < 100; ++tries) {
+    for (int tries = 0; !is_claim_ && tries < 100; ++tries) {
         file_ = file_system_.open_or_create(path_);
         if (!file_->try_lock()) {
             break;
@@ -139,14 +147,15 @@ LockFile::LockFile(FileSystem& file_system, const Path& path, const Path& reposi
             return;
         }
     }
-    throw locked_error(repository_, path_, parse_holder(read_content(*file_)), self.process);
+    const auto holder = parse_holder(read_content(*file_));
+    throw HeldByOther(locked_error(repository_, path_, holder, self.process), holder);
 }
 
 LockFile::~LockFile() {
     try {
         // Removed before the flock goes: who waits for it then finds that the file is no longer the
         // lock.
-        if (is_held()) {
+        if (!is_claim_ && is_held()) {
             file_system_.remove(path_);
         }
     } catch (const Error&) {
@@ -155,7 +164,7 @@ LockFile::~LockFile() {
 
 void LockFile::take(const LockHolder& self) {
     if (const auto holder = holder_by_content(*file_, repository_, path_, self.process)) {
-        throw locked_error(repository_, path_, holder, self.process);
+        throw HeldByOther(locked_error(repository_, path_, holder, self.process), holder);
     }
     try {
         file_system_.inherit_owner(path_);

@@ -26,6 +26,13 @@ struct LockHolder {
     bool moment = false;  // it holds the file for a short step only: who needs it too waits
 };
 
+// The Error locked of a LockFile whose holder is at work.
+struct HeldByOther : Error {
+    HeldByOther(const Error& error, std::optional<LockHolder> other)
+        : Error(error), holder(std::move(other)) {}
+    std::optional<LockHolder> holder;
+};
+
 class LockFile {
 public:
     // Takes the file, from a dead holder where need be. Error locked: another holds it; the message
@@ -40,7 +47,7 @@ public:
     // False when it was removed, so that another process may hold it by now.
     bool is_held() const;
     const Path& path() const noexcept { return path_; }
-    // Replaces what it says of its holder.
+    // Replaces what a lease says of its holder.
     void write(const LockHolder& self);
 
 private:
@@ -50,6 +57,7 @@ private:
     Path path_;
     Path repository_;
     std::unique_ptr<OpenFile> file_;
+    bool is_claim_ = false;  // there is no file: FileSystem::open_claim()
 };
 
 // Who holds the file, without a name where its disk was full; nothing when nobody does. A stale one

@@ -20,6 +20,16 @@ std::function<void()>& interrupt() {
     return function;
 }
 
+struct CacheChoice {
+    std::optional<Path> directory;
+    UploadCleanup cleanup = UploadCleanup::always;
+};
+
+CacheChoice& cache_choice() {
+    static CacheChoice choice;
+    return choice;
+}
+
 void wait_on() {
     static std::mutex mutex;
     static std::optional<std::chrono::steady_clock::time_point> interrupted;
@@ -76,12 +86,20 @@ FileSystem& storage_of(const Path& place) {
         auto [store, lock_days] = open_store(root.native());
         file_system =
             std::make_unique<ObjectFileSystem>(std::move(store), root, StoreLockTimes{}, lock_days);
+        if (const auto& [directory, cleanup] = cache_choice(); directory) {
+            file_system->cache_in(*directory, cleanup);
+        }
     }
     return *file_system;
 }
 
 Repository open_repository(const Path& place) {
     return Repository::open(storage_of(place), place);
+}
+
+void enable_object_cache(bool is_routine) {
+    cache_choice() = {configured_cache_directory(),
+                      is_routine ? UploadCleanup::daily : UploadCleanup::always};
 }
 
 void interrupt_storage_by(std::function<void()> throw_if_interrupted) {

@@ -14,6 +14,10 @@ FileSystem& storage_of(const Path& place);
 // Repository::open() there.
 Repository open_repository(const Path& place);
 
+// Lets object storage keep manifests and annotations on the local disk. For the beginning of the
+// program. `is_routine`: it may run each minute, so it looks for abandoned uploads only once a day.
+void enable_object_cache(bool is_routine);
+
 // What is asked while a store keeps us waiting, and throws when the program is interrupted. A call
 // goes on for some seconds yet, since what was begun has to be cleaned up in the store, too. For
 // the beginning of the program.

@@ -68,8 +68,7 @@ struct Description {
     std::string master_id = {};  // of the last rotation
 };
 
-Description read_description(FileSystem& file_system, const Path& directory) {
-    ChecksummedTextReader reader(file_system, description_path(directory));
+Description parse_description(ChecksummedTextReader reader) {
     try {
         const Fields fields =
             parse_object(read_format_line(reader, format, encrypted_repository_version));
@@ -85,6 +84,25 @@ Description read_description(FileSystem& file_system, const Path& directory) {
                 fields.has("master_key") ? fields.text("master_key") : ""};
     } catch (const BadField& bad) {
         throw reader.damaged(bad.what());
+    }
+}
+
+Description read_description(FileSystem& file_system, const Path& directory) {
+    return parse_description({file_system, description_path(directory)});
+}
+
+// By one request. Nothing when there is none, or the store refuses: a listing explains that better.
+std::optional<Description> fetch_description(FileSystem& file_system, const Path& directory) {
+    // A store that does not answer is not waited for twice.
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+    const Path path = description_path(directory);
+    try {
+        return parse_description({path, file_system.read_current(path)});
+    } catch (const SystemError& error) {
+        if (error.code() != ErrorCode::not_found && std::chrono::steady_clock::now() > deadline) {
+            throw;
+        }
+        return std::nullopt;
     }
 }
 
@@ -159,7 +177,8 @@ std::string repository_description(const RepositoryBirth& birth, unsigned versio
 Repository Repository::open(FileSystem& file_system, const Path& directory, const KeySource& keys) {
     const Path path = absolute_directory(directory);
     const std::string hint = "A repository is made by its first backup.";
-    switch (examine(file_system, path)) {
+    const auto fetched = is_in_store(path) ? fetch_description(file_system, path) : std::nullopt;
+    switch (fetched ? Place::repository : examine(file_system, path)) {
         case Place::nothing:
             throw Error(ErrorCode::not_found, "there is no repository at " + path.string(), hint);
         case Place::blank:
@@ -172,13 +191,11 @@ Repository Repository::open(FileSystem& file_system, const Path& directory, cons
         case Place::repository:
             break;
     }
-    const Description description = read_description(file_system, path);
-    for (const char* name : {"manifests", "packs"}) {
-        if (!file_system.status(path / name)) {
-            throw missing_error(path, name);
-        }
-    }
+    const Description description = fetched ? *fetched : read_description(file_system, path);
     Repository repository(file_system, path, description.birth.id);
+    if (!fetched) {
+        repository.throw_if_incomplete();
+    }
     if (description.encrypted) {
         repository.unlock(keys);
     } else if (!keys.allow_unencrypted) {
@@ -186,6 +203,14 @@ Repository Repository::open(FileSystem& file_system, const Path& directory, cons
         repository.refuse_if_plain(keys);
     }
     return repository;
+}
+
+void Repository::throw_if_incomplete() const {
+    for (const char* name : {"manifests", "packs"}) {
+        if (!file_system_->status(directory_ / name)) {
+            throw missing_error(directory_, name);
+        }
+    }
 }
 
 void Repository::unlock(const KeySource& source) {
@@ -266,6 +291,9 @@ Path Repository::pack_path(std::string_view pack_name) const {
 std::vector<std::string> Repository::list_manifests() const {
     auto ids = list_by_suffix(*file_system_, manifests(), manifest_suffix);
     std::erase_if(ids, [](const std::string& id) { return !is_backup_id(id); });
+    if (ids.empty()) {
+        throw_if_incomplete();
+    }
     return ids;
 }
 

@@ -75,6 +75,10 @@ public:
     // The same refusal, for who writes contents into one that he has opened.
     void refuse_if_plain(const KeySource& keys) const;
 
+    // Error damaged: `manifests` or `packs` is missing. open() leaves that to the first listing of
+    // object storage.
+    void throw_if_incomplete() const;
+
     // Its UUID: the same wherever its directory is moved to.
     const std::string& id() const noexcept { return id_; }
     // Absolute.

@@ -49,7 +49,7 @@ bool Repository::has_part(const ClusterPart& part) const {
     if (!has_manifest(part.backup)) {
         return false;
     }
-    const auto file = file_system_->open(manifest_path(part.backup));
+    const auto file = file_system_->open_cached(manifest_path(part.backup));
     if (part.manifest_bytes < seal_size || file->status().size != part.manifest_bytes) {
         return false;
     }
@@ -60,7 +60,7 @@ bool Repository::has_part(const ClusterPart& part) const {
 
 std::optional<ManifestHead> Repository::read_manifest_head(std::string_view backup_id) const {
     try {
-        const auto file = file_system_->open(manifest_path(backup_id));
+        const auto file = file_system_->open_cached(manifest_path(backup_id));
         std::string head(longest_manifest_head, '\0');
         head.resize(file->read_at(0, head));
         return parse_manifest_head(std::string_view(head).substr(0, head.find('\n')));
@@ -138,6 +138,7 @@ void Repository::publish_cluster(const Lock& lock, std::string_view cluster_id,
     if (!is_backup_id(cluster_id)) {
         throw not_published(cluster_id, "that is not the ID of a backup", mistake_hint);
     }
+    const HeldListing listing(*file_system_);
     lock.exclusively([&] {
         // Within the lock: before, a store may answer by a list that lacks the newest part.
         for (const ClusterPart& part : manifest.parts) {

@@ -13,7 +13,9 @@ bool newest_manifest_has_unknown_master(const Repository& repository) {
     try {
         if (!ids.empty()) {
             std::array<char, 1> first{};
-            repository.file_system().open(repository.manifest_path(ids.back()))->read_at(0, first);
+            repository.file_system()
+                .open_cached(repository.manifest_path(ids.back()))
+                ->read_at(0, first);
         }
     } catch (const UnknownMasterKey&) {
         return true;

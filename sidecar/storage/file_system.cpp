@@ -114,6 +114,10 @@ std::uint64_t FileSystem::used(const Path& directory) {
     return bytes;
 }
 
+std::string FileSystem::read_current(const Path& path) {
+    return read_whole(*open(path));
+}
+
 std::string read_whole(OpenFile& file) {
     std::string text(file.status().size, '\0');
     text.resize(file.read_at(0, text));

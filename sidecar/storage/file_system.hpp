@@ -197,12 +197,50 @@ public:
     // is the only one to write there.
     virtual void forget_unfinished(const Path& /*directory*/) {}
 
+    // All of a small file, by one request, and from no cache. Errors as of open().
+    virtual std::string read_current(const Path& path);
+    // As open(), but a small file may come from a local cache, if the storage describes it as it
+    // did when the copy was made. For a caller that checks what it reads.
+    virtual std::unique_ptr<OpenFile> open_cached(const Path& path) { return open(path); }
+    // From now on this process reads the file from the storage. Returns whether that is a change.
+    virtual bool bypass_cache(const Path& /*path*/) { return false; }
+
+    // For HeldListing.
+    virtual void hold_listing() {}
+    virtual void release_listing() {}
+    // What others have changed in the directory until now is seen from here on. The repository's
+    // own directory stands for all of them.
+    virtual void refresh_listing(const Path& /*directory*/) {}
+
+    // Where a lock needs no file: one to try_lock() for `holder`. After a failure it reads as the
+    // `holder` of the one that has it. Null where a lock is a file.
+    virtual std::unique_ptr<OpenFile> open_claim(const Path& /*path*/,
+                                                 std::string_view /*holder*/) {
+        return nullptr;
+    }
+
     // For how long the operator wants backups kept by object lock; 0: not at all.
     virtual std::chrono::days object_lock() const noexcept { return {}; }
     // Nobody can destroy the file before that time, nor one that replaces it. Never shortens it.
     virtual void retain(const Path& /*path*/, std::chrono::sys_seconds /*until*/) {}
     // In the past where it is not retained, or not there.
     virtual std::chrono::sys_seconds retained_until(const Path& /*path*/) { return {}; }
+};
+
+// While it exists, object storage answers status() and list() from one listing of the whole
+// repository, and from what this process has changed since. Taking the lock of a writer renews that
+// listing; probe() and refresh_listing() see what others do meanwhile. No effect on a disk.
+class HeldListing {
+public:
+    explicit HeldListing(FileSystem& file_system) : file_system_(file_system) {
+        file_system_.hold_listing();
+    }
+    HeldListing(const HeldListing&) = delete;
+    HeldListing& operator=(const HeldListing&) = delete;
+    ~HeldListing() { file_system_.release_listing(); }
+
+private:
+    FileSystem& file_system_;
 };
 
 // A file system that can rename: there a NewFile is a temporary file beside its final name.

@@ -247,6 +247,25 @@ TEST_CASE("of a file that has grown the last extent is read with the tail") {
     }
 }
 
+TEST_CASE("a file that grows bit by bit is not stored again by every backup") {
+    const Node node;
+    const std::string name = GENERATE(queue + "0.qs", stream, store + "7.rdq");
+    CAPTURE(name);
+    node.write(name, bytes_of(100));
+    OneAfterTheOther copies;
+    copies->options.block_size = 1 << 20;
+    copies.copy(node);
+    constexpr std::uint64_t times = 100;
+    constexpr std::uint64_t step = 13'000;
+    std::uint64_t stored = 0;
+    for (std::uint64_t time = 0; time < times; ++time) {
+        node.append(name, bytes_of(step, time));
+        stored += copies.copy_at_once(node).stored;
+        CHECK(copies->entry("data/" + name).extents.size() <= 8);
+    }
+    CHECK(stored < 7 * times * step);
+}
+
 TEST_CASE("the front of a Raft segment is read, the rest only as far as it is new") {
     const Node node;
     const std::string name = raft + "UID/00000001.segment";

@@ -30,6 +30,7 @@ program_test_() ->
       with(fun a_missing_program_is_an_error/1),
       with(fun a_long_line_comes_whole/1),
       with(fun the_list_is_kept_until_the_repository_changes/1),
+      with(fun object_storage_is_asked_only_after_a_change/1),
       with(fun of_a_known_list_only_changes_are_told/1),
       with(fun a_repository_that_does_not_answer_is_asked_once/1),
       with(fun a_node_without_descriptors_has_a_list_again_later/1),
@@ -141,6 +142,31 @@ the_list_is_kept_until_the_repository_changes(Directory) ->
      end || {Runs, Name} <- [{1, <<"first">>}, {2, <<"second">>}]],
     ?assertEqual({ok, #{free_bytes => 1, total_bytes => 2, used_bytes => 3}},
                  rabbit_hot_backup_catalogue:space()),
+    gen_server:stop(Catalogue).
+
+object_storage_is_asked_only_after_a_change(Directory) ->
+    use(Directory, ["echo >> ", Directory, "/runs; echo '{\"message_type\":\"summary\"}'"]),
+    hot_backup_harness:set(#{repository => "s3://bucket/one"}),
+    {ok, Catalogue} = rabbit_hot_backup_catalogue:start_link(),
+    Runs = fun() ->
+                   {[#{}], undefined} = rabbit_hot_backup_catalogue:list(),
+                   ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
+                   {_, <<"[]">>} = rabbit_hot_backup_catalogue:timeline(<<>>),
+                   unknown = rabbit_hot_backup_catalogue:space(),
+                   runs_of(Directory)
+           end,
+    ?assertEqual([1, 1], [Runs(), Runs()]),
+    ok = rabbit_hot_backup_catalogue:expire(3600),
+    ?assertEqual(1, Runs()),
+    ok = rabbit_hot_backup_catalogue:expire(0),
+    ?assertEqual(2, Runs()),
+    ok = rabbit_hot_backup_catalogue:changed(),
+    ?assertEqual(3, Runs()),
+    %% The deletion is a run, too.
+    ok = rabbit_hot_backup_catalogue:delete(<<"20261122T073241.512Z">>),
+    ?assertEqual(5, Runs()),
+    hot_backup_harness:set(#{repository => "s3://bucket/two"}),
+    ?assertEqual(6, Runs()),
     gen_server:stop(Catalogue).
 
 of_a_known_list_only_changes_are_told(Directory) ->

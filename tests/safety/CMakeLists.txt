@@ -3,6 +3,10 @@ add_hot_backup_test(safety.rules
     LABEL unit
     SOURCES rules_test.cpp site.cpp source_node.cpp
     LIBRARIES hot_backup_backup storage_test_support snapshot_builder)
+# What the schedule costs in object storage, and that its savings weaken no rule.
+add_hot_backup_test(safety.cost
+    LABEL unit
+    SOURCES cost_test.cpp)
 # With HOT_BACKUP_SOAK=1 it plays a hundred times the seeds.
 add_hot_backup_test(safety.model
     LABEL unit

@@ -144,9 +144,18 @@ private:
             place.site.store()->falsify =
                 [directory, honest = static_cast<int>(pick(4)), choice = random_()](
                     const std::string& prefix, ObjectStore::Listing& listing) mutable {
-                    if (prefix == directory && honest-- == 0) {
-                        std::erase_if(listing.objects, [&](const StoredObject&) {
-                            return (choice >>= 1U) % 2 == 0;
+                    const auto is_affected = [&](const StoredObject& object) {
+                        return object.key.starts_with(directory);
+                    };
+                    // A listing of everything counts for several of one directory.
+                    const bool is_of_all =
+                        prefix.empty() && std::ranges::any_of(listing.objects, is_affected);
+                    if (is_of_all && honest > 0) {
+                        honest /= 2;
+                    }
+                    if ((prefix == directory || is_of_all) && honest-- == 0) {
+                        std::erase_if(listing.objects, [&](const StoredObject& object) {
+                            return is_affected(object) && (choice >>= 1U) % 2 == 0;
                         });
                     }
                 };
@@ -561,15 +570,15 @@ TEST_CASE("no sequence of commands and faults destroys a backup or publishes one
     const char* only = std::getenv("HOT_BACKUP_SEED");
     const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
     const unsigned seeds = only != nullptr                             ? 1
-                           : std::getenv("HOT_BACKUP_SOAK") != nullptr ? 1200
-                                                                       : 12;
+                           : std::getenv("HOT_BACKUP_SOAK") != nullptr ? 1600
+                                                                       : 16;
     Coverage coverage;
     for (unsigned seed = first; seed < first + seeds; ++seed) {
-        const auto storage =
-            std::array{Storage::disk, Storage::object_storage, Storage::disk_without_holes}.at(
-                seed % 3);
-        const bool encrypted = seed / 3 % 2 == 1;
-        CAPTURE(seed, seed % 3, encrypted);
+        const auto storage = std::array{Storage::disk, Storage::object_storage,
+                                        Storage::disk_without_holes, Storage::cached_objects}
+                                 .at(seed % 4);
+        const bool encrypted = seed / 4 % 2 == 1;
+        CAPTURE(seed, seed % 4, encrypted);
         Model model(seed, storage, encrypted, coverage);
         for (int step = 0; step < 50; ++step) {
             try {

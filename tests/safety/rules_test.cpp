@@ -23,7 +23,8 @@ using Ids = std::vector<std::string>;
 // A node with three large files, its repository and a second one, on each kind of storage in turn.
 struct Scene {
     Scene()
-        : Scene(GENERATE(Storage::disk, Storage::disk_without_holes, Storage::object_storage)) {}
+        : Scene(GENERATE(Storage::disk, Storage::disk_without_holes, Storage::object_storage,
+                         Storage::cached_objects)) {}
     explicit Scene(Storage kind) : storage(kind), encrypted(GENERATE(false, true)) {
         UNSCOPED_INFO("storage " << static_cast<int>(storage) << ", encrypted " << encrypted);
         for (const unsigned number : {1U, 2U, 3U}) {
@@ -125,14 +126,18 @@ TEST_CASE("a snapshot of hard links is not changed") {
 }
 
 TEST_CASE("a listing that omits manifests frees nothing") {
-    Scene scene(Storage::object_storage);
+    Scene scene(GENERATE(Storage::object_storage, Storage::cached_objects));
     const auto first = scene.back_up();
     const auto second = scene.back_up();
     const auto before = scene.home.names();
     int lies = GENERATE(1, 1000);
     scene.home.store()->falsify = [&](const std::string& prefix, ObjectStore::Listing& listing) {
-        if (prefix == "manifests/" && lies-- > 0) {
-            listing.objects.clear();
+        const auto is_manifest = [](const StoredObject& object) {
+            return object.key.ends_with(".manifest");
+        };
+        if ((prefix.empty() || prefix == "manifests/") &&
+            std::ranges::any_of(listing.objects, is_manifest) && lies-- > 0) {
+            std::erase_if(listing.objects, is_manifest);
         }
     };
     CHECK_THAT(error_of([&] { scene.back_up(); }).what(), Catch::Contains("from a listing"));
@@ -142,7 +147,7 @@ TEST_CASE("a listing that omits manifests frees nothing") {
 }
 
 TEST_CASE("a listing that omits everything does not make the repository look new") {
-    Scene scene(Storage::object_storage);
+    Scene scene(GENERATE(Storage::object_storage, Storage::cached_objects));
     const auto id = scene.back_up();
     const auto& repository = scene.home.open();
     scene.home.store()->falsify = [](const std::string& prefix, ObjectStore::Listing& listing) {
@@ -288,7 +293,7 @@ TEST_CASE("neither create nor copy builds on a pack that is missing or short") {
 }
 
 TEST_CASE("neither create nor copy builds on a pack in cold storage") {
-    Scene scene(Storage::object_storage);
+    Scene scene(GENERATE(Storage::object_storage, Storage::cached_objects));
     const auto first = scene.back_up();
     // A day later the list of files is in another pack.
     scene.time += std::chrono::days(1);
@@ -296,6 +301,7 @@ TEST_CASE("neither create nor copy builds on a pack in cold storage") {
     REQUIRE(scene.copy({first, middle}).empty());
     const auto archive = [&](Site& site) {
         site.store()->objects.at(Scene::pack_of(first)).archived = true;
+        site.store()->objects.at("packs/" + first + ".0002.pack").archived = true;
     };
 
     archive(scene.second);

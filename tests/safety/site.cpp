@@ -10,13 +10,14 @@ namespace safety_test {
 using namespace hot_backup;
 
 Site::Site(Storage storage, bool encrypted)
-    : root_(storage == Storage::object_storage ? "s3://bucket/r" : "/r") {
+    : root_(storage >= Storage::object_storage ? "s3://bucket/r" : "/r"),
+      is_cached_(storage == Storage::cached_objects) {
     if (encrypted) {
         // The same for all sites: a mirror gets the key ring of its source.
         static const Secret secret = Secret::random();
         make_key_file(keys_.key_file = key_directory_ / "key", secret);
     }
-    if (storage == Storage::object_storage) {
+    if (storage >= Storage::object_storage) {
         store_ = std::make_shared<storage_test::Contents>();
         ObjectFileSystem objects(std::make_unique<storage_test::MemoryStore>(store_), root_);
         Repository::open_or_create(objects, root_, {}, keys_);
@@ -30,11 +31,17 @@ Site::Site(Storage storage, bool encrypted)
 
 const Repository& Site::open(unsigned dies_at) {
     repository_.reset();
+    listing_.reset();
     if (store_) {
         const auto fault = dies_at == 0 ? storage_test::MemoryStore::Before()
                                         : storage_test::die_at(dies_at, std::make_shared<bool>());
-        process_ = std::make_unique<ObjectFileSystem>(
+        auto objects = std::make_unique<ObjectFileSystem>(
             std::make_unique<storage_test::MemoryStore>(store_, fault, 1 << 20), root_);
+        if (is_cached_) {
+            objects->cache_in(cache(), UploadCleanup::daily, {.free_bytes = 0});
+            listing_.emplace(*objects);
+        }
+        process_ = std::move(objects);
     } else {
         process_ = std::make_unique<repository_test::FaultyFileSystem>(
             disk_, repository_test::Fault{.at = dies_at, .error = EIO, .lasting = true});
@@ -44,6 +51,7 @@ const Repository& Site::open(unsigned dies_at) {
 
 void Site::recover(std::mt19937& random) {
     repository_.reset();
+    listing_.reset();
     process_.reset();
     if (store_) {
         store_->pass(std::chrono::minutes(11));

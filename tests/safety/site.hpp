@@ -13,18 +13,20 @@ namespace safety_test {
 
 using hot_backup::Repository;
 
-enum class Storage { disk, disk_without_holes, object_storage };
+// `cached_objects`: object storage as the schedule uses it, with the cache and a held listing.
+enum class Storage { disk, disk_without_holes, object_storage, cached_objects };
 
 class Site {
 public:
     Site(Storage storage, bool encrypted);
 
-    // As a new process would, without caches; the result of the call before becomes invalid. With
-    // `dies_at`, that call to the storage and all later ones fail.
+    // As a new process would, without caches in memory; the result of the call before becomes
+    // invalid. With `dies_at`, that call to the storage and all later ones fail.
     const Repository& open(unsigned dies_at = 0);
     // What follows a death: the power is cut, or the locks in the store expire.
     void recover(std::mt19937& random);
     const hot_backup::KeySource& keys() const noexcept { return keys_; }
+    hot_backup::Path cache() const { return key_directory_ / "cache"; }
     // Null on a disk.
     const std::shared_ptr<storage_test::Contents>& store() const noexcept { return store_; }
 
@@ -41,9 +43,11 @@ private:
     harness::TempDir key_directory_;
     hot_backup::KeySource keys_;
     const hot_backup::Path root_;
+    const bool is_cached_;
     repository_test::MemoryFileSystem disk_;
     std::shared_ptr<storage_test::Contents> store_;
     std::unique_ptr<hot_backup::FileSystem> process_;
+    std::optional<hot_backup::HeldListing> listing_;
     std::optional<Repository> repository_;
 };
 

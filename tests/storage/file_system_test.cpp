@@ -167,7 +167,7 @@ TEST_CASE("a list that takes long is not asked for at each question") {
     for (int question = 0; question < 20; ++question) {
         CHECK(index.find("manifests/a"));
     }
-    CHECK(calls == 21);
+    CHECK(calls == 1);
 }
 
 }  // namespace file_system_cases

@@ -61,6 +61,7 @@ StoredObject told(const std::string& key, const Contents::Object& object) {
 
 void Contents::put(const std::string& key, std::string bytes) {
     const std::lock_guard lock(mutex);
+    requests.push_back("PUT " + key);
     objects[key] = {std::move(bytes), std::to_string(++last_number), StoreTime(clock)};
 }
 
@@ -106,6 +107,7 @@ void MemoryStore::pass() const {
 std::optional<StoredObject> MemoryStore::find(const std::string& key) {
     pass();
     const std::lock_guard lock(contents_->mutex);
+    contents_->requests.push_back("HEAD " + key);
     const auto found = contents_->objects.find(key);
     return found == contents_->objects.end() ? std::nullopt
                                              : std::optional(told(key, found->second));
@@ -115,6 +117,7 @@ std::size_t MemoryStore::read(const std::string& key, std::uint64_t offset,
                               std::span<char> buffer) {
     pass();
     const std::lock_guard lock(contents_->mutex);
+    contents_->requests.push_back("GET " + key);
     const auto found = contents_->objects.find(key);
     if (found == contents_->objects.end()) {
         throw Error(ErrorCode::not_found, "there is no " + key);
@@ -143,6 +146,7 @@ void MemoryStore::remove(const std::vector<std::string>& keys) {
     pass();
     const std::lock_guard lock(contents_->mutex);
     for (const auto& key : keys) {
+        contents_->requests.push_back("DELETE " + key);
         contents_->objects.erase(key);
     }
 }
@@ -162,6 +166,8 @@ ObjectStore::Listing MemoryStore::list(const std::string& prefix, std::string_vi
             listing.prefixes.push_back(std::move(below));
         }
     }
+    contents_->requests.insert(contents_->requests.end(), listing.objects.size() / 1000 + 1,
+                               "LIST " + prefix);
     if (contents_->falsify) {
         contents_->falsify(prefix, listing);
     }
@@ -171,6 +177,7 @@ ObjectStore::Listing MemoryStore::list(const std::string& prefix, std::string_vi
 void MemoryStore::abort_uploads(const std::string& prefix) {
     pass();
     const std::lock_guard lock(contents_->mutex);
+    contents_->requests.emplace_back("LIST uploads");
     std::erase_if(contents_->uploads,
                   [&](const auto& upload) { return upload.second.starts_with(prefix); });
 }

@@ -118,6 +118,48 @@ TEST_CASE("a repository is made in a store, and filled, read and emptied there")
     CHECK(same.list().empty());
 }
 
+TEST_CASE("the claim names the holder of the lock, and no key is written twice for it") {
+    const auto contents = std::make_shared<Contents>();
+    Process one(contents);
+    Process two(contents);
+    one.open();
+    const auto refusal = [&] {
+        contents->pass(5s);
+        return std::string(error_of([&] { const Lock lock(two.files, root, "delete"); }).what());
+    };
+    {
+        const Lock lock(one.files, root, "prune");
+        CHECK_THAT(refusal(), Catch::Contains("locked by process") && Catch::Contains("(prune, "));
+        const auto claim = std::ranges::find_if(contents->objects, [](const auto& object) {
+            return object.first.starts_with("lock.claims/");
+        });
+        contents->objects.erase(claim);
+        CHECK(error_of([&] { lock.throw_unless_held(); }).code() == ErrorCode::locked);
+    }
+    CHECK(std::ranges::count(contents->requests, "PUT lock") == 0);
+    CHECK(std::ranges::count(contents->requests, "DELETE lock") == 0);
+
+    // As older versions write them.
+    contents->put("lock.claims/0",
+                  R"({"host":"old","pid":7,"process_start":1,"process_space":""})");
+    contents->put(
+        "lock",
+        R"({"host":"old","pid":7,"process_start":1,"boot_id":"","command":"copy","since":"then"})");
+    CHECK_THAT(refusal(), Catch::Contains("process 7 on host old (copy, since then)"));
+}
+
+TEST_CASE("a repository in a store that has lost manifests/ frees nothing") {
+    const auto contents = std::make_shared<Contents>();
+    write_sample(Process(contents).open(), first_time);
+    std::erase_if(contents->objects,
+                  [](const auto& object) { return object.first.starts_with("manifests/"); });
+    const auto before = contents->keys();
+    Process next(contents);
+    CHECK(error_of([&] { next.open().list(); }).code() == ErrorCode::damaged);
+    CHECK(error_of([&] { write_sample(next.open(), second_time); }).code() == ErrorCode::damaged);
+    CHECK(contents->keys() == before);
+}
+
 TEST_CASE("those who write parts of one backup work in a store at the same time") {
     const auto contents = std::make_shared<Contents>();
     Process one(contents);

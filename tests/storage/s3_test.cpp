@@ -137,6 +137,7 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
         "hot_backup.s3.endpoint = " + server.endpoint() +
         "\nhot_backup.s3.region = us-east-1\nhot_backup.s3.ca_file = " + server.ca_file().string() +
         "\nhot_backup.retention.keep_last = 2"
+        "\nhot_backup.verify_period = 7d"
         "\nhot_backup.copy_to = s3://backups/copies\n";
     options.environment = server.environment();
     for (const char* set : {"AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_CA_BUNDLE"}) {
@@ -151,6 +152,10 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
     }
     const Operator user(broker, server);
     CHECK(user.list(its_own).size() == 2);
+    // The node's own list is renewed by the round.
+    CHECK(erlang::to_string(broker.eval("[Outcome || #{<<\"verified\">> := #{<<\"outcome\">> := Outcome}} <- "
+                      "element(1, rabbit_hot_backup_catalogue:list())] "
+                      "=:= [<<\"intact\">>, <<\"intact\">>].")) == "true");
     user.run({"verify", "--all", "-r", its_own});
     wait_for("the copies", 60s, [&] { return user.list("s3://backups/copies").size() == 3; });
     schedule_tests::expect_last_failure(broker, "none");

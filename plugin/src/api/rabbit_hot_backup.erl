@@ -130,10 +130,11 @@ start_cluster_backup(Given) ->
 -spec start_verification(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
 %% Compares every byte of a backup with its checksum. The schedule, which may ask each minute, has what
-%% backups share read once an hour.
+%% backups share read only once in a period.
 start_verification(Backup, Actor) ->
     start_task(verify, Backup, Actor,
-               ["verify", Backup] ++ ["--new" || Actor =:= rabbit_hot_backup_jobs:scheduler()]).
+               ["verify", Backup | [Option || Actor =:= rabbit_hot_backup_jobs:scheduler(),
+                                              Option <- rabbit_hot_backup_settings:verify_new_options()]]).
 
 -spec start_drill(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.

@@ -400,6 +400,8 @@ finish(Id, Outcome, Details, #jobs{current = Current, finished = Known, findings
     Ended = maps:merge(maps:remove(cancelled_for, Job), Told#{state => State, finished => os:system_time(millisecond),
                                   finding_count => length(Findings)}),
     report(Ended),
+    %% A scheduled round says so once, at its end.
+    _ = [rabbit_hot_backup_catalogue:changed_on_all() || Kind =:= drill orelse not is_routine(Ended)],
     ok = tell({job_ended, Ended}, Jobs),
     Finished = kept([Ended | Known]),
     Kept = [Kept || #{id := Kept} <- Finished],

@@ -2,8 +2,8 @@
 %% repository is.
 %%
 %% Everything is in a table, so that readers never wait (metrics/0 is called while Prometheus
-%% scrapes). The repository is looked at when the node has booted, when a job has ended, and every
-%% few minutes.
+%% scrapes). The repository is looked at when the node has booted, when a job or a scheduled round
+%% has ended, and every few minutes.
 -module(rabbit_hot_backup_monitor).
 
 -behaviour(gen_server).
@@ -11,7 +11,7 @@
 -export([start_link/1]).
 
 %% Telling.
--export([failed/2, failed/3, done/1, planned/1, copy_checked/1]).
+-export([failed/2, failed/3, done/1, planned/1, copy_checked/1, round_ended/0]).
 
 %% Asking.
 -export([metrics/0, last_failure/0]).
@@ -55,6 +55,7 @@
                      failures := #{{job(), reason()} => pos_integer()},
                      unresolved := #{job() => failure()},
                      pauses := histogram(),
+                     unmeasured := [binary()],
                      running := #{rabbit_hot_backup_jobs:kind() => non_neg_integer()},
                      planned := #{backup | drill => rabbit_hot_backup_cron:seconds()},
                      readable := boolean(),
@@ -65,12 +66,16 @@
 %% `unresolved`: the last failures of jobs that nothing of their sort has followed that went well.
 %% `readable`: whether the repository could be looked at; if not, `repository` is as it was last.
 %% `earlier`: other identities of this node that were not acknowledged then. `copy_check`: the last
-%% verification of a copy.
+%% verification of a copy. `unmeasured`: new backups whose pause is not in `pauses` yet.
 
 %% How often the repository is looked at, and whether Prometheus is there, in milliseconds.
 -define(LOOK, 300000).
 -define(REGISTER, 15000).
 -define(BOOTING, 1000).
+%% Object storage that was listed less than so many seconds ago is not listed again for that.
+-define(RECENT, 90).
+%% A backup that went into another repository is never found in the list.
+-define(UNMEASURED, 10).
 %% The bounds of the pauses, in seconds.
 -define(BOUNDS, [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, infinity]).
 
@@ -114,6 +119,10 @@ planned(Planned) ->
 copy_checked(IsGood) ->
     gen_server:cast(?MODULE, {copy_checked, IsGood}).
 
+-spec round_ended() -> ok.
+round_ended() ->
+    gen_server:cast(?MODULE, round_ended).
+
 -spec metrics() -> {ok, metrics()} | none.
 %% None while the plugin starts or stops.
 metrics() ->
@@ -146,7 +155,7 @@ init(Collector) ->
     ok = rabbit_hot_backup_jobs:subscribe(),
     Metrics = #{done => #{}, failures => #{}, unresolved => #{}, running => #{}, planned => #{},
                 pauses => {[{Bound, 0} || Bound <- ?BOUNDS], 0, 0}, readable => true,
-                earlier => [], logged => rabbit_hot_backup_log_throttle:new()},
+                unmeasured => [], earlier => [], logged => rabbit_hot_backup_log_throttle:new()},
     {ok, publish(Metrics), {continue, {start, Collector}}}.
 
 -spec handle_continue({start, module()}, metrics()) -> {noreply, metrics()}.
@@ -167,6 +176,8 @@ handle_cast({done, Job}, Metrics) ->
     {noreply, publish(with_done(Job, Metrics))};
 handle_cast({copy_checked, IsGood}, Metrics) ->
     {noreply, publish(Metrics#{copy_check => {os:system_time(millisecond) / 1000, IsGood}})};
+handle_cast(round_ended, Metrics) ->
+    {noreply, publish(with_repository(Metrics))};
 handle_cast({planned, Planned}, Metrics) ->
     {noreply, publish(Metrics#{planned := Planned})}.
 
@@ -191,6 +202,7 @@ handle_info(look, Metrics) ->
             end,
     _ = erlang:send_after(Pause, self(), look),
     ok = rabbit_hot_backup_identity:refresh(),
+    ok = rabbit_hot_backup_catalogue:expire(?RECENT),
     {noreply, publish(with_repository(Metrics))};
 handle_info(_, Metrics) ->
     {noreply, Metrics}.
@@ -209,7 +221,7 @@ with_running(#{kind := Kind}, Change, #{running := Running} = Metrics) ->
 
 -spec with_outcome(rabbit_hot_backup_jobs:job(), metrics()) -> metrics().
 with_outcome(#{kind := Kind, state := done} = Job, Metrics) ->
-    with_pause(Job, with_done(Kind, Metrics));
+    with_backup(Job, with_done(Kind, Metrics));
 with_outcome(#{kind := Kind, state := State} = Job, Metrics) ->
     case is_told_by_run(Job) of
         true -> Metrics;
@@ -258,25 +270,29 @@ reason(space, _) -> {backup, space};
 reason({skipped, Job}, _) -> {Job, skipped};
 reason(Job, #{code := Code}) -> {Job, Code}.
 
--spec with_pause(rabbit_hot_backup_jobs:job(), metrics()) -> metrics().
-with_pause(#{kind := backup, backup := Id}, #{pauses := {Buckets, Count, Sum}} = Metrics) ->
-    Pauses = fun({Backups, _}) ->
-                     [Pause || #{<<"backup">> := Known} = Backup <- Backups, Known =:= Id,
-                               {ok, Pause} <- [rabbit_hot_backup_listing:pause_us(Backup)]]
-             end,
-    case rabbit_hot_backup_catalogue:view(Pauses) of
-        [Microseconds] ->
-            Pause = Microseconds / 1000000,
-            %% A number is less than an atom.
-            Filled = [{Bound, In + case Pause =< Bound of true -> 1; false -> 0 end}
-                      || {Bound, In} <- Buckets],
-            Metrics#{pauses := {Filled, Count + 1, Sum + Pause}};
-        [] ->
-            %% It is in another repository.
-            Metrics
-    end;
-with_pause(_, Metrics) ->
+-spec with_backup(rabbit_hot_backup_jobs:job(), metrics()) -> metrics().
+with_backup(#{kind := backup, backup := Id}, #{unmeasured := Ids} = Metrics) ->
+    Metrics#{unmeasured := lists:sublist([Id | Ids], ?UNMEASURED)};
+with_backup(_, Metrics) ->
     Metrics.
+
+-spec with_pauses(metrics()) -> metrics().
+with_pauses(#{unmeasured := []} = Metrics) ->
+    Metrics;
+with_pauses(#{unmeasured := Ids, pauses := Histogram} = Metrics) ->
+    Find = fun({Backups, _}) ->
+                   [{Id, Pause} || #{<<"backup">> := Id} = Backup <- Backups, lists:member(Id, Ids),
+                                   {ok, Pause} <- [rabbit_hot_backup_listing:pause_us(Backup)]]
+           end,
+    {Found, Pauses} = lists:unzip(rabbit_hot_backup_catalogue:view(Find)),
+    Metrics#{unmeasured := Ids -- Found, pauses := lists:foldl(fun with_pause/2, Histogram, Pauses)}.
+
+-spec with_pause(Microseconds :: non_neg_integer(), histogram()) -> histogram().
+with_pause(Microseconds, {Buckets, Count, Sum}) ->
+    Pause = Microseconds / 1000000,
+    %% A number is less than an atom.
+    Filled = [{Bound, In + case Pause =< Bound of true -> 1; false -> 0 end} || {Bound, In} <- Buckets],
+    {Filled, Count + 1, Sum + Pause}.
 
 %% ------------------------------------------------------------------
 %% The repository
@@ -289,7 +305,7 @@ with_repository(Metrics) ->
         unreadable -> Metrics#{readable := false};
         {Repository, Candidates} ->
             with_earlier(rabbit_hot_backup_identity_change:pending(Candidates),
-                         Metrics#{readable := true, repository => with_space(Repository)})
+                         with_pauses(Metrics#{readable := true, repository => with_space(Repository)}))
     end.
 
 -spec look(rabbit_hot_backup_catalogue:listing()) ->

@@ -2,6 +2,9 @@
 %%
 %% The program reads and changes the repository. What it said of the list is kept until it says that
 %% something has changed: a page that is looked at all day costs next to nothing.
+%%
+%% Object storage bills even that question. There the program is asked only after changed/0: the
+%% plugin calls it for what it does itself, and every few minutes for what others have done.
 -module(rabbit_hot_backup_catalogue).
 
 -behaviour(gen_server).
@@ -9,6 +12,7 @@
 -export([start_link/0]).
 -export([list/0, view/1, timeline/1, space/0, show/1, part/3, definitions/1]).
 -export([protect/2, unprotect/1, note/3, delete/1, prune/2, own_backups/0]).
+-export([changed/0, changed_on_all/0, expire/1]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
 -export_type([listing/0, space/0, pruning/0]).
@@ -43,6 +47,8 @@
                 space = unknown :: {ok, space()} | unknown,
                 timeline :: binary() | undefined,  % once it was asked for
                 read :: integer() | undefined,  % when, in seconds of the monotonic clock
+                %% The object storage of which all this is believed until changed/0.
+                believed :: binary() | undefined,
                 %% A look at the repository that has not come back.
                 stuck :: rabbit_hot_backup_os_process:os_process() | undefined}).
 
@@ -75,9 +81,25 @@ timeline(Known) ->
     ask({timeline, Known}, {?NO_STAMP, <<"[]">>}).
 
 -spec space() -> {ok, space()} | unknown.
-%% Half a minute old at most. Of a repository that is not there yet it is that of where it will be.
+%% Of a disk, half a minute old at most. Of a repository that is not there yet it is that of where it will be.
 space() ->
     ask(space, unknown).
+
+-spec changed() -> ok.
+%% The next answer has to reflect the repository as it is now.
+changed() ->
+    gen_server:cast(?MODULE, changed).
+
+-spec changed_on_all() -> ok.
+%% Other nodes may share the repository. The caller does not wait for a connection that is stuck.
+changed_on_all() ->
+    _ = spawn(fun() -> gen_server:abcast(nodes(), ?MODULE, changed) end),
+    changed().
+
+-spec expire(Seconds :: non_neg_integer()) -> ok.
+%% As changed/0, if the repository was not looked at for so long.
+expire(Seconds) ->
+    gen_server:cast(?MODULE, {expire, Seconds}).
 
 -spec ask(question(), Otherwise :: term()) -> term().
 ask(What, Otherwise) ->
@@ -159,15 +181,15 @@ note(Backup, Text, When) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
 %% The reason may be empty.
 protect(Backup, Reason) ->
-    done(run("protect", Backup, [["--reason=", Reason] || Reason =/= <<>>], ?LOOK)).
+    change(run("protect", Backup, [["--reason=", Reason] || Reason =/= <<>>], ?LOOK)).
 
 -spec unprotect(Backup :: binary()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 unprotect(Backup) ->
-    done(run("unprotect", Backup, [], ?LOOK)).
+    change(run("unprotect", Backup, [], ?LOOK)).
 
 -spec delete(Backup :: binary()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 delete(Backup) ->
-    done(run("delete", Backup, [], ?REMOVE)).
+    change(run("delete", Backup, [], ?REMOVE)).
 
 -spec prune([iodata()], pruning()) ->
           {ok, [rabbit_hot_backup_program:object()]}
@@ -179,8 +201,10 @@ prune(Rules, dry_run) ->
                                   ?LOOK);
 prune(Rules, {remove, LockPatience}) ->
     Patience = ["--retry-lock=", integer_to_list(LockPatience div 1000)],
-    rabbit_hot_backup_program:run(in_repository("prune") ++ own_backups() ++ [Patience | Rules],
-                                  LockPatience + ?REMOVE).
+    Result = rabbit_hot_backup_program:run(in_repository("prune") ++ own_backups() ++ [Patience | Rules],
+                                           LockPatience + ?REMOVE),
+    ok = changed(),
+    Result.
 
 -spec own_backups() -> [iodata()].
 %% The options that restrict `prune` and `history` to the backups of this node's present data.
@@ -202,6 +226,12 @@ run(Command, Backup, Options, Milliseconds) ->
 in_repository(Command) ->
     [Command, "--repository", rabbit_hot_backup_settings:repository()].
 
+-spec change({ok, term()} | {error, rabbit_hot_backup_protocol:error()}) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}.
+change(Result) ->
+    ok = changed_on_all(),
+    done(Result).
+
 -spec done({ok, term()} | {error, rabbit_hot_backup_protocol:error()}) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
 done({ok, _}) -> ok;
@@ -215,10 +245,10 @@ init([]) ->
 
 -spec handle_call(question(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
 handle_call(list, _, State) ->
-    Looked = look(State),
+    Looked = current(State),
     {reply, Looked#state.listing, Looked};
 handle_call({view, Function}, _, State) ->
-    Looked = look(State),
+    Looked = current(State),
     Answer = try
                  {viewed, Function(Looked#state.listing)}
              catch
@@ -226,7 +256,7 @@ handle_call({view, Function}, _, State) ->
              end,
     {reply, Answer, Looked};
 handle_call({timeline, Known}, _, State) ->
-    case look(State) of
+    case current(State) of
         #state{stamp = Known} = Looked when Known =/= ?NO_STAMP ->
             {reply, unchanged, Looked};
         #state{stamp = Stamp, timeline = undefined, listing = {Backups, _}} = Looked ->
@@ -238,13 +268,38 @@ handle_call({timeline, Known}, _, State) ->
 handle_call(space, _, State) ->
     Looked = case age(State) =< ?AGE of
                  true -> State;
-                 false -> look(State)
+                 false -> current(State)
              end,
     {reply, Looked#state.space, Looked}.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
+handle_cast(changed, State) ->
+    {noreply, State#state{believed = undefined}};
+handle_cast({expire, Seconds}, State) ->
+    case age(State) >= Seconds of
+        true -> handle_cast(changed, State);
+        false -> {noreply, State}
+    end;
 handle_cast(_, State) ->
     {noreply, State}.
+
+-spec current(#state{}) -> #state{}.
+current(#state{believed = Believed} = State) ->
+    case rabbit_hot_backup_settings:repository() of
+        Believed ->
+            State;
+        Repository ->
+            Looked = look(State#state{believed = undefined}),
+            case filename:pathtype(Repository) =/= absolute andalso has_answered(Looked#state.listing) of
+                true -> Looked#state{believed = Repository};
+                false -> Looked
+            end
+    end.
+
+-spec has_answered(listing()) -> boolean().
+has_answered({[], #{code := Code}}) -> Code =:= not_found;
+has_answered({_, undefined}) -> true;
+has_answered({_, #{code := Code}}) -> Code =:= damaged.
 
 -spec age(#state{}) -> non_neg_integer() | infinity.
 age(#state{read = undefined}) -> infinity;

@@ -178,7 +178,8 @@ remember(Directory, Id, _) ->
 %% As in the repository, nothing is removed unless the new copies are intact. The verification is no
 %% job, because a scheduled backup would wait for that.
 verify_and_prune(Directory, [Backup | Others]) ->
-    case rabbit_hot_backup_program:run(["verify", Backup, "--new", "--repository", Directory], ?VERIFY) of
+    Arguments = ["verify", Backup, "--repository", Directory | rabbit_hot_backup_settings:verify_new_options()],
+    case rabbit_hot_backup_program:run(Arguments, ?VERIFY) of
         {ok, _} ->
             ok = rabbit_hot_backup_monitor:copy_checked(true),
             verify_and_prune(Directory, Others);

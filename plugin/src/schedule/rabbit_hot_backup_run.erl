@@ -28,9 +28,9 @@
 %% The exit reason is `{shutdown, Outcome}`.
 
 -type run() :: #{schedule => pid(), backup => binary(), manifest => binary(), verified_later => true,
-                 failed_job => rabbit_hot_backup_jobs:id(), removed => non_neg_integer(),
+                 of_node => true, failed_job => rabbit_hot_backup_jobs:id(), removed => non_neg_integer(),
                  noted => {Text :: iodata(), UnixMilliseconds :: integer()}}.
-%% `noted`: what is to be said in the backup's log when there is one.
+%% `of_node`: the backup has no parts. `noted`: what is to be said in the backup's log when there is one.
 
 -type result() :: {ok, run()} | {failed, rabbit_hot_backup_monitor:step(), rabbit_hot_backup_protocol:error(), run()}.
 
@@ -62,6 +62,7 @@ start_link(Order) ->
 run(backup, Schedule) ->
     Result = steps([fun before_hook/1, fun back_up_making_room/1, fun verify/1, fun copy/1,
                     fun prune/1], #{schedule => Schedule}),
+    ok = end_round(Result),
     After = after_hook(Result),
     outcome([report(Result), report(After)]);
 run(due, Schedule) ->
@@ -75,9 +76,14 @@ run(due, Schedule) ->
     end;
 run({part, Backup, Coordinator}, Schedule) ->
     case is_shared_with(Coordinator, Backup) of
-        true -> nothing;
-        false -> outcome([report(steps([fun verify/1, fun copy/1, fun prune/1],
-                                  #{schedule => Schedule, backup => Backup}))])
+        true ->
+            ok = rabbit_hot_backup_monitor:round_ended(),
+            nothing;
+        false ->
+            Result = steps([fun verify/1, fun copy/1, fun prune/1],
+                           #{schedule => Schedule, backup => Backup}),
+            ok = end_round(Result),
+            outcome([report(Result)])
     end;
 run(drill, _) ->
     case rabbit_hot_backup_election:drill() of
@@ -96,6 +102,20 @@ run({missed, IsMissed}, Schedule) ->
         false ->
             nothing
     end.
+
+-spec end_round(result()) -> ok.
+%% Object storage is listed once for the whole round.
+end_round({ok, #{removed := _}}) ->
+    %% The retention has told the catalogue.
+    rabbit_hot_backup_monitor:round_ended();
+end_round(_) ->
+    ok = rabbit_hot_backup_catalogue:changed(),
+    rabbit_hot_backup_monitor:round_ended().
+
+-spec fresh_list() -> rabbit_hot_backup_catalogue:listing().
+fresh_list() ->
+    ok = rabbit_hot_backup_catalogue:changed(),
+    rabbit_hot_backup_catalogue:list().
 
 -spec is_to_make_up(fun((rabbit_hot_backup_cron:seconds()) -> boolean()), Deadline :: integer()) ->
           boolean().
@@ -145,7 +165,7 @@ is_ours(IsMissed, Deadline) ->
 %% Whether that node's part is in this node's repository: then it does what is to be done there.
 is_shared_with(Node, Backup) ->
     Name = atom_to_binary(Node),
-    {Backups, _} = rabbit_hot_backup_catalogue:list(),
+    {Backups, _} = fresh_list(),
     lists:any(fun(#{<<"node">> := Of, <<"state">> := State}) ->
                       Of =:= Name andalso State =:= <<"here">>
               end, [Part || #{<<"backup">> := Id, <<"parts">> := Parts} <- Backups,
@@ -155,7 +175,7 @@ is_shared_with(Node, Backup) ->
                  | {error, rabbit_hot_backup_protocol:error()}.
 %% A repository that is not there yet has none.
 backups() ->
-    case rabbit_hot_backup_catalogue:list() of
+    case fresh_list() of
         {[], #{code := Code} = Error} when Code =/= not_found -> {error, Error};
         {Backups, _} -> {ok, Backups}
     end.
@@ -275,6 +295,7 @@ make_room_on_all() ->
 -spec make_room() -> HasRemoved :: boolean().
 %% Applies the retention as it is configured, which always keeps the newest intact backup.
 make_room() ->
+    ok = rabbit_hot_backup_catalogue:changed(),
     Newest = rabbit_hot_backup_catalogue:view(
                fun({Backups, _}) ->
                        rabbit_hot_backup_listing:newest_verified(rabbit_hot_backup_listing:of_node(Backups))
@@ -300,8 +321,10 @@ make_room() ->
 back_up(Run) ->
     Deadline = erlang:monotonic_time(millisecond) + ?PATIENCE,
     case do_job(backup, fun() -> order_backup(Deadline) end, infinity) of
-        {ok, #{backup := Backup}} ->
+        {ok, #{backup := Backup, part := _}} ->
             {ok, note_hook(Run#{backup => Backup, manifest => manifest(Backup)})};
+        {ok, #{backup := Backup}} ->
+            {ok, note_hook(Run#{backup => Backup, manifest => manifest(Backup), of_node => true})};
         {error, Error, Id} ->
             {failed, backup, Error, with_job(Id, Run)}
     end.
@@ -320,13 +343,17 @@ order_backup(Deadline) ->
     end.
 
 -spec manifest(Backup :: binary()) -> Path :: binary().
+%% Only the hook after the backup needs it.
 manifest(Backup) ->
-    manifest(Backup, ?LOOKS).
+    case rabbit_hot_backup_settings:hook('after') of
+        none -> <<>>;
+        _ -> manifest(Backup, ?LOOKS)
+    end.
 
 -spec manifest(Backup :: binary(), Looks :: non_neg_integer()) -> Path :: binary().
 %% The disk may be slow to answer just after a backup.
 manifest(Backup, Looks) ->
-    {Backups, _} = rabbit_hot_backup_catalogue:list(),
+    {Backups, _} = fresh_list(),
     case [Path || #{<<"backup">> := Id, <<"manifest">> := Path} <- Backups, Id =:= Backup] of
         [Path | _] ->
             Path;
@@ -393,7 +420,10 @@ prune(Run, Patience) ->
     case {Options, Run} of
         {[], _} ->
             {ok, Run};
+        {_, #{of_node := true}} ->
+            remove(Options, Run);
         {_, #{backup := Backup}} ->
+            ok = rabbit_hot_backup_catalogue:changed(),
             case await_others(Backup, Deadline) of
                 ok -> remove(Options, Run);
                 {error, Error} -> {failed, prune, Error, Run}

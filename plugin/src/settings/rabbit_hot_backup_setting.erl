@@ -43,6 +43,7 @@ all() ->
         ++ rules("copy_to.retention", copy_retention)
         ++
         [setting("verify_after_backup", verify_after_backup, Switch, true),
+         file_only("verify_period", verify_period, days, none),
          setting("max_pause", max_pause, pause, 250),
          setting("rate_limit", rate_limit, bytes, 0),
          setting("compression", compression, {one_of, [zstd, none]}, zstd),

@@ -18,7 +18,7 @@
 %% When, and what else happens then.
 -export([schedule/1, schedule_scope/0, schedules_cluster/0, schedule_allow_missing/0, time_zone/0]).
 -export([is_drilled_together/0]).
--export([verify_after_backup/0, min_free_space/0, min_free_bytes/1]).
+-export([verify_after_backup/0, verify_new_options/0, min_free_space/0, min_free_bytes/1]).
 -export([hook/1, hook_timeout/0]).
 
 %% What stays.
@@ -240,6 +240,11 @@ time_zone() ->
 %% Whether each backup that the node makes is compared with its checksums right away.
 verify_after_backup() ->
     holds(verify_after_backup).
+
+-spec verify_new_options() -> [iodata()].
+%% The program's options for the verification of a scheduled backup or copy.
+verify_new_options() ->
+    ["--new" | [["--period=", Days] || Days <- [holds(verify_period)], Days =/= none]].
 
 -spec min_free_space() -> Bytes :: non_neg_integer() | {percent, 0..99}.
 %% What must be free on the repository's file system when a scheduled backup begins.

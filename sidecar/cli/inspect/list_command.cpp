@@ -310,6 +310,7 @@ std::optional<std::vector<std::string>> choose_changed(const Repository& reposit
 
 ExitCode list_command(const Arguments& arguments, Output& output) {
     const auto repository = open_or_report_space(arguments.repository, output);
+    const HeldListing held(repository.file_system());
     std::optional<std::vector<std::string>> only;
     if (arguments.unless) {
         const ListEtag stamp(repository);

@@ -158,6 +158,7 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
     if (!wanted.dry_run && !wanted.yes && is_interactive(output)) {
         confirmed = ask_about(repository, request(), wanted, output);
     }
+    const HeldListing listing(repository.file_system());
     const auto lock = wanted.dry_run
                           ? nullptr
                           : lock_for_writing(repository, "prune", arguments.retry_lock, output);

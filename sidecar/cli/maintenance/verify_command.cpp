@@ -113,6 +113,10 @@ ExitCode verify_command(const Arguments& arguments, Output& output) {
         return verify_stored(error, output);
     }
     const auto& repository = repositories.front();
+    std::optional<HeldListing> listing;
+    if (arguments.only_new && !arguments.all) {
+        listing.emplace(repository.file_system());
+    }
     const auto ids =
         arguments.all ? repository.list() : ids_of(repository, arguments.backups.front());
     if (!arguments.all && arguments.backups.front() == "latest") {
@@ -120,12 +124,9 @@ ExitCode verify_command(const Arguments& arguments, Output& output) {
     }
     const auto count = ids.size();
     WholeExtents just_read;
-    TrustedExtents trusted{.just_read = count > 1 ? &just_read : nullptr};
-    if (arguments.only_new) {
-        // By the clock's hour: each of a chain believes the one before, so an age would never run
-        // out.
-        trusted.since = std::chrono::floor<std::chrono::hours>(now());
-    }
+    auto trusted =
+        arguments.only_new ? trust_for_new(repository, arguments.reread_period) : TrustedExtents();
+    trusted.just_read = count > 1 ? &just_read : nullptr;
     const auto damaged = verify_all(repositories, ids, trusted, output);
     if (ids.empty()) {
         output.line("no backups in " + repository.directory().string());

@@ -1,6 +1,7 @@
 #include "sidecar/cli/output/annotations_output.hpp"
 
 #include "sidecar/repository/backup_log.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <algorithm>
 
@@ -99,6 +100,10 @@ bool report_recording(const Repository& repository, std::string_view backup_id, 
         output.warning("the backup does not remember that it was verified: " +
                        std::string(not_recorded->what()));
         return false;
+    }
+    // The schedule's routine check has its annotation. A line in the log would cost five requests.
+    if (check.partial && check.findings == 0 && is_in_store(repository.directory())) {
+        return true;
     }
     log_or_warn(repository, backup_id,
                 {check.when, kind == CheckKind::booted ? "booted" : "verified",

@@ -31,7 +31,15 @@ std::unique_ptr<NewFile> EncryptedFileSystem::new_file(const Path& path, Writers
 }
 
 std::unique_ptr<OpenFile> EncryptedFileSystem::open(const Path& path) {
-    auto file = below_.open(path);
+    return decrypted(below_.open(path), path);
+}
+
+std::unique_ptr<OpenFile> EncryptedFileSystem::open_cached(const Path& path) {
+    return decrypted(below_.open_cached(path), path);
+}
+
+std::unique_ptr<OpenFile> EncryptedFileSystem::decrypted(std::unique_ptr<OpenFile> file,
+                                                         const Path& path) const {
     return is_encrypted(path) ? std::make_unique<EncryptedFile>(std::move(file), path, masters_,
                                                                 EncryptedFile::Mode::read)
                               : std::move(file);

@@ -38,8 +38,7 @@ public:
     void sync_parent(const Path& path) override { below_.sync_parent(path); }
     bool probe(const Path& path) override { return below_.probe(path); }
     bool is_called(const Path& path, OpenFile& file) override {
-        return is_encrypted(path) ? FileSystem::is_called(path, file)
-                                  : below_.is_called(path, file);
+        return below_.is_called(path, file);
     }
     std::chrono::nanoseconds names_changed(const Path& directory) override {
         return below_.names_changed(directory);
@@ -48,6 +47,14 @@ public:
     bool has_holes() const noexcept override { return below_.has_holes(); }
     unsigned reads_at_once() const noexcept override { return below_.reads_at_once(); }
     void forget_unfinished(const Path& directory) override { below_.forget_unfinished(directory); }
+    std::unique_ptr<OpenFile> open_cached(const Path& path) override;
+    bool bypass_cache(const Path& path) override { return below_.bypass_cache(path); }
+    void hold_listing() override { below_.hold_listing(); }
+    void release_listing() override { below_.release_listing(); }
+    void refresh_listing(const Path& directory) override { below_.refresh_listing(directory); }
+    std::unique_ptr<OpenFile> open_claim(const Path& path, std::string_view holder) override {
+        return below_.open_claim(path, holder);
+    }
     std::chrono::days object_lock() const noexcept override { return below_.object_lock(); }
     void retain(const Path& path, std::chrono::sys_seconds until) override {
         below_.retain(path, until);
@@ -58,6 +65,7 @@ public:
 
 private:
     bool is_encrypted(const Path& path) const;
+    std::unique_ptr<OpenFile> decrypted(std::unique_ptr<OpenFile> file, const Path& path) const;
 
     FileSystem& below_;
     Path repository_;

@@ -129,7 +129,7 @@ KeyRing::KeyRing(FileSystem& file_system, const Path& keys) {
 }
 
 KeyRing KeyRing::read(FileSystem& file_system, const Path& file) {
-    ChecksummedTextReader reader(file_system, file);
+    ChecksummedTextReader reader(file, file_system.read_current(file));
     KeyRing ring;
     try {
         const Fields head = parse_object(read_format_line(reader, ring_format, ring_version));

@@ -54,14 +54,17 @@ void ChecksummedTextWriter::flush() {
     buffer_.clear();
 }
 
-ChecksummedTextReader::ChecksummedTextReader(FileSystem& file_system, const Path& path)
-    : path_(path), file_(file_system.open(path)) {
+ChecksummedTextReader::ChecksummedTextReader(FileSystem& file_system, const Path& path) try
+    : path_(path), file_(file_system.open_cached(path)) {
     // Most are short, and one call reads all of them.
     if (const auto whole = size(); whole <= buffer_size) {
         memory_ = read_text(0, whole);
         file_.reset();
     }
     check_seal();
+} catch (const Error&) {
+    // One wrong answer of the storage must not outlive this process. The error is passed on.
+    file_system.bypass_cache(path);
 }
 
 ChecksummedTextReader::ChecksummedTextReader(Path name, std::string text)

@@ -110,12 +110,16 @@ PackReader::PackReader(FileSystem& file_system, const Path& path, std::string na
     : file_system_(&file_system),
       path_(path),
       name_(std::move(name)),
-      file_(file_system.open(path)) {
+      file_(from == From::local_copy ? file_system.open_cached(path) : file_system.open(path)) {
     size_ = file_->status().size;
     if (from == From::disk) {
         file_->read_from_disk();
     }
     check_header();
+    // Its size may be from a listing that is older than the pack.
+    if (!header_problem_.empty()) {
+        open_again_if_replaced();
+    }
 }
 
 void PackReader::check_header() {

@@ -54,7 +54,8 @@ private:
 // Reads one pack.
 class PackReader {
 public:
-    enum class From { cache, disk };
+    // `cache`: the page cache. `local_copy`: as FileSystem::open_cached().
+    enum class From { cache, disk, local_copy };
 
     // Error not_found: no such pack. Error failed: a newer version wrote it.
     PackReader(FileSystem& file_system, const Path& path, std::string name,

@@ -72,7 +72,7 @@ private:
 
     // Returns whether it is intact. `repository`: null for a part that is missing.
     bool add(const Repository* repository, const std::string& node, VerifyReport report) {
-        if (report.whole()) {
+        if (report.whole() && !report.skipped_contents) {
             read_contents_through(*repository, report);
         }
         update_damage_records(repository, report);
@@ -89,6 +89,7 @@ private:
         const auto interrupt = callbacks_of({}).interrupt;
         for (const std::string& pack : report.disputed_packs) {
             try {
+                repository->file_system().refresh_listing(repository->directory());
                 check_pack(
                     *repository, pack, interrupt ? interrupt : [] {});
             } catch (const Error& error) {
@@ -115,6 +116,7 @@ private:
     void check_cluster() {
         auto& parts = verdict_.parts.emplace();
         ClusterManifest manifest;
+        home_.file_system().bypass_cache(home_.cluster_path(id_));
         try {
             manifest = home_.read_cluster(id_);
         } catch (const Error& error) {

@@ -1,6 +1,7 @@
 #include "sidecar/repository/maintenance/extent_collector.hpp"
 
 #include "sidecar/base/json_fields.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/format/needed_extents.hpp"
 
 #include <algorithm>
@@ -43,10 +44,19 @@ void ExtentCollector::collect(const Extent& extent) {
 ExtentCollector::ParsedList ExtentCollector::parse(const FileList& list, bool is_first,
                                                    const std::string& manifest_id) const {
     ParsedList parsed{list, {}, {}};
+    // The copy has a small pack to itself, which can be cached. The manifest has its digest, so a
+    // cache cannot change what is read.
+    FileList source = list;
+    if (is_in_store(repository_.directory()) && !list.copy.empty()) {
+        std::swap(source.extents, source.copy);
+    }
+    const auto open_pack = [&](const std::string& name) {
+        const bool is_copy = !list.copy.empty() && list.copy.front().pack == name;
+        return repository_.open_pack(
+            name, is_copy ? PackReader::From::local_copy : PackReader::From::cache);
+    };
     try {
-        FileListsReader files(
-            [this](const std::string& name) { return repository_.open_pack(name); }, {list},
-            manifest_id);
+        FileListsReader files(open_pack, {source}, manifest_id);
         while (auto file = files.next()) {
             const Digest path = checksum(file->entry.path);
             if (!is_first) {

@@ -44,6 +44,7 @@ std::vector<std::string> tidy(FileSystem& file_system, const Path& directory,
 // the manifests are listed again, and those of the packs that would go are asked for by name.
 void confirm_listing(const Repository& repository, const std::vector<std::string>& ids,
                      const std::vector<std::string>& unused, std::string_view spared) {
+    repository.file_system().refresh_listing(repository.manifests());
     for (const std::string& id : repository.list_manifests()) {
         if (!is_spared(id, spared) && !std::ranges::binary_search(ids, id)) {
             throw omitted_from_listing(repository.manifest_path(id));
@@ -66,6 +67,9 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
     FileSystem& file_system = repository.file_system();
     const std::string spared = lock.begin_of_others();
     auto ids = tidy(file_system, repository.manifests(), manifest_suffix, spared);
+    if (ids.empty()) {
+        repository.throw_if_incomplete();
+    }
     const auto of_clusters =
         file_system.status(repository.cluster_manifests())
             ? tidy(file_system, repository.cluster_manifests(), cluster_suffix, spared)

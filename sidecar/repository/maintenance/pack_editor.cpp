@@ -1,6 +1,7 @@
 #include "sidecar/repository/maintenance/pack_editor.hpp"
 
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/pack_rewrite.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 
@@ -19,8 +20,11 @@ std::vector<Piece> pieces_of(const NamedExtents& named) {
 }
 
 // Whether the pack takes more than 1.3 times what it would if it were cut down.
-bool is_worth_repacking(const FileStatus& status, std::uint64_t needed, std::size_t ranges) {
-    return needed > 0 &&
+bool is_worth_repacking(const Repository& repository, const FileStatus& status,
+                        std::uint64_t needed, std::size_t ranges) {
+    // In object storage the requests cost more than keeping so few bytes for a year.
+    const std::uint64_t least_gain = is_in_store(repository.directory()) ? 32U << 10 : 0U;
+    return needed > 0 && status.taken() > needed + least_gain &&
            status.taken() > (pack_header_size + PackTable::text_size(ranges) + needed) * 13 / 10;
 }
 
@@ -100,7 +104,8 @@ std::uint64_t PackEditor::free_unused(const std::map<std::string, std::uint64_t>
         if (status && !status->archived &&
             (can_change_in_place(*status)
                  ? !one_history || live().bytes_of(pack, used) < used
-                 : is_worth_repacking(*status, live().bytes_of(pack, status->size * 10 / 13), 1))) {
+                 : is_worth_repacking(repository_, *status,
+                                      live().bytes_of(pack, status->size * 10 / 13), 1))) {
             packs.push_back(pack);
         }
     }
@@ -136,7 +141,7 @@ std::uint64_t PackEditor::shrink(const std::string& pack, const NamedExtents& na
             return released - std::min(released, total_size(ranges));
         }
     }
-    if (!is_worth_repacking(*before, total_size(ranges), ranges.size())) {
+    if (!is_worth_repacking(repository_, *before, total_size(ranges), ranges.size())) {
         return 0;
     }
     rewrite_pack(repository_, lock_,

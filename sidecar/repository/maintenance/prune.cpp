@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <map>
 #include <numeric>
 #include <set>
 
@@ -85,7 +86,8 @@ public:
     PrunePlanner(const Repository& repository, const PruneRequest& request)
         : repository_(repository), request_(request) {}
 
-    PrunePlan plan() && {
+    // Nothing when it has to be made again, from manifests that the storage itself returns.
+    std::optional<PrunePlan> plan() && {
         read_backups();
         auto origins = origins_;
         assign_lineages(repository_, origins);
@@ -93,6 +95,9 @@ public:
         if (!samples_hold(origins)) {
             assign_lineages(repository_, origins_, origins_.size());
             decide(origins_);
+        }
+        if (bypass_cache_for_deletions()) {
+            return std::nullopt;
         }
         keep_locked();
         return std::move(plan_);
@@ -190,6 +195,41 @@ private:
         return hold;
     }
 
+    // No backup is deleted on the evidence of a cache: its own manifest has to be readable in the
+    // storage, and so has that of the newest intact backup that stays in its place.
+    bool bypass_cache_for_deletions() const {
+        bool changed = false;
+        const auto bypass = [&](const PruneDecision& decision) {
+            FileSystem& file_system = repository_.file_system();
+            if (decision.manifests != std::vector{decision.backup.id}) {
+                changed |= file_system.bypass_cache(repository_.cluster_path(decision.backup.id));
+            }
+            for (const std::string& id : decision.manifests) {
+                changed |= file_system.bypass_cache(repository_.manifest_path(id));
+            }
+        };
+        std::map<std::pair<std::string_view, std::string_view>, const PruneDecision*> successors;
+        for (const PruneDecision& decision : plan_) {
+            const auto source = std::pair<std::string_view, std::string_view>(decision.backup.node,
+                                                                              decision.identity);
+            if (!decision.kept()) {
+                bypass(decision);
+                successors.try_emplace(source);
+            } else if (const auto found = successors.find(source);
+                       found != successors.end() &&
+                       (found->second == nullptr || decision.backup.intact == true ||
+                        found->second->backup.intact != true)) {
+                found->second = &decision;
+            }
+        }
+        for (const auto& [source, successor] : successors) {
+            if (successor != nullptr) {
+                bypass(*successor);
+            }
+        }
+        return changed;
+    }
+
     void keep_locked() {
         in_parallel(plan_.size(), [&](std::size_t index) {
             if (!plan_[index].kept() && locked_until(repository_, plan_[index].backup.id)) {
@@ -218,7 +258,11 @@ std::vector<std::string> ids_to_remove(const PrunePlan& plan) {
 }  // namespace
 
 PrunePlan plan_prune(const Repository& repository, const PruneRequest& request) {
-    return PrunePlanner(repository, request).plan();
+    for (;;) {
+        if (auto plan = PrunePlanner(repository, request).plan()) {
+            return std::move(*plan);
+        }
+    }
 }
 
 PruneResult predict_prune(const Repository& repository, const PrunePlan& plan) {

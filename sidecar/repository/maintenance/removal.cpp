@@ -2,6 +2,7 @@
 
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/highest_id.hpp"
 #include "sidecar/repository/maintenance/live_packs.hpp"
 #include "sidecar/repository/object_lock.hpp"
@@ -98,6 +99,13 @@ void Removal::remove_manifests(const std::string& backup_id,
     }
     for (const std::string& id : manifests) {
         file_system.remove(repository_.manifest_path(id));
+    }
+    // It saves taking the lock of the marks again. On a disk the manifest's removal is not durable
+    // yet, so there they are left to the garbage collection.
+    if (is_in_store(repository_.directory())) {
+        for (const std::string& name : list_annotations(repository_, backup_id)) {
+            file_system.remove(repository_.annotations() / name);
+        }
     }
 }
 

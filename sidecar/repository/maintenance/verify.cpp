@@ -1,8 +1,12 @@
 #include "sidecar/repository/maintenance/verify.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/pack_damage.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -13,10 +17,15 @@
 namespace hot_backup {
 namespace {
 
-// The node's backup before this one, if it was found intact since then; else empty. It names all
+struct TrustedCheck {
+    std::string backup_id;  // empty: there is none
+    Timestamp begun;
+};
+
+// Of the node's backup before this one, if it was found intact since then. That backup names all
 // that this one has of its packs and earlier ones (docs/format.md, invariant 4).
-std::string intact_before(const Repository& repository, const std::string& backup_id,
-                          Timestamp since) {
+TrustedCheck intact_before(const Repository& repository, const std::string& backup_id,
+                           Timestamp since) {
     if (repository.version() > usual_repository_version ||
         was_found_damaged(repository, repository.cluster_of(backup_id).value_or(backup_id))) {
         return {};
@@ -32,10 +41,22 @@ std::string intact_before(const Repository& repository, const std::string& backu
             }
             // One that began earlier may have believed what is too old by now.
             const auto begun = check->when - std::chrono::milliseconds(check->duration_us / 1000);
-            return begun >= since ? id : "";
+            return begun >= since ? TrustedCheck{id, begun} : TrustedCheck{};
         }
     }
     return {};
+}
+
+// Whether the extent's turn to be read again lies in [from, to]. Neighbors in a pack have the same
+// turn, because they are fetched together.
+bool has_turn(const Extent& extent, std::chrono::milliseconds period, Timestamp from,
+              Timestamp to) {
+    constexpr std::uint64_t stretch = std::uint64_t{8} << 20;
+    const Digest digest =
+        checksum(extent.pack.text() + ' ' + std::to_string(extent.offset / stretch));
+    const std::chrono::milliseconds turn(load_big_endian<8>(digest.bytes.data()) %
+                                         static_cast<std::uint64_t>(period.count()));
+    return (turn - from.time_since_epoch() % period + period) % period <= to - from;
 }
 
 // Two extents with the same one are checked by the same reads and comparisons.
@@ -49,18 +70,22 @@ Digest fingerprint_of(const Extent& extent) {
 class Verification {
 public:
     Verification(const Repository& repository, const std::string& backup_id,
-                 const VerifyCallbacks& callbacks, std::string trusted, WholeExtents* just_read)
+                 const VerifyCallbacks& callbacks, const TrustedExtents& trusted)
         : repository_(repository),
           callbacks_(callbacks),
-          trusted_(std::move(trusted)),
-          just_read_(just_read),
+          trusted_(trusted.since ? intact_before(repository, backup_id, *trusted.since)
+                                 : TrustedCheck{}),
+          period_(trusted.period),
+          just_read_(trusted.just_read),
           usable_(repository) {
         report_.backup_id = backup_id;
+        report_.skipped_contents = period_ && !trusted_.backup_id.empty();
     }
 
     VerifyReport run() {
         std::vector<FileList> lists;
         bool lists_intact = false;
+        repository_.file_system().bypass_cache(repository_.manifest_path(report_.backup_id));
         try {
             ManifestReader manifest = repository_.read_manifest(report_.backup_id);
             total_ = manifest.summary().stored_bytes;
@@ -183,7 +208,9 @@ private:
     void check_copies(const std::vector<FileList>& lists) {
         for (const FileList& list : lists) {
             for (const Extent& extent : list.copy) {
-                if (const auto problem = check_extent(extent); !problem.empty()) {
+                if (period_ && is_trusted(extent)) {
+                    report_.partial = true;
+                } else if (const auto problem = check_extent(extent); !problem.empty()) {
                     add_manifest("the copy of a list of its files is damaged: " + problem);
                 }
             }
@@ -200,6 +227,9 @@ private:
                 report_.partial = true;
                 done_ += extent.stored_size();
                 continue;
+            }
+            if (entry.path == snapshot_path || entry.path == statistics_path) {
+                report_.skipped_contents = false;
             }
             const std::string problem = check_once(extent);
             report_.bytes += problem.empty() ? extent.stored_size() : 0;
@@ -220,7 +250,10 @@ private:
     }
 
     bool is_trusted(const Extent& extent) {
-        return backup_of_pack(extent.pack.text()) <= trusted_ &&
+        // The begin of a check is recorded only roughly, and no turn may fall between two checks.
+        constexpr std::chrono::milliseconds slack{10};
+        return backup_of_pack(extent.pack.text()) <= trusted_.backup_id &&
+               !(period_ && has_turn(extent, *period_, trusted_.begun - slack, begun_)) &&
                usable_.is_usable(extent.pack, extent.offset + extent.stored_size());
     }
 
@@ -266,6 +299,7 @@ private:
     }
 
     void refuse_if_deleted() const {
+        repository_.file_system().refresh_listing(repository_.directory());
         if (!repository_.has_backup(report_.backup_id)) {
             throw repository_.deleted_error(report_.backup_id, "verified");
         }
@@ -273,7 +307,9 @@ private:
 
     const Repository& repository_;
     const VerifyCallbacks& callbacks_;
-    const std::string trusted_;  // packs up to this ID are not read
+    const TrustedCheck trusted_;  // packs up to its ID are not read
+    const std::optional<std::chrono::milliseconds> period_;
+    const Timestamp begun_ = now();
     WholeExtents* just_read_;
     UsablePacks usable_;
     std::map<std::string, std::optional<std::vector<Piece>>> records_;
@@ -292,10 +328,18 @@ private:
 
 VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
                            const VerifyCallbacks& callbacks, TrustedExtents trusted) {
-    return Verification(repository, backup_id, callbacks,
-                        trusted.since ? intact_before(repository, backup_id, *trusted.since) : "",
-                        trusted.just_read)
-        .run();
+    return Verification(repository, backup_id, callbacks, trusted).run();
+}
+
+TrustedExtents trust_for_new(const Repository& repository,
+                             std::optional<std::chrono::milliseconds> period) {
+    if (!period && is_in_store(repository.directory())) {
+        period = std::chrono::days(30);
+    }
+    // By the clock's hour: each of a chain believes the one before, so an age would never run out.
+    const Timestamp since =
+        period ? now() - *period : Timestamp(std::chrono::floor<std::chrono::hours>(now()));
+    return {.since = since, .period = period};
 }
 
 }  // namespace hot_backup

@@ -27,7 +27,8 @@ struct VerifyReport {
     std::uint64_t files = 0;  // read, damaged ones included
     std::uint64_t bytes = 0;  // stored bytes read and compared
     std::vector<Finding> findings;
-    bool partial = false;  // extents were trusted, and not read
+    bool partial = false;           // extents were trusted, and not read
+    bool skipped_contents = false;  // so were all of the metadata and the statistics
     // Packs whose damage record, or its absence, disagrees with what was read: check_pack() settles
     // it.
     std::set<std::string> disputed_packs;
@@ -52,7 +53,15 @@ struct TrustedExtents {
     std::optional<Timestamp> since = {};
     // For several backups in a row: what they share is read once, and counted for each.
     WholeExtents* just_read = nullptr;
+    // Each extent has its turn once in such a period, and is read if that has come since the check
+    // that is trusted. So a series of checks reads all shared bytes once in each period.
+    std::optional<std::chrono::milliseconds> period = {};
 };
+
+// For `verify --new`. Without a period: 30 days in object storage, and on a disk everything is read
+// by the first check of each hour.
+TrustedExtents trust_for_new(const Repository& repository,
+                             std::optional<std::chrono::milliseconds> period);
 
 // Damage is a finding, and the verification goes on to the end. Throws Error where it cannot tell:
 // no such backup (not_found, also when it is deleted meanwhile), one of a newer version, no

@@ -394,6 +394,8 @@ std::vector<PackUse> BackupWriter::uses() const {
 void BackupWriter::publish_manifest(const Summary& summary,
                                     const std::function<void()>& after_sync) {
     const auto used = uses();
+    // A verification needs no lock to record damage.
+    file_system_.refresh_listing(repository_.annotations());
     for (const PackUse& use : used) {
         if (backup_of_pack(use.pack) != id_ && has_damage_record(repository_, use.pack)) {
             throw Error(ErrorCode::failed,

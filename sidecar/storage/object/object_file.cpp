@@ -10,6 +10,10 @@ namespace {
 // Eight megabytes: a request takes longer to carry them than to be answered.
 constexpr std::uint64_t longest_run = 32;
 
+std::size_t copy_part(std::string_view bytes, std::uint64_t offset, std::span<char> buffer) {
+    return offset < bytes.size() ? bytes.copy(buffer.data(), buffer.size(), offset) : 0;
+}
+
 }  // namespace
 
 FileIdentity identity_of(const StoredObject& object) {
@@ -114,25 +118,33 @@ void ObjectReader::read_ahead(std::uint64_t number) {
     }
 }
 
-LockedObject::LockedObject(Path path, std::string key, ObjectStore& store, ObjectIndex& index,
-                           const StoreLockTimes& times)
+LoadedObject::LoadedObject(Path path, StoredObject object, std::string bytes)
+    : UnchangingFile(std::move(path)), object_(std::move(object)), bytes_(std::move(bytes)) {
+    object_.size = bytes_.size();
+}
+
+std::size_t LoadedObject::read_at(std::uint64_t offset, std::span<char> buffer) {
+    return copy_part(bytes_, offset, buffer);
+}
+
+LockedObject::LockedObject(Path path, std::string key, LockContext& context,
+                           bool keeps_held_listing)
     : UnchangingFile(std::move(path)),
       key_(std::move(key)),
-      store_(store),
-      index_(index),
-      times_(times) {}
+      context_(context),
+      keeps_held_listing_(keeps_held_listing) {}
 
 void LockedObject::sync() {
-    ask_store(path(), "write to", [&] { store_.put(key_, content_); });
-    index_.note_written(key_);
+    ask_store(path(), "write to", [&] { context_.store.put(key_, content_); });
+    context_.index.note_written(key_);
 }
 
 std::size_t LockedObject::read_at(std::uint64_t offset, std::span<char> buffer) {
     if (claim_) {
-        return offset < content_.size() ? content_.copy(buffer.data(), buffer.size(), offset) : 0;
+        return copy_part(content_, offset, buffer);
     }
     try {
-        return store_.read(key_, offset, buffer);
+        return context_.store.read(key_, offset, buffer);
     } catch (const Error& error) {
         if (error.code() != ErrorCode::not_found) {
             throw;
@@ -142,18 +154,33 @@ std::size_t LockedObject::read_at(std::uint64_t offset, std::span<char> buffer) 
 }
 
 FileStatus LockedObject::status() {
-    const auto found = ask_store(path(), "examine", [&] { return store_.find(key_); });
+    const auto found = ask_store(path(), "examine", [&] { return context_.store.find(key_); });
     return status_of(found.value_or(StoredObject{key_, 0, {}, {}}));
 }
 
-bool LockedObject::try_lock() {
-    claim_ = ask_store(path(), "lock",
-                       [&] { return StoreLock::make(store_, key_ + ".claims/", times_); });
-    if (claim_) {
+bool LockedObject::try_lock_for(std::string_view holder) {
+    claim_ = ask_store(path(), "lock", [&] {
+        return StoreLock::make(context_.store, key_ + ".claims/", context_.times, holder, &rivals_);
+    });
+    if (rivals_.found_dead) {
+        context_.found_dead = true;
+    }
+    if (claim_ && !(keeps_held_listing_ && context_.index.is_held())) {
         // What others did before is to be seen from here on.
-        index_.forget();
+        context_.index.forget();
     }
     return claim_ != nullptr;
+}
+
+bool LockedObject::holds_claim_and_finds(const std::string& key) const {
+    const auto found = ask_store(path(), "examine", [&] { return context_.store.find(key); });
+    return found && claim_ && claim_->is_held();
+}
+
+std::size_t ClaimedLock::read_at(std::uint64_t offset, std::span<char> buffer) {
+    // Older versions name the holder in the file.
+    return rival().empty() ? LockedObject::read_at(offset, buffer)
+                           : copy_part(rival(), offset, buffer);
 }
 
 }  // namespace hot_backup

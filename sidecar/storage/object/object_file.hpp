@@ -1,4 +1,4 @@
-// Object files: the two kinds of file that an ObjectFileSystem opens, for reading and for locking.
+// Object files: the kinds of file that an ObjectFileSystem opens, for reading and for locking.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"
@@ -6,6 +6,7 @@
 #include "sidecar/storage/object/object_index.hpp"
 #include "sidecar/storage/object/store_lock.hpp"
 
+#include <atomic>
 #include <cerrno>
 #include <functional>
 #include <future>
@@ -81,27 +82,73 @@ private:
     std::future<void> ahead_;
 };
 
-// A small file that says who has a lock. Nothing of it is remembered: others write it, too.
-class LockedObject final : public UnchangingFile {
+// An object that is in memory as a whole.
+class LoadedObject final : public UnchangingFile {
 public:
-    LockedObject(Path path, std::string key, ObjectStore& store, ObjectIndex& index,
-                 const StoreLockTimes& times);
+    LoadedObject(Path path, StoredObject object, std::string bytes);
+
+    std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
+    FileStatus status() override { return status_of(object_); }
+
+private:
+    StoredObject object_;
+    const std::string bytes_;
+};
+
+// What the locks of one repository share.
+struct LockContext {
+    ObjectStore& store;
+    ObjectIndex& index;
+    const StoreLockTimes times;
+    std::atomic<bool> found_dead = false;  // a holder has died, and may have left uploads
+};
+
+// A small file that is locked, and may say by whom. Nothing of it is remembered: others write it,
+// too.
+class LockedObject : public UnchangingFile {
+public:
+    // `keeps_held_listing`: the lock does not guard what a HeldListing is relied on for.
+    LockedObject(Path path, std::string key, LockContext& context, bool keeps_held_listing);
 
     void append(std::string_view bytes) override { content_ += bytes; }
     void clear() override { content_.clear(); }
     void sync() override;
     std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
     FileStatus status() override;
-    bool try_lock() override;
-    bool is_held() const { return claim_ && claim_->is_held(); }
+    bool try_lock() override { return try_lock_for({}); }
+    // Asks the store whether somebody has removed it.
+    virtual bool is_held() const { return holds_claim_and_finds(key_); }
+
+protected:
+    bool try_lock_for(std::string_view holder);
+    bool holds_claim_and_finds(const std::string& key) const;
+    const StoreLock* claim() const noexcept { return claim_.get(); }
+    const std::string& rival() const noexcept { return rivals_.holder; }
 
 private:
     std::string key_;
-    ObjectStore& store_;
-    ObjectIndex& index_;
-    const StoreLockTimes& times_;
+    LockContext& context_;
+    const bool keeps_held_listing_;
     std::unique_ptr<StoreLock> claim_;
+    RivalClaims rivals_;
     std::string content_;  // as we wrote it
+};
+
+// A lock that is nothing but its claim, which also names the holder. No key is written twice, so a
+// bucket with versioning does not pile up versions of one.
+class ClaimedLock final : public LockedObject {
+public:
+    ClaimedLock(Path path, std::string key, LockContext& context, std::string_view holder)
+        : LockedObject(std::move(path), std::move(key), context, false), holder_(holder) {}
+
+    std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
+    bool try_lock() override { return try_lock_for(holder_); }
+    bool is_held() const override {
+        return claim() != nullptr && holds_claim_and_finds(claim()->key());
+    }
+
+private:
+    const std::string holder_;
 };
 
 }  // namespace hot_backup

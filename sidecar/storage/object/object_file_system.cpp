@@ -57,7 +57,8 @@ public:
 private:
     void publish() override {
         // The object that is replaced passes its retention on.
-        if (const auto until = owner_.retained_until(path_);
+        const bool is_new = owner_.index_.is_held() && !owner_.status(path_);
+        if (const auto until = is_new ? std::chrono::sys_seconds() : owner_.retained_until(path_);
             until > std::chrono::system_clock::now()) {
             object_->retain(until);
         }
@@ -73,10 +74,16 @@ ObjectFileSystem::ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root
                                    const StoreLockTimes& times, std::chrono::days object_lock)
     : store_(std::move(store)),
       root_(root.string()),
-      times_(times),
       object_lock_(object_lock),
       index_(*store_),
+      locks_{*store_, index_, times},
       blocks_(*store_) {}
+
+void ObjectFileSystem::cache_in(const Path& directory, UploadCleanup cleanup,
+                                const ObjectCacheLimits& limits) {
+    cache_.emplace(directory, root_, limits);
+    cleanup_ = cleanup;
+}
 
 std::optional<std::string> ObjectFileSystem::key_below_root(const Path& path) const {
     const std::string& text = path.native();
@@ -116,7 +123,7 @@ std::unique_ptr<NewFile> ObjectFileSystem::new_file(const Path& path, Writers /*
                                            std::make_shared<NewObject>(*store_, key_of(path)));
 }
 
-std::unique_ptr<OpenFile> ObjectFileSystem::open(const Path& path) {
+StoredObject ObjectFileSystem::locate(const Path& path) {
     const auto key = key_of(path);
     const auto found = ask_store(path, "open", [&] {
         // A file that is opened is expected to exist: a listing does not prove that it is missing.
@@ -126,7 +133,59 @@ std::unique_ptr<OpenFile> ObjectFileSystem::open(const Path& path) {
     if (!found) {
         throw SystemError(ENOENT, "open", path);
     }
-    return std::make_unique<ObjectReader>(path, *found, blocks_, [this] { index_.forget(); });
+    return *found;
+}
+
+std::unique_ptr<OpenFile> ObjectFileSystem::open_object(const Path& path,
+                                                        const StoredObject& object) {
+    return std::make_unique<ObjectReader>(path, object, blocks_, [this] { index_.forget(); });
+}
+
+std::unique_ptr<OpenFile> ObjectFileSystem::open(const Path& path) {
+    return open_object(path, locate(path));
+}
+
+std::string ObjectFileSystem::read_current(const Path& path) {
+    std::string bytes(BlockCache::block_size, '\0');
+    bytes.resize(ask_store(path, "open", [&] { return store_->read(key_of(path), 0, bytes); }));
+    return bytes.size() < BlockCache::block_size ? bytes : FileSystem::read_current(path);
+}
+
+std::unique_ptr<OpenFile> ObjectFileSystem::open_cached(const Path& path) {
+    const StoredObject object = locate(path);
+    if (!cache_ || !cache_->accepts(object)) {
+        return open_object(path, object);
+    }
+    auto bytes = is_bypassed(object.key) ? std::nullopt : cache_->find(object);
+    if (!bytes) {
+        bytes = read_whole(*open_object(path, object));
+        cache_->put(object, *bytes);
+    }
+    return std::make_unique<LoadedObject>(path, object, std::move(*bytes));
+}
+
+bool ObjectFileSystem::is_bypassed(const std::string& key) {
+    const std::lock_guard lock(bypassed_mutex_);
+    return bypassed_.contains(key);
+}
+
+bool ObjectFileSystem::bypass_cache(const Path& path) {
+    if (!cache_) {
+        return false;
+    }
+    const auto key = key_of(path);
+    cache_->remove(key);
+    const std::lock_guard lock(bypassed_mutex_);
+    return bypassed_.insert(key).second;
+}
+
+void ObjectFileSystem::refresh_listing(const Path& directory) {
+    const auto key = key_below_root(directory).value_or("");
+    ask_store(directory, "list", [&] { key.empty() ? index_.forget() : index_.refresh(key); });
+}
+
+std::unique_ptr<OpenFile> ObjectFileSystem::open_claim(const Path& path, std::string_view holder) {
+    return std::make_unique<ClaimedLock>(path, key_of(path), locks_, holder);
 }
 
 std::unique_ptr<OpenFile> ObjectFileSystem::open_or_create(const Path& path) {
@@ -137,21 +196,24 @@ std::unique_ptr<OpenFile> ObjectFileSystem::open_or_create(const Path& path) {
             index_.note_written(key);
         }
     });
-    return std::make_unique<LockedObject>(path, key, *store_, index_, times_);
+    return std::make_unique<LockedObject>(path, key, locks_, false);
 }
 
 std::unique_ptr<OpenFile> ObjectFileSystem::open_for_lock(const Path& path) {
     const auto key = key_of(path);
-    if (!ask_store(path, "lock", [&] { return store_->find(key); })) {
+    if (!(index_.is_held() && status(path)) && !probe(path)) {
         throw SystemError(ENOENT, "lock", path);
     }
-    return std::make_unique<LockedObject>(path, key, *store_, index_, times_);
+    return std::make_unique<LockedObject>(path, key, locks_, true);
 }
 
 std::optional<FileStatus> ObjectFileSystem::status(const Path& path) {
     const auto key = key_below_root(path);
     if (!key || key->empty()) {
         return directory_status(root_);  // also what holds the repository is there
+    }
+    if (index_.knows_directory(*key)) {
+        return directory_status(path.string());
     }
     return ask_store(path, "examine", [&]() -> std::optional<FileStatus> {
         if (const auto found = index_.find(*key)) {
@@ -200,17 +262,20 @@ void ObjectFileSystem::remove(const Path& path) {
     const auto key = key_of(path);
     ask_store(path, "remove", [&] { store_->remove({key}); });
     index_.note_removed(key);
+    if (cache_) {
+        cache_->remove(key);
+    }
 }
 
 bool ObjectFileSystem::probe(const Path& path) {
-    return ask_store(path, "examine", [&] { return store_->find(key_of(path)); }).has_value();
+    return ask_store(path, "examine", [&] { return index_.probe(key_of(path)); }).has_value();
 }
 
 bool ObjectFileSystem::is_called(const Path& path, OpenFile& file) {
-    const auto found = ask_store(path, "examine", [&] { return store_->find(key_of(path)); });
     if (const auto* locked = dynamic_cast<const LockedObject*>(&file)) {
-        return found && locked->is_held();
+        return locked->is_held();
     }
+    const auto found = ask_store(path, "examine", [&] { return store_->find(key_of(path)); });
     const bool same = found && identity_of(*found) == file.status().identity;
     if (!same) {
         index_.forget();
@@ -245,7 +310,17 @@ unsigned ObjectFileSystem::reads_at_once() const noexcept {
 
 void ObjectFileSystem::forget_unfinished(const Path& directory) {
     const auto key = key_below_root(directory).value_or("");
+    // A writer that dies leaves its claim, too. An empty entry in the cache records the day.
+    const auto today = std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now());
+    const StoredObject done{key + "?uploads", 0, std::to_string(today.time_since_epoch().count())};
+    if (!locks_.found_dead.exchange(false) && cleanup_ == UploadCleanup::daily &&
+        cache_->find(done)) {
+        return;
+    }
     ask_store(directory, "clean up", [&] { store_->abort_uploads(key.empty() ? "" : key + '/'); });
+    if (cache_) {
+        cache_->put(done, "");
+    }
 }
 
 void ObjectFileSystem::retain(const Path& path, std::chrono::sys_seconds until) {

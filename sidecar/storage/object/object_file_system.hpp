@@ -10,17 +10,25 @@
 #pragma once
 
 #include "sidecar/storage/object/new_object.hpp"
+#include "sidecar/storage/object/object_cache.hpp"
 #include "sidecar/storage/object/object_file.hpp"
 
 #include <memory>
 
 namespace hot_backup {
 
+// When forget_unfinished() looks for uploads, besides after the death of a writer.
+enum class UploadCleanup { always, daily };
+
 class ObjectFileSystem final : public FileSystem {
 public:
     // The store's keys are below `root`, such as s3://BUCKET/PREFIX.
     ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root,
                      const StoreLockTimes& times = {}, std::chrono::days object_lock = {});
+
+    // Before it is used. Without it nothing is cached across runs.
+    void cache_in(const Path& directory, UploadCleanup cleanup,
+                  const ObjectCacheLimits& limits = {});
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
     std::unique_ptr<NewFile> new_file(const Path& path, Writers writers = Writers::one) override;
@@ -42,6 +50,13 @@ public:
     bool has_holes() const noexcept override { return false; }
     unsigned reads_at_once() const noexcept override;
     void forget_unfinished(const Path& directory) override;
+    std::string read_current(const Path& path) override;
+    std::unique_ptr<OpenFile> open_cached(const Path& path) override;
+    bool bypass_cache(const Path& path) override;
+    void hold_listing() override { index_.hold(); }
+    void release_listing() override { index_.release(); }
+    void refresh_listing(const Path& directory) override;
+    std::unique_ptr<OpenFile> open_claim(const Path& path, std::string_view holder) override;
     std::chrono::days object_lock() const noexcept override { return object_lock_; }
     void retain(const Path& path, std::chrono::sys_seconds until) override;
     std::chrono::sys_seconds retained_until(const Path& path) override;
@@ -53,13 +68,20 @@ private:
     std::optional<std::string> key_below_root(const Path& path) const;
     std::string key_of(const Path& path) const;
     void publish(const Path& path, NewObject& object);
+    StoredObject locate(const Path& path);
+    std::unique_ptr<OpenFile> open_object(const Path& path, const StoredObject& object);
+    bool is_bypassed(const std::string& key);
 
     std::unique_ptr<ObjectStore> store_;
     const std::string root_;
-    const StoreLockTimes times_;
     const std::chrono::days object_lock_;
     ObjectIndex index_;
+    LockContext locks_;
     BlockCache blocks_;
+    std::optional<ObjectCache> cache_;
+    UploadCleanup cleanup_ = UploadCleanup::always;
+    std::mutex bypassed_mutex_;
+    std::set<std::string> bypassed_;
 };
 
 }  // namespace hot_backup

@@ -1,8 +1,10 @@
-// Object index: a short-lived cache of the object storage's listings.
+// Object index: a cache of the object storage's listings, in memory.
 //
 // A repository makes many small queries, such as whether a backup or an annotation exists. One
-// listing answers them for a thousand backups, and is valid for half a second. Callers that need
-// fresh data invalidate it first: after acquiring a lock, and after missing an expected object.
+// listing answers them for a thousand backups. It is valid for half a second, or longer if it was
+// slow to get. While the index is held, one listing of the whole repository answers all queries and
+// does not expire. Callers that need fresh data invalidate it first: after acquiring a lock, and
+// after missing an expected object.
 #pragma once
 
 #include "sidecar/storage/object_store.hpp"
@@ -21,16 +23,28 @@ class ObjectIndex {
 public:
     explicit ObjectIndex(ObjectStore& store) : store_(store) {}
 
-    // What is in a directory, as of now: keys without their beginning. "" is the directory of all.
+    // What is in a directory: keys without their beginning. "" is the directory of all.
     struct Names {
         std::map<std::string, std::optional<StoredObject>> files;  // nothing: ask for it
         std::set<std::string> directories;
     };
+    // As of now, unless the index is held.
     Names list(const std::string& directory);
 
     std::optional<StoredObject> find(const std::string& key);
+    // Asks the store itself, and corrects the index.
+    std::optional<StoredObject> probe(const std::string& key);
     // Of one that is in no other.
     bool has_directory(const std::string& name);
+    // The same, but false where it would take a request to know.
+    bool knows_directory(const std::string& name);
+
+    // Holds nest.
+    void hold();
+    void release();
+    bool is_held();
+    // Replaces a held listing of the directory.
+    void refresh(const std::string& directory);
 
     // What this process did itself.
     void note_written(const std::string& key);
@@ -41,16 +55,21 @@ private:
     using Clock = std::chrono::steady_clock;
     struct Directory {
         Names names;
-        std::optional<Clock::time_point> read;
+        Clock::time_point valid_until = Clock::time_point::min();
         unsigned questions = 0;
-        bool is_slow = false;  // its list is old when it has arrived
     };
-    static bool is_fresh(const Directory& directory);
-    void read(const std::string& name, Directory& directory);
+    bool is_valid(const Directory& directory) const;
+    // The directory; while the index is held, all of them.
+    void read(const std::string& name);
+    void read_directory(const std::string& name);
+    void read_all();
+    void clear();
 
     ObjectStore& store_;
     std::mutex mutex_;
     std::map<std::string, Directory> directories_;
+    unsigned holds_ = 0;
+    bool has_all_ = false;  // a directory that is not in `directories_` is empty
 };
 
 }  // namespace hot_backup

@@ -30,13 +30,24 @@ std::string process_space(const ProcessIdentity& self) {
     return own && !space.empty() && !self.boot_id.empty() ? self.boot_id + " " + space : "";
 }
 
-std::string describe_owner() {
+std::string describe_owner(std::string_view holder) {
     const auto self = this_process();
-    return to_line(OrderedJson{{"host", self.host},
-                               {"pid", self.pid},
-                               {"process_start", self.process_start},
-                               {"process_space", process_space(self)}}) +
-           '\n';
+    OrderedJson json{{"host", self.host},
+                     {"pid", self.pid},
+                     {"process_start", self.process_start},
+                     {"process_space", process_space(self)}};
+    if (!holder.empty()) {
+        json["holder"] = holder;
+    }
+    return to_line(json) + '\n';
+}
+
+std::string holder_in(const std::string& content) {
+    try {
+        return parse_object(content).text("holder");
+    } catch (const BadField&) {
+        return {};
+    }
 }
 
 // Whether a process of this machine made the claim, and has ended.
@@ -52,21 +63,26 @@ bool has_owner_ended(const std::string& content) {
     }
 }
 
-void pause_for_a_random_while() {
+// Longer each time: every look costs requests.
+void pause_for_a_random_while(int looks) {
     std::random_device random;
-    std::this_thread::sleep_for(
-        std::chrono::milliseconds(std::uniform_int_distribution<int>(10, 60)(random)));
+    std::this_thread::sleep_for(std::chrono::milliseconds(
+        std::uniform_int_distribution<int>(10, 60)(random) << std::min(looks, 3)));
 }
 
 }  // namespace
 
 std::unique_ptr<StoreLock> StoreLock::make(ObjectStore& store, const std::string& prefix,
-                                           const StoreLockTimes& times) {
-    std::unique_ptr<StoreLock> claim(new StoreLock(store, prefix + random_uuid(), times));
+                                           const StoreLockTimes& times, std::string_view holder,
+                                           RivalClaims* rivals) {
+    std::unique_ptr<StoreLock> claim(new StoreLock(store, prefix + random_uuid(), times, holder));
     claim->put();
     const auto give_up = Clock::now() + 2 * times.undecided_for;
-    for (;;) {
+    for (int looks = 0;; ++looks) {
         const auto others = claim->look(prefix);
+        if (rivals != nullptr) {
+            *rivals = {others.claims.holder, rivals->found_dead || others.claims.found_dead};
+        }
         if (others.first.empty()) {
             claim->renewal_ =
                 std::jthread([&own = *claim](const std::stop_token& stop) { own.renew(stop); });
@@ -77,12 +93,13 @@ std::unique_ptr<StoreLock> StoreLock::make(ObjectStore& store, const std::string
         if (!others.undecided || others.first < claim->key_ || Clock::now() > give_up) {
             return nullptr;
         }
-        pause_for_a_random_while();
+        pause_for_a_random_while(looks);
     }
 }
 
-StoreLock::StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times)
-    : store_(store), key_(std::move(key)), times_(times), owner_(describe_owner()) {
+StoreLock::StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times,
+                     std::string_view holder)
+    : store_(store), key_(std::move(key)), times_(times), owner_(describe_owner(holder)) {
     held_until_ = (Clock::now() + times_.held_for).time_since_epoch().count();
 }
 
@@ -137,32 +154,38 @@ StoreLock::Others StoreLock::look(const std::string& prefix) const {
     std::vector<std::string> dead;
     others.undecided = true;
     for (const StoredObject& claim : claims) {
-        if (is_dead(claim, now)) {
+        const bool has_expired = now - claim.written >= times_.dead_after;
+        const auto content = has_expired ? std::nullopt : read(claim);
+        if (has_expired || (content && has_owner_ended(*content))) {
             dead.push_back(claim.key);
             continue;
         }
-        others.first = others.first.empty() ? claim.key : std::min(others.first, claim.key);
+        if (!content) {
+            continue;
+        }
+        if (others.first.empty() || claim.key < others.first) {
+            others.first = claim.key;
+            others.claims.holder = holder_in(*content);
+        }
         others.undecided = others.undecided && now - claim.written < times_.undecided_for;
     }
     if (!dead.empty()) {
         store_.remove(dead);
+        others.claims.found_dead = true;
     }
     return others;
 }
 
-bool StoreLock::is_dead(const StoredObject& claim, StoreTime now) const {
-    if (now - claim.written >= times_.dead_after) {
-        return true;
-    }
+std::optional<std::string> StoreLock::read(const StoredObject& claim) const {
     try {
         std::string content(longest_claim, '\0');
         content.resize(store_.read(claim.key, 0, content));
-        return has_owner_ended(content);
+        return content;
     } catch (const Error& error) {
         if (error.code() != ErrorCode::not_found) {
             throw;
         }
-        return true;  // it was given back meanwhile
+        return std::nullopt;
     }
 }
 

@@ -33,12 +33,20 @@ struct StoreLockTimes {
     std::chrono::milliseconds undecided_for = std::chrono::seconds(1);
 };
 
+// What an attempt to lock has learned from the claims of others.
+struct RivalClaims {
+    std::string holder;       // of the first one that lives; empty if it names none
+    bool found_dead = false;  // a process has died with the lock
+};
+
 class StoreLock {
 public:
     // `prefix` is that of all claims to the same thing. Nothing when somebody else has it. Of some
-    // who come at once, one gets it.
+    // who come at once, one gets it. `holder` is stored in the claim, for those who come later.
     static std::unique_ptr<StoreLock> make(ObjectStore& store, const std::string& prefix,
-                                           const StoreLockTimes& times);
+                                           const StoreLockTimes& times,
+                                           std::string_view holder = {},
+                                           RivalClaims* rivals = nullptr);
     // Takes it away, as far as the store can be reached.
     ~StoreLock();
     StoreLock(const StoreLock&) = delete;
@@ -46,20 +54,24 @@ public:
 
     // False when it could not be renewed in time: somebody else may have got it.
     bool is_held() const;
+    const std::string& key() const noexcept { return key_; }
 
 private:
     using Clock = std::chrono::steady_clock;
 
-    StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times);
+    StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times,
+              std::string_view holder);
     void put();
     void renew(const std::stop_token& stop);
     struct Others {
         std::string first;       // key; empty: there are none
         bool undecided = false;  // all of them came just now
+        RivalClaims claims;
     };
     // Those that live. The dead ones are removed.
     Others look(const std::string& prefix) const;
-    bool is_dead(const StoredObject& claim, StoreTime now) const;
+    // Nothing when it was given back meanwhile.
+    std::optional<std::string> read(const StoredObject& claim) const;
 
     ObjectStore& store_;
     const std::string key_;

@@ -1,0 +1,59 @@
+// Object cache: copies of small objects on the local disk, kept across runs. docs/storage-cost.md.
+//
+// It holds bytes, never the fact that an object exists. An entry is used only for an object that
+// the store has just described with the same key, size, tag and time, and only if the entry's
+// checksum over all of these and the bytes holds. It lies below the encryption, so it has what the
+// store has.
+//
+// Nothing here fails: whatever is wrong with the directory or an entry is a miss. Each user has a
+// cache of its own, and uses no file that another one could have written. Safe in any thread, and
+// in several processes.
+#pragma once
+
+#include "sidecar/base/descriptor.hpp"
+#include "sidecar/storage/object_store.hpp"
+
+#include <filesystem>
+#include <mutex>
+
+namespace hot_backup {
+
+struct ObjectCacheLimits {
+    std::uint64_t total_bytes = std::uint64_t{128} << 20;  // of all repositories
+    std::uint64_t object_bytes = std::uint64_t{4} << 20;
+    // Nothing is added while the file system has less free space: the broker may need it.
+    std::uint64_t free_bytes = std::uint64_t{1} << 30;
+    // So that silent corruption in the store is not masked for ever.
+    std::chrono::seconds age = std::chrono::days(30);
+};
+
+class ObjectCache {
+public:
+    // Creates `directory` if need be. `location` tells the repositories apart that share it.
+    ObjectCache(const std::filesystem::path& directory, std::string location,
+                const ObjectCacheLimits& limits = {});
+
+    bool accepts(const StoredObject& object) const;
+    std::optional<std::string> find(const StoredObject& object) const;
+    void put(const StoredObject& object, std::string_view bytes);
+    void remove(const std::string& key) const;
+
+private:
+    std::string name_of(const std::string& key) const;
+    std::string checksum_of(const StoredObject& object, std::string_view bytes) const;
+    bool make_room(std::uint64_t bytes);
+    // Removes the oldest entries until at most `bytes` are used. Returns how many are.
+    std::uint64_t evict_down_to(std::uint64_t bytes) const;
+
+    const std::string location_;
+    const ObjectCacheLimits limits_;
+    const Descriptor directory_;  // not open: there is no cache
+    std::mutex mutex_;
+    std::uint64_t allowance_ = 0;  // bytes that may be added before the directory is measured again
+};
+
+// RABBITMQ_HOT_BACKUP_CACHE_DIR, else rabbitmq-hot-backup/objects in XDG_CACHE_HOME or ~/.cache.
+// Nothing when the variable is `none`, or there is no home.
+std::optional<std::filesystem::path> configured_cache_directory();
+
+}  // namespace hot_backup
