@@ -56,7 +56,7 @@ if [ "${1:-}" = missing ]; then
     shift
 fi
 libraries="erlang-dev libboost-dev libboost-filesystem-dev libcli11-dev liblz4-dev libpcre2-dev librabbitmq-dev libsnappy-dev libssl-dev
-    libxxhash-dev libzstd-dev nlohmann-json3-dev zlib1g-dev"
+    libutf8proc-dev libxxhash-dev libzstd-dev nlohmann-json3-dev zlib1g-dev"
 packages="g++ cmake ninja-build $libraries"
 case ${1:-} in
     build) ;;

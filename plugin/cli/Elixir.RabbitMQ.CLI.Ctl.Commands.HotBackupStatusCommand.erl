@@ -124,10 +124,11 @@ program(#{state := State, error := Error}) ->
     [atom_to_binary(State), ": ", rabbit_hot_backup_protocol:format_error(Error)].
 
 -spec repository(map()) -> iodata().
-repository(#{path := Path, free_bytes := Free}) when is_integer(Free) ->
-    [Path, ", ", rabbit_hot_backup_cli:size_text(Free), " free"];
-repository(#{path := Path}) ->
-    Path.
+repository(#{path := Path} = Repository) ->
+    [Path,
+     [", encrypted" || #{encrypted := true} <- [Repository]],
+     [[", ", rabbit_hot_backup_cli:size_text(Free), " free"]
+      || #{free_bytes := Free} <- [Repository], is_integer(Free)]].
 
 -spec left(non_neg_integer() | null) -> iodata().
 left(null) -> "";

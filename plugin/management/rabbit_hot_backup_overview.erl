@@ -50,6 +50,10 @@ repository(Path, Space, Error) ->
                         unknown -> {null, null}
                     end,
     #{path => Path,
+      encrypted => case rabbit_hot_backup_catalogue:is_encrypted() of
+                       unknown -> null;
+                       Encrypted -> Encrypted
+                   end,
       free_bytes => Free,
       total_bytes => Total,
       error => case Error of

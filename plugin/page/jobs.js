@@ -52,8 +52,9 @@ function standing_text(status) {
         is_number(space.free_bytes) ? fmt_size(space.free_bytes) + ' of ' +
             fmt_size(space.total_bytes) + ' are free' +
             (is_number(status.backups_left) ? ', enough for ' +
-                space_text(status.backups_left) : '') + '.' : ''
-    ].join(' ');
+                space_text(status.backups_left) : '') + '.' : '',
+        space.encrypted ? 'The repository is encrypted.' : ''
+    ].filter(Boolean).join(' ');
 }
 
 function duration_of(job) {

@@ -47,9 +47,10 @@ std::string md5(std::string_view bytes);
 // HKDF-SHA256 (RFC 5869).
 Secret derive_key(std::string_view material, std::string_view salt, std::string_view purpose);
 
-// What scrypt (RFC 7914) costs: time and 128 * n * r bytes of memory.
+// What scrypt (RFC 7914) costs: time and 128 * n * r bytes of memory. The defaults are those
+// of new passwords, as OWASP recommends.
 struct ScryptCost {
-    std::uint64_t n = 65536;
+    std::uint64_t n = 131072;
     std::uint64_t r = 8;
     std::uint64_t p = 1;
 };

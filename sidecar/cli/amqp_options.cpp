@@ -2,7 +2,8 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/cli/parser.hpp"
-#include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/encryption/password.hpp"
+#include "sidecar/repository/encryption/secret_input.hpp"
 
 namespace hot_backup {
 namespace {
@@ -33,8 +34,8 @@ void choose_amqp_password(AmqpEndpoint& endpoint, const std::string& file) {
                     "Take it out of the URL.");
     }
     if (!endpoint.password) {
-        endpoint.password =
-            file.empty() ? environment_value(amqp_password_variable) : read_password_file(file);
+        endpoint.password = file.empty() ? environment_value(amqp_password_variable)
+                                         : password_line(read_password_file(file));
     }
     if (endpoint.user && *endpoint.user != "guest" && !endpoint.password) {
         throw Error(ErrorCode::usage, "there is no password for the user in the URL",

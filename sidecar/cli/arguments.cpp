@@ -4,6 +4,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/cli/argument_checks.hpp"
+#include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/help_text.hpp"
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/cli/usage_error.hpp"
@@ -97,10 +98,8 @@ std::optional<Arguments> parse_arguments(int argc, const char* const* argv) {
         }
         throw usage_error(known_commands(parser.app), {argv + 1, argv + argc}, error.what());
     }
-    if (arguments.key_file.empty() && arguments.password_file.empty()) {
-        arguments.key_file = environment_value("RABBITMQ_HOT_BACKUP_KEY_FILE").value_or("");
-        arguments.password_file =
-            environment_value("RABBITMQ_HOT_BACKUP_PASSWORD_FILE").value_or("");
+    if (!names_key(arguments)) {
+        take_key_from_environment(arguments);
     }
     if (arguments.json && arguments.output_file.empty()) {
         if (arguments.command == Arguments::Command::definitions) {

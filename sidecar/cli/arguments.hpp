@@ -119,9 +119,10 @@ struct CopyArguments {
 };
 
 struct KeyArguments {
-    std::string action;  // "create", "add", "list", "remove", "rotate" or "export"
+    std::string action;  // "generate", "create", "add", "list", "remove", "rotate" or "export"
     std::string name;    // remove
     // add: where the new key comes from. Both empty: from the terminal.
+    // generate: the file to write. Empty: standard output.
     std::string new_key_file;
     std::string new_password_file;
 };
@@ -167,10 +168,11 @@ struct Arguments {
     std::string repository;
     bool repository_given = false;  // by an option or the environment
     bool json = false;
-    // What opens the repository if it is encrypted, by an option or the environment. Both empty: as
+    // What opens the repository if it is encrypted, by an option or the environment. All empty: as
     // the node is configured, or somebody at the terminal knows the password.
     std::string key_file;
     std::string password_file;
+    std::string password_command;
     bool allow_unencrypted = false;  // a key is given, and the repository may be read without it
 
     std::optional<std::string> unless;  // list: a stamp that it printed; none: in any case

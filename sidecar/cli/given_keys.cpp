@@ -1,14 +1,17 @@
 #include "sidecar/cli/given_keys.hpp"
 
 #include "sidecar/base/descriptor.hpp"
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/cli/output/output.hpp"
+#include "sidecar/cli/password_command.hpp"
+#include "sidecar/repository/encryption/secret_input.hpp"
 
 #include <fcntl.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <future>
 #include <map>
 #include <memory>
 
@@ -38,6 +41,13 @@ void write_to(int terminal, const std::string& text) {
     static_cast<void>(retry([&] { return ::write(terminal, text.data(), text.size()); }));
 }
 
+// A pipe delivers only once, and a command may prompt: later calls get the first result or error.
+std::function<std::string()> read_once(std::function<std::string()> read) {
+    return [result = std::async(std::launch::deferred, std::move(read)).share()] {
+        return result.get();
+    };
+}
+
 }  // namespace
 
 std::string ask_terminal(const std::string& question) {
@@ -64,12 +74,33 @@ std::string ask_terminal(const std::string& question) {
     return line;
 }
 
-KeySource key_source(const Arguments& arguments) {
+bool names_key(const Arguments& arguments) {
+    return !arguments.key_file.empty() || !arguments.password_file.empty() ||
+           !arguments.password_command.empty();
+}
+
+void take_key_from_environment(Arguments& arguments) {
+    arguments.key_file = environment_value("RABBITMQ_HOT_BACKUP_KEY_FILE").value_or("");
+    arguments.password_file = environment_value("RABBITMQ_HOT_BACKUP_PASSWORD_FILE").value_or("");
+    arguments.password_command = environment_value(password_command_variable).value_or("");
+    if (!arguments.password_file.empty() && !arguments.password_command.empty()) {
+        throw Error(ErrorCode::usage,
+                    std::string("both RABBITMQ_HOT_BACKUP_PASSWORD_FILE and ") +
+                        password_command_variable + " are set",
+                    "Unset one of them, or choose with --password-file or --password-command.");
+    }
+}
+
+KeySource key_source(const Arguments& arguments, Output& output) {
     KeySource source;
     source.key_file = arguments.key_file;
     source.allow_unencrypted = arguments.allow_unencrypted;
+    source.warn = [&output](const std::string& text) { output.warning(text); };
     if (!arguments.password_file.empty()) {
-        source.password = [file = arguments.password_file] { return read_password_file(file); };
+        source.password =
+            read_once([file = arguments.password_file] { return read_password_file(file); });
+    } else if (!arguments.password_command.empty()) {
+        source.password = read_once(PasswordCommand(arguments.password_command));
     }
     // Whoever reads JSON, or feeds the program, is no person who could answer.
     if (arguments.json || ::isatty(STDIN_FILENO) == 0) {

@@ -53,7 +53,8 @@ constexpr std::array<Examples, 20> all_examples{{
     {"unprotect", "  sudo rabbitmq-hot-backup unprotect 20261122T073241.512Z\n"},
     {"note", "  sudo rabbitmq-hot-backup note latest --text \"copied to tape\"\n"},
     {"key", "  sudo rabbitmq-hot-backup key create --key-file /etc/rabbitmq/hot-backup.key\n"
-            "  sudo rabbitmq-hot-backup key export --key-file /etc/rabbitmq/hot-backup.key\n"},
+            "  sudo rabbitmq-hot-backup key export --key-file /etc/rabbitmq/hot-backup.key\n"
+            "  rabbitmq-hot-backup key generate --key-file hot-backup.key\n"},
     {"prune", "  sudo rabbitmq-hot-backup prune --keep-daily 7 --keep-weekly 4 --dry-run\n"},
 }};
 // clang-format on

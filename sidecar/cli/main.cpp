@@ -121,6 +121,9 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
         !is_same_location(arguments.copy.to, arguments.repository)) {
         propose_copy_destination(arguments.copy.to);
     }
+    if (command == Arguments::Command::key && arguments.key.action == "generate") {
+        return run(arguments, output);
+    }
     if (uses_object_cache(arguments)) {
         enable_object_cache(command != Arguments::Command::create);
     }
@@ -193,7 +196,7 @@ ExitCode run_command_line(int argc, const char* const* argv) {
                 "other users of this machine can see a password in the URL: use "
                 "--amqp-password-file or RABBITMQ_HOT_BACKUP_AMQP_PASSWORD");
         }
-        keys_at_hand() = key_source(*arguments);
+        keys_at_hand() = key_source(*arguments, output);
         const auto code = run_to_the_end_or_signal(*arguments, output);
         if (Output::reader_left()) {
             return exit_failed;

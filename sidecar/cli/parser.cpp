@@ -26,12 +26,18 @@ CLI::App* Parser::add(const char* name, const char* description, Arguments::Comm
         "the environment's RABBITMQ_HOT_BACKUP_KEY_FILE, then the node's "
         "hot_backup.encryption.key_file.");
     key_file->type_name("FILE");
+    auto* password_file = subcommand->add_option(
+        "--password-file", arguments.password_file,
+        "The same with a password, in the first line of a file or a pipe; - is standard input. "
+        "Default: the environment's RABBITMQ_HOT_BACKUP_PASSWORD_FILE; a terminal is asked.");
+    password_file->type_name("FILE")->excludes(key_file);
     subcommand
-        ->add_option("--password-file", arguments.password_file,
-                     "The same with a password, in the first line of a file. Default: the "
-                     "environment's RABBITMQ_HOT_BACKUP_PASSWORD_FILE; a terminal is asked.")
-        ->type_name("FILE")
-        ->excludes(key_file);
+        ->add_option("--password-command", arguments.password_command,
+                     "A shell command that prints the password. Default: the environment's "
+                     "RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND.")
+        ->type_name("COMMAND")
+        ->excludes(key_file)
+        ->excludes(password_file);
     if (command != Arguments::Command::create && command != Arguments::Command::key) {
         subcommand->add_flag("--allow-unencrypted", arguments.allow_unencrypted,
                              "Accept an unencrypted repository although a key is given.");

@@ -15,7 +15,6 @@ namespace hot_backup {
 namespace {
 
 constexpr std::string_view format = "rabbitmq-hot-backup repository";
-constexpr std::string_view encryption_name = "AES-256-GCM";
 
 Path description_path(const Path& directory) {
     return directory / "repository.json";

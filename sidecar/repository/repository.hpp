@@ -32,6 +32,9 @@
 namespace hot_backup {
 
 // Where keys come from: sidecar/repository/encryption/key_source.hpp.
+// The cipher of an encrypted repository.
+inline constexpr std::string_view encryption_name = "AES-256-GCM";
+
 struct KeySource;
 KeySource& keys_at_hand();
 

@@ -3,10 +3,12 @@
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <catch2/catch.hpp>
 
@@ -55,6 +57,17 @@ std::string message(const CliResult& result) {
     REQUIRE(result.exit_code != 0);
     CHECK_FALSE(result.line("error")["hint"].get<std::string>().empty());
     return result.line("error")["message"];
+}
+
+// A script of bash, in `directory`, in which $0 is the program.
+harness::Result run_script(const fs::path& directory, const std::string& script) {
+    return harness::run("bash", {"-euc", script, harness::cli_path()}, {.directory = directory});
+}
+
+void check_script(const fs::path& directory, const std::string& script) {
+    const auto result = run_script(directory, script);
+    INFO(script << '\n' << result.error_output);
+    CHECK(result.exit_code == 0);
 }
 
 }  // namespace
@@ -150,6 +163,152 @@ TEST_CASE("a password from a file opens, too") {
     CHECK_THAT(message(show("wrong")), Contains("this password does not open"));
     harness::write_file(place.files / "empty", "\n");
     CHECK_THAT(message(show("empty")), Contains("there is no password in"));
+}
+
+TEST_CASE("a password is read from a pipe or a command, once") {
+    const Place place;
+    check_script(
+        place.files.path(),
+        R"(echo 'correct horse' | "$0" key add -r r --key-file key --new-password-file -)");
+    // `copy` opens one repository and creates another.
+    check_script(place.files.path(), R"(
+        "$0" copy -r r --to one --password-command 'echo x >> calls; printf "correct horse\nme\n"'
+        echo x | cmp - calls
+        printf 'correct horse' | "$0" copy -r r --to one --password-file /dev/stdin
+        "$0" copy -r r --to one --password-file <(echo 'correct horse')
+        RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND="echo 'correct horse'" "$0" show -r r
+        mkfifo fifo
+        printf 'correct horse' > fifo &
+        "$0" copy -r r --to one --password-file fifo
+        # The pipe stays open, and has a second password in its second line.
+        exec 3<> fifo
+        printf 'correct horse\nbattery staple\n' >&3
+        "$0" key add -r one --password-file - --new-password-file - <&3
+        "$0" show -r one --password-command 'echo battery staple'
+        "$0" copy -r r --to two --key-file <(cat key)
+        cat key | "$0" copy -r r --to two --key-file -)");
+}
+
+TEST_CASE("a password command that fails is reported without its text or output") {
+    const Place place;
+    for (const auto& [command, expected] :
+         {std::pair{"echo correct horse; exit 7", "failed with exit status 7"},
+          {": horse", "printed no password"},
+          {"yes horse", "the password command"},
+          {"cat # horse", "printed no password"}}) {
+        const auto result = harness::run_cli(
+            {"list", "--json", "-r", place.repository, "--password-command", command},
+            {.input = "not for the command\n"});
+        CHECK_THAT(message(result), Contains(expected));
+        CHECK_THAT(result.output, !Contains("horse"));
+    }
+    CHECK(place.run({"list", "--password-command", "true"}).exit_code == 2);
+    const harness::ProcessOptions both{
+        .environment = {{"RABBITMQ_HOT_BACKUP_PASSWORD_FILE", "file"},
+                        {"RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND", "false"}}};
+    CHECK(harness::run_cli({"list", "-r", place.repository}, both).exit_code == 2);
+    CHECK(
+        harness::run_cli({"list", "-r", place.repository, "--key-file", place.files / "key"}, both)
+            .exit_code == 0);
+}
+
+TEST_CASE("a signal ends the wait for a password") {
+    const Place place;
+    const auto result = run_script(place.files.path(), R"(
+        "$0" list -r r --password-command 'kill -TERM $PPID; exec sleep 600')");
+    CHECK(result.exit_code != 0);
+    CHECK_THAT(result.error_output, Contains("interrupted by signal"));
+}
+
+TEST_CASE("files from Windows open a repository") {
+    const Place place;
+    check_script(place.files.path(), R"(
+        printf '\xEF\xBB\xBFcorrect ho\xC4\x8Arse\r\n' > utf8
+        "$0" key add -r r --key-file key --new-password-file utf8
+        for order in LE BE; do
+            iconv -f UTF-8 -t UTF-16$order utf8 | "$0" show -r r --password-file -
+        done
+        printf '\xEF\xBB\xBF' | cat - key > marked.key
+        "$0" show -r r --key-file marked.key
+        iconv -f UTF-8 -t UTF-16LE marked.key | "$0" show -r r --key-file -)");
+}
+
+TEST_CASE("a script's short password is accepted with a warning") {
+    const harness::TempDir files;
+    const auto created = harness::run_cli(
+        {"key", "create", "--json", "-r", files / "r", "--password-file", "-"}, {.input = "a\n"});
+    REQUIRE(created.exit_code == 0);
+    CHECK_THAT(created.line("summary")["warnings"].dump(), Contains("shorter than 12 characters"));
+    CHECK_THAT(read_file(files / "r" / "keys" / "ring"), Contains(R"("n":131072,)"));
+}
+
+TEST_CASE("a key is generated before there is a repository, and never overwritten") {
+    const harness::TempDir files;
+    check_script(files.path(), R"(
+        RABBITMQ_HOT_BACKUP_KEY_FILE=unused "$0" key generate > printed
+        [ ! -e unused ]
+        "$0" key create -r first --key-file printed
+        "$0" list -r first --key-file printed)");
+    const std::vector<std::string> generate{"key", "generate", "--json", "--key-file",
+                                            files / "key"};
+    const auto name = harness::run_cli(generate).line("summary")["key"];
+    CHECK(fs::status(files / "key").permissions() ==
+          (fs::perms::owner_read | fs::perms::owner_write));
+    const auto text = read_file(files / "key");
+    CHECK(text != read_file(files / "printed"));
+    CHECK_THAT(message(harness::run_cli(generate)), Contains("exists already"));
+    CHECK(read_file(files / "key") == text);
+
+    // The first backup creates the repository with it.
+    keys_at_hand().key_file = files / "key";
+    make_backup(files / "second");
+    keys_at_hand() = {};
+    CHECK(harness::run_cli({"key", "list", "--json", "-r", files / "second"})
+              .line("summary")["keys"][0]["key"] == name);
+}
+
+TEST_CASE("a key file that root makes goes to the node's user, or a warning says what to do") {
+    if (::geteuid() != 0) {
+        harness::skip("only root can give a file away");
+    }
+    constexpr uid_t node_user = 4242;
+    const harness::TempDir files;
+    for (const char* name : {"node", "r"}) {
+        fs::create_directory(files / name);
+        REQUIRE(::chown((files / name).c_str(), node_user, node_user) == 0);
+    }
+    const auto owner_of = [&](const char* name) {
+        struct stat status {};
+        REQUIRE(::stat((files / name).c_str(), &status) == 0);
+        return status.st_uid;
+    };
+    CHECK_THAT(run_script(files.path(), R"(
+        "$0" key generate --key-file node/generated
+        "$0" key create -r r --key-file created)")
+                   .error_output,
+               !Contains("chown"));
+    CHECK(owner_of("node/generated") == node_user);
+    CHECK(owner_of("created") == node_user);
+    CHECK_THAT(run_script(files.path(), R"("$0" key generate --key-file roots)").error_output,
+               Contains("chown rabbitmq roots"));
+}
+
+TEST_CASE("list and show say whether the repository is encrypted") {
+    const Place place;
+    CHECK(place.run({"list"}).line("repository")["encrypted"] == true);
+    CHECK(place.run({"show"}).line("summary")["encrypted"] == true);
+    const auto plain = place.files / "plain";
+    REQUIRE(place.run({"copy", "--to", plain, "--unencrypted"}).exit_code == 0);
+    CHECK(harness::run_cli({"list", "--json", "-r", plain}).line("repository")["encrypted"] ==
+          false);
+    CHECK(harness::run_cli({"show", "--json", "-r", plain}).line("summary")["encrypted"] == false);
+    for (const std::string command : {"list", "show"}) {
+        CHECK_THAT(
+            harness::run_cli({command, "-r", place.repository, "--key-file", place.files / "key"})
+                .output,
+            Contains("encrypted") && Contains("AES-256-GCM"));
+        CHECK_THAT(harness::run_cli({command, "-r", plain}).output, !Contains("encrypted"));
+    }
 }
 
 TEST_CASE("what is encrypted becomes plain only where that was said") {
@@ -283,9 +442,12 @@ TEST_CASE("a password is typed at a terminal, which does not show it") {
         CHECK_FALSE(shows("horse"));
         return code;
     };
-    CHECK(converse("key create", {{"New password", "a horse\n"}, {"Once more", "a hose\n"}}) == 2);
-    CHECK(converse("key create", {{"New password", "a horse\n"}, {"Once more", "a horse\n"}}) == 0);
-    CHECK(converse("list", {{"Password of", "a horse\n"}}) == 0);
+    CHECK(converse("key create", {{"New password", "short horse\n"}}) == 2);
+    CHECK(converse("key create", {{"New password", "a long horse\n"}, {"Once more", "a hose\n"}}) ==
+          2);
+    CHECK(converse("key create",
+                   {{"New password", "a long horse\n"}, {"Once more", "a long horse\n"}}) == 0);
+    CHECK(converse("list", {{"Password of", "a long horse\n"}}) == 0);
     CHECK(converse("list", {{"Password of", "no horse\n"}}) == 1);
 }
 

@@ -62,8 +62,20 @@ TEST_CASE("a node that is told a key makes encrypted backups, and the commands f
                Catch::Contains("the key file is of no use"));
     CHECK_FALSE(std::filesystem::exists(broker.repository() / "repository.json"));
 
+    const auto status_says = [&](const std::string& encrypted) {
+        return broker
+            .eval(
+                "#{repository := #{encrypted := Said}} = rabbit_hot_backup_overview:status(), "
+                "Said.")
+            .is_atom(encrypted);
+    };
+    CHECK(status_says("null"));
+
     run_beside(broker, {"key", "create"});
     CHECK(std::filesystem::exists(key));
+    CHECK(status_says("true"));
+    CHECK_THAT(broker.rabbitmqctl({"hot_backup_status"}),
+               Catch::Contains(broker.repository().string() + ", encrypted"));
     // The command line, the port program, and the commands that the plugin runs.
     const std::string first = run_beside(broker, {"create"}).line("summary")["backup"];
     CHECK(plugin_backs_up(broker));

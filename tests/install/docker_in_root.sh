@@ -14,8 +14,14 @@ jq -r '.[0].services.rabbitmq.volumes[] | split(":")[1]' /tmp/compose.json > /tm
 [ -s /tmp/volumes ] || fail "compose.yaml has no volumes"
 while read -r directory; do volume "$directory"; done < /tmp/volumes
 volume /var/log/rabbitmq
-file=$(jq -r '.[0].services.rabbitmq.configs[0].target' /tmp/compose.json)
-jq -r '.[0].configs["hot-backup"].content' /tmp/compose.json > "$file"
+for example in /tmp/compose.json /tmp/encrypted.json; do
+    file=$(jq -r '.[0].services.rabbitmq.configs[0].target' "$example")
+    jq -r '.[0] | .configs[.services.rabbitmq.configs[0].source].content' "$example" > "$file"
+done
+mkdir /run/secrets
+key=/run/secrets/$(jq -r '.[0].services.rabbitmq.secrets[0]' /tmp/encrypted.json)
+rabbitmq-hot-backup key generate --key-file "$key" || fail "key generate"
+chown rabbitmq "$key"
 jq -r '.[0].services.rabbitmq.hostname' /tmp/compose.json > /proc/sys/kernel/hostname
 echo "127.0.0.1 localhost $(hostname)" > /etc/hosts
 mount -o remount,ro,bind /
@@ -56,6 +62,7 @@ inside rabbitmqctl hot_backup || fail "rabbitmqctl hot_backup"
 inside rabbitmqctl verify_hot_backup --boot || fail "rabbitmqctl verify_hot_backup --boot"
 inside rabbitmq-hot-backup create || fail "create"
 inside rabbitmq-hot-backup verify latest --boot || fail "verify --boot"
+inside rabbitmq-hot-backup list | grep "is encrypted" || fail "encrypted.yaml does not encrypt"
 inside rabbitmq-plugins list | grep -q 'E\*.*rabbitmq_hot_backup' || fail "rabbitmq-plugins does not show the plugin"
 [ -z "$(find /var/lib/rabbitmq -name 'rabbitmq-hot-backup-*')" ] || fail "a drill leaves something behind"
 stop_node

@@ -1,5 +1,6 @@
 #!/bin/sh
-# docs/examples/kubernetes, played with pods (pod.sh): three of them lose their volumes and come back from a backup. Then a sidecar, and S3.
+# docs/examples/kubernetes, played with pods (pod.sh): three of them lose their volumes and come back from a backup. Then a sidecar,
+# encryption, and S3.
 # shellcheck disable=SC1091
 . /tmp/official_image.sh
 build_image
@@ -102,6 +103,29 @@ define sidecar
 create_cluster
 await "the container beside the broker makes no backup" rabbitmq-hot-backup verify latest --repository /volumes/hot-backups
 delete_cluster
+
+# The kubelet mounts a Secret as links to files of root.
+mount_key() {
+    install -d /volumes/hot-server-0/hot-backup-key/..data
+    install -m 644 /run/key /volumes/hot-server-0/hot-backup-key/..data/key
+    ln -s ..data/key /volumes/hot-server-0/hot-backup-key/key
+}
+rm -r /volumes/hot-backups
+rabbitmq-hot-backup key generate > /run/key
+mount_key
+define encrypted '.spec.replicas = 1'
+create_cluster
+fill 0 classic
+back_up 0
+delete_cluster
+grep -q AES-256-GCM /volumes/hot-backups/repository.json || fail "encrypted.yaml does not encrypt"
+mount_key
+define restore '.spec.replicas = 1 | .spec.override.statefulSet.spec.template.spec |= (.volumes += [{name: "hot-backup-key"}] |
+    .initContainers[1] |= (.volumeMounts += [{name: "hot-backup-key", mountPath: "/etc/hot-backup"}] |
+        .env += [{name: "RABBITMQ_HOT_BACKUP_KEY_FILE", value: "/etc/hot-backup/key"}]))'
+initialize hot-server-0
+grep -rq "for classic-0" /volumes/hot-server-0/persistence || fail "the message did not come back from the encrypted backup"
+rm -r /volumes/hot-server-0
 
 if [ ! -x /tmp/weed ]; then
     echo "s3.yaml is not played: SeaweedFS is not installed"

@@ -5,6 +5,7 @@
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/encryption/encrypted_block.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/encryption/password.hpp"
 #include "sidecar/repository/maintenance/stored_check.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -213,6 +214,45 @@ TEST_CASE("keys come and go, and master keys change") {
     ring.write(sample.disk, "/r/keys");
     CHECK(has(refusal(sample.disk, sample.key), "does not open"));
     CHECK_NOTHROW(Repository::open(sample.disk, "/r", second));
+}
+
+TEST_CASE("a password opens in every encoding and normal form, however it was stored") {
+    using namespace std::string_literals;
+    // "é ﬁ" and an emoji.
+    const std::string emoji = "\xF0\x9F\x90\x87";
+    const std::string nfc = "\xC3\xA9 \xEF\xAC\x81" + emoji;
+    const std::string nfd = "e\xCC\x81 \xEF\xAC\x81" + emoji;
+    const std::string nfkc = "\xC3\xA9 fi" + emoji;
+    const std::string nfkd = "e\xCC\x81 fi" + emoji;
+    const std::string mark = "\xEF\xBB\xBF";
+    const std::string utf16 = "\xFF\xFE\xE9\x00\x20\x00\x01\xFB\x3D\xD8\x07\xDC"s;
+    // As earlier versions stored it: the bytes as they were.
+    const auto ring_of = [](const std::string& bytes) {
+        const PasswordRecipe recipe{random_bytes(16), {2, 1, 1}};
+        return KeyRing(OpeningKey{stretch_password(bytes, recipe.salt, recipe.cost), recipe});
+    };
+    for (const auto& stored : {nfc, nfd, nfkc, nfkd, mark + nfc, mark + nfd, utf16}) {
+        const KeyRing ring = ring_of(stored);
+        for (const auto& given :
+             {nfc, nfd + "\n", mark + nfc + "\r\nmore", mark + nfd, utf16 + "\r\0\n\0"s}) {
+            CAPTURE(stored, given);
+            CHECK(ring.open_with_password(given));
+        }
+        CHECK_FALSE(ring.open_with_password("e fi" + emoji));
+    }
+    for (const auto& given : {nfc, nfd, nfkc, nfkd, mark + nfd, utf16}) {
+        CHECK(canonical_password(given) == nfkc);
+    }
+    // Latin-1, broken UTF-16, a NUL, a mark alone, and marks in no normal order.
+    for (const auto& bytes :
+         {"caf\xE9"s, "\xFF\xFE\x3D\xD8"s, "\xFF\xFEx"s, "a\0b"s, mark, "a\xCC\x81\xCC\xA3"s}) {
+        CAPTURE(bytes);
+        CHECK(ring_of(bytes).open_with_password(bytes));
+    }
+    CHECK(KeyRing(new_password_key(mark + nfd)).open_with_password(nfkc));
+    CHECK(is_short_password(mark + "12345678901"));
+    CHECK(is_short_password(nfd + nfd));
+    CHECK_FALSE(is_short_password("123456789012"));
 }
 
 TEST_CASE("a master key that somebody without a key has slipped in is refused") {

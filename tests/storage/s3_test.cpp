@@ -8,6 +8,8 @@
 #include "tests/integration/support.hpp"
 #include "tests/schedule/runs.hpp"
 
+#include <sys/stat.h>
+#include <unistd.h>
 #include <catch2/catch.hpp>
 
 #include <csignal>
@@ -118,7 +120,13 @@ TEST_CASE("an encrypted backup in a store boots, and gives back its messages") {
     const TempDir files;
     const std::string key = files / "key";
     const std::string encrypted = "s3://backups/encrypted";
+    // A store has no owner: the key file that root makes goes to the owner of its directory.
+    const uid_t owner = ::geteuid() == 0 ? 4242 : ::geteuid();
+    REQUIRE(::chown(files.path().c_str(), owner, ::getegid()) == 0);
     user.run({"key", "create", "-r", encrypted, "--key-file", key});
+    struct stat key_status {};
+    REQUIRE(::stat(key.c_str(), &key_status) == 0);
+    CHECK(key_status.st_uid == owner);
     user.run({"create", "--node", broker.node(), "--cookie-file", broker.cookie_file(), "-r",
               encrypted, "--key-file", key});
     user.run({"list", "-r", encrypted}, 1);

@@ -127,11 +127,13 @@ test('a program that does not start is named, with its hint', async () => {
                 code: 'failed', message: 'cannot start <program>',
                 hint: 'Install it & try again.'
             }};
+            status.repository.encrypted = true;
             await route.fulfill({response, json: status});
         }));
     await session.openList();
     await session.see('The backup program does not run: cannot start <program>');
     await session.see('Install it & try again.');
+    await session.see(/The repository is encrypted\./);
     assert_no_complaints(session);
     await session.close();
 });

@@ -10,7 +10,7 @@
 -behaviour(gen_server).
 
 -export([start_link/0]).
--export([list/0, view/1, timeline/1, space/0, show/1, part/3, definitions/1]).
+-export([list/0, view/1, timeline/1, space/0, is_encrypted/0, show/1, part/3, definitions/1]).
 -export([protect/2, unprotect/1, note/3, delete/1, prune/2, own_backups/0]).
 -export([changed/0, changed_on_all/0, expire/1]).
 -export([init/1, handle_call/3, handle_cast/2]).
@@ -30,7 +30,8 @@
 -type pruning() :: dry_run | {remove, LockPatience :: non_neg_integer()}.
 %% How long another writer of the repository is waited for, in milliseconds.
 
--type question() :: list | space | {view, fun((listing()) -> term())} | {timeline, binary()}.
+-type question() :: list | space | encrypted
+                  | {view, fun((listing()) -> term())} | {timeline, binary()}.
 
 %% How long the program may take to say whether the list has changed, to read manifests, and to
 %% remove packs, in milliseconds.
@@ -45,6 +46,7 @@
 -record(state, {stamp = ?NO_STAMP :: binary(),  % of the list: docs/json.md, "list --unless"
                 listing = {[], undefined} :: listing(),
                 space = unknown :: {ok, space()} | unknown,
+                encrypted = unknown :: boolean() | unknown,
                 timeline :: binary() | undefined,  % once it was asked for
                 read :: integer() | undefined,  % when, in seconds of the monotonic clock
                 %% The object storage of which all this is believed until changed/0.
@@ -84,6 +86,11 @@ timeline(Known) ->
 %% Of a disk, half a minute old at most. Of a repository that is not there yet it is that of where it will be.
 space() ->
     ask(space, unknown).
+
+-spec is_encrypted() -> boolean() | unknown.
+%% As of the last listing. Unknown while the repository does not exist, or cannot be opened.
+is_encrypted() ->
+    ask(encrypted, unknown).
 
 -spec changed() -> ok.
 %% The next answer has to reflect the repository as it is now.
@@ -265,6 +272,8 @@ handle_call({timeline, Known}, _, State) ->
         #state{stamp = Stamp, timeline = Timeline} = Looked ->
             {reply, {Stamp, Timeline}, Looked}
     end;
+handle_call(encrypted, _, State) ->
+    {reply, State#state.encrypted, State};
 handle_call(space, _, State) ->
     Looked = case age(State) =< ?AGE of
                  true -> State;
@@ -350,6 +359,7 @@ listed(Objects, Error, #state{listing = {Known, KnownError}} = State) ->
                            end,
                    listing = {Backups, Error},
                    space = space(Objects, State),
+                   encrypted = encrypted(Objects),
                    read = erlang:monotonic_time(second)};
         _ ->
             look(#state{})
@@ -379,3 +389,8 @@ space(Objects, #state{space = Known}) ->
         _ ->
             unknown
     end.
+
+-spec encrypted([rabbit_hot_backup_program:object()]) -> boolean() | unknown.
+encrypted([#{<<"message_type">> := <<"repository">>, <<"encrypted">> := Encrypted} | _]) -> Encrypted;
+encrypted([_ | Objects]) -> encrypted(Objects);
+encrypted([]) -> unknown.

@@ -8,6 +8,7 @@
 #include "sidecar/cli/create/create_from_directory.hpp"
 #include "sidecar/cli/create/created_backup.hpp"
 #include "sidecar/cli/create/delegated_backup.hpp"
+#include "sidecar/cli/given_keys.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -29,7 +30,7 @@ std::string repository_for(const Arguments& arguments, const erlang::NodeOptions
 // In a cluster and over TLS the node writes the backup, with its own key. A key that was given here
 // still has to be the right one, and still means that nothing is written unencrypted.
 void check_given_key(const Arguments& arguments, const erlang::NodeOptions& node) {
-    if (arguments.key_file.empty() && arguments.password_file.empty()) {
+    if (!names_key(arguments)) {
         return;
     }
     const auto configured = ask_for_repository(node);
@@ -51,6 +52,10 @@ void check_given_key(const Arguments& arguments, const erlang::NodeOptions& node
 }  // namespace
 
 ExitCode create_command(const Arguments& arguments, Output& output) {
+    // A pipe or a command may wait for a person, which the node's job should not.
+    if (const auto& keys = keys_at_hand(); keys.key_file.empty() && keys.password) {
+        keys.password();
+    }
     if (!arguments.directory.directory.empty()) {
         return create_from_directory_command(arguments, output);
     }

@@ -1,6 +1,8 @@
 #include "sidecar/cli/inspect/history_output.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 
@@ -59,6 +61,10 @@ std::string restore_command_line(const BackupOrigin& backup, const StoredQueue& 
     }
     add("--key-file", arguments.key_file);
     add("--password-file", arguments.password_file);
+    // One from the environment is not shown: it may contain the password.
+    if (arguments.password_command != environment_value(password_command_variable)) {
+        add("--password-command", arguments.password_command);
+    }
     return command;
 }
 

@@ -251,10 +251,14 @@ Path existing_part(FileSystem& file_system, Path path) {
     return path;
 }
 
-OrderedJson space_of(const Path& path) {
+// `repository`: null where there is none yet.
+OrderedJson space_of(const Path& path, const Repository* repository) {
     auto& file_system = storage_of(path);
     const auto space = file_system.space(existing_part(file_system, path));
     OrderedJson json{{"message_type", "repository"}, {"path", path.string()}};
+    if (repository != nullptr) {
+        json["encrypted"] = repository->master_keys() != nullptr;
+    }
     if (space.total > 0) {
         json["free_bytes"] = space.available;
         json["total_bytes"] = space.total;
@@ -262,11 +266,11 @@ OrderedJson space_of(const Path& path) {
     return json;
 }
 
-void report_space(const Path& path, Output& output) {
+void report_space(const Path& path, const Repository* repository, Output& output) {
     if (!output.json()) {
         return;
     }
-    auto json = space_of(path);
+    auto json = space_of(path, repository);
     // What all backups together take.
     json["used_bytes"] = storage_of(path).used(path / "packs");
     output.message(json);
@@ -277,7 +281,7 @@ Repository open_or_report_space(const Path& path, Output& output) {
         return open_repository(path);
     } catch (const Error& error) {
         if (error.code() == ErrorCode::not_found) {
-            report_space(absolute_directory(path), output);
+            report_space(absolute_directory(path), nullptr, output);
         }
         throw;
     }
@@ -316,9 +320,9 @@ ExitCode list_command(const Arguments& arguments, Output& output) {
         const ListEtag stamp(repository);
         if (is_unchanged(stamp, *arguments.unless, output)) {
             if (arguments.only_changes) {
-                output.message(space_of(repository.directory()));
+                output.message(space_of(repository.directory(), &repository));
             } else {
-                report_space(repository.directory(), output);
+                report_space(repository.directory(), &repository, output);
             }
             return exit_done;
         }
@@ -328,8 +332,11 @@ ExitCode list_command(const Arguments& arguments, Output& output) {
     }
     Listing listing(repository, arguments.cluster.list_parts, output);
     listing.print(only);
+    if (repository.master_keys()) {
+        output.line("the repository is encrypted (" + std::string(encryption_name) + ')');
+    }
     // Last, so that its space is that of now.
-    report_space(repository.directory(), output);
+    report_space(repository.directory(), &repository, output);
     listing.throw_if_unreadable();
     return exit_done;
 }

@@ -93,6 +93,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     const auto parts = place_parts(at_hand, cluster_id, manifest);
     print_summary(cluster_id, manifest, output);
     const auto identity = show_identity(repository, cluster_id, output);
+    show_encryption(repository, output);
     show_annotations(annotations, output);
     output.line("parts");
     print_parts(parts, output);
@@ -125,6 +126,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
         add_identity(json, {.id = identity});
         add_states(json, parts);
         add_annotations(json, annotations);
+        json["encrypted"] = repository.master_keys() != nullptr;
         json["absent_files"] = to_json(absent);
         json["affected_queues"] = affected_json(manifest);
         if (vhosts) {

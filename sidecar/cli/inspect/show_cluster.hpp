@@ -17,6 +17,9 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
 // Prints the identity of a backup, recorded or derived, and returns it. Empty: it has none.
 std::string show_identity(const Repository& repository, const std::string& id, Output& output);
 
+// A line for people, if the repository is encrypted.
+void show_encryption(const Repository& repository, Output& output);
+
 // Whether the backup is protected and when it was verified, for people.
 void show_annotations(const Annotations& annotations, Output& output);
 

@@ -64,6 +64,12 @@ std::string show_identity(const Repository& repository, const std::string& id, O
     return identity;
 }
 
+void show_encryption(const Repository& repository, Output& output) {
+    if (repository.master_keys()) {
+        output.line("encrypted   " + std::string(encryption_name));
+    }
+}
+
 void show_annotations(const Annotations& annotations, Output& output) {
     if (const auto& protection = annotations.protection) {
         output.line("protected   " +
@@ -180,6 +186,7 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
     const auto annotations = read_annotations(repository, id);
     show_summary(id, summary, output);
     const auto identity = show_identity(repository, id, output);
+    show_encryption(repository, output);
     show_annotations(annotations, output);
     const auto absent = absent_files(repository, id);
     print_absent_files(absent, output);
@@ -205,6 +212,7 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
         json.update(details_json(summary));
         add_identity(json, {.id = identity});
         add_annotations(json, annotations);
+        json["encrypted"] = repository.master_keys() != nullptr;
         json["absent_files"] = to_json(absent);
         json["vhosts"] = to_json(vhosts, queues);
         json["left_out"] = to_json(strays);

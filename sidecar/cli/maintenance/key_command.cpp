@@ -1,8 +1,11 @@
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/encryption/key_text.hpp"
+#include "sidecar/repository/encryption/password.hpp"
+#include "sidecar/repository/encryption/secret_input.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/ring_rollback.hpp"
@@ -27,33 +30,51 @@ std::string type_new_password() {
         throw Error(ErrorCode::usage, "no password was typed",
                     "Name a key file instead, which is made if there is none.");
     }
+    if (is_short_password(password)) {
+        throw Error(ErrorCode::usage,
+                    "the password is shorter than " + std::to_string(minimum_password_length) +
+                        " characters",
+                    "Choose a longer one, such as five random words, or use a key file.");
+    }
     if (ask_terminal("Once more: ") != password) {
         throw Error(ErrorCode::usage, "the two passwords differ", "Try again.");
     }
     return password;
 }
 
-// Who writes to the repository needs the key: what root makes belongs to its owner.
-void give_to_owner(const std::string& key_file, const Path& repository, Output& output) {
-    struct stat owner {};
-    if (::geteuid() != 0 || is_in_store(repository) ||
-        (::stat(repository.c_str(), &owner) == 0 &&
-         ::lchown(key_file.c_str(), owner.st_uid, owner.st_gid) == 0)) {
+// The node needs the key, so a file that root has made goes to the owner of `directory`.
+void give_to_owner(const std::string& key_file, const Path& directory, Output& output) {
+    if (::geteuid() != 0) {
         return;
     }
-    if (!is_attribute_refused(errno)) {
-        throw SystemError(errno, "change the owner of", key_file);
+    struct stat owner {};
+    if (::stat(directory.c_str(), &owner) == 0) {
+        if (::lchown(key_file.c_str(), owner.st_uid, owner.st_gid) != 0) {
+            if (!is_attribute_refused(errno)) {
+                throw SystemError(errno, "change the owner of", key_file);
+            }
+        } else if (owner.st_uid != 0) {
+            return;
+        }
     }
-    output.warning("cannot change the owner of " + printable(key_file) +
-                   ": make sure that the node can read it");
+    output.warning("the node's user may be unable to read " + printable(key_file) +
+                   ". If a node needs this key, run `chown rabbitmq " +
+                   printable(shell_word(key_file)) + '`');
 }
 
-// Makes the key file where there is none. Returns whether it did.
-bool make_if_missing(const std::string& key_file) {
-    if (key_file.empty() || posix_file_system().status(key_file)) {
+Path directory_of_key(const std::string& key_file) {
+    return std::filesystem::absolute(key_file).parent_path();
+}
+
+// Makes the key file where there is none, for the owner of the repository. Object storage has no
+// owner, so the key file's directory decides. Returns whether it did.
+bool make_if_missing(const std::string& key_file, const Path& repository, Output& output) {
+    if (key_file.empty() || is_standard_input(key_file) || posix_file_system().status(key_file)) {
         return false;
     }
     make_key_file(key_file, Secret::random());
+    give_to_owner(key_file, is_in_store(repository) ? directory_of_key(key_file) : repository,
+                  output);
     return true;
 }
 
@@ -98,6 +119,28 @@ HeldRing hold_ring(const Arguments& arguments, Output& output) {
 
 // ---- The actions --------------------------------------------------------------------------------
 
+// Needs no repository.
+ExitCode generate_key(const Arguments& arguments, Output& output) {
+    const auto& key_file = arguments.key.new_key_file;
+    const Secret secret = Secret::random();
+    const auto name = key_name(secret);
+    if (key_file.empty() || key_file == "-") {
+        output.line(trimmed(key_file_text(secret), "\n"));
+        output.summary({{"key", name}, {"text", key_to_text(secret)}});
+        return exit_done;
+    }
+    if (posix_file_system().status(key_file)) {
+        throw Error(ErrorCode::failed, key_file + " exists already",
+                    "Name another file: backups may depend on the key in this one.");
+    }
+    make_key_file(key_file, secret);
+    give_to_owner(key_file, directory_of_key(key_file), output);
+    output.line("key " + name + " written to " + printable(key_file));
+    output.warning("keep a copy of it elsewhere: without a key nobody can read the backups");
+    output.summary({{"key", name}, {"key_file", key_file}, {"warnings", output.warnings()}});
+    return exit_done;
+}
+
 ExitCode create_ring(const Arguments& arguments, Output& output) {
     const auto directory = absolute_directory(arguments.repository);
     auto& file_system = storage_of(directory);
@@ -111,11 +154,8 @@ ExitCode create_ring(const Arguments& arguments, Output& output) {
     if (!keys.is_given()) {
         keys.password = [password = type_new_password()] { return password; };
     }
-    const bool made = make_if_missing(keys.key_file);
+    const bool made = make_if_missing(keys.key_file, directory, output);
     const auto repository = Repository::open_or_create(file_system, directory);
-    if (made) {
-        give_to_owner(keys.key_file, directory, output);
-    }
     const KeyRing ring(repository.file_system(), repository.keys());
     const auto& key = ring.keys().front();
     output.line("encrypted repository in " + printable(directory.string()));
@@ -125,7 +165,8 @@ ExitCode create_ring(const Arguments& arguments, Output& output) {
     output.summary({{"repository", directory.string()},
                     {"key", key.name},
                     {"key_file", keys.key_file},
-                    {"key_file_made", made}});
+                    {"key_file_made", made},
+                    {"warnings", output.warnings()}});
     return exit_done;
 }
 
@@ -133,19 +174,20 @@ ExitCode add_key_to_ring(const Arguments& arguments, Output& output) {
     const auto& wanted = arguments.key;
     auto held = hold_ring(arguments, output);
     KeySource source{wanted.new_key_file, {}, {}};
+    source.warn = keys_at_hand().warn;
     if (!wanted.new_password_file.empty()) {
         source.password = [&] { return read_password_file(wanted.new_password_file); };
     } else if (wanted.new_key_file.empty()) {
         source.password = type_new_password;
     }
-    const bool made = make_if_missing(source.key_file);
+    const bool made = make_if_missing(source.key_file, held.repository.directory(), output);
     const auto name = held.ring.add(new_key_from(source), held.opened.masters);
     held.write();
-    if (made) {
-        give_to_owner(source.key_file, held.repository.directory(), output);
-    }
     output.line("key " + name + " opens the repository from now on, too");
-    output.summary({{"key", name}, {"key_file", source.key_file}, {"key_file_made", made}});
+    output.summary({{"key", name},
+                    {"key_file", source.key_file},
+                    {"key_file_made", made},
+                    {"warnings", output.warnings()}});
     return exit_done;
 }
 
@@ -251,8 +293,9 @@ ExitCode export_key(const Arguments& arguments, Output& output) {
 
 using Action = ExitCode (*)(const Arguments&, Output&);
 const std::map<std::string, Action> key_actions{
-    {"create", create_ring},      {"add", add_key_to_ring},  {"list", list_ring},
-    {"remove", remove_from_ring}, {"rotate", rotate_master}, {"export", export_key}};
+    {"generate", generate_key}, {"create", create_ring},      {"add", add_key_to_ring},
+    {"list", list_ring},        {"remove", remove_from_ring}, {"rotate", rotate_master},
+    {"export", export_key}};
 
 }  // namespace
 
@@ -261,11 +304,12 @@ void add_key(Parser& parser) {
     auto* key = parser.add("key", "Begin an encrypted repository, and manage its keys.",
                            Arguments::Command::key);
     key->add_option("ACTION", wanted.action,
+                    "generate: print a new key, or write it to --key-file, without a repository; "
                     "create: begin an encrypted repository; add, list, remove: the keys that open "
                     "it; rotate: a new master key for all that is written from now on; export: "
                     "print a key, to be kept on paper.")
         ->required()
-        ->check(CLI::IsMember({"create", "add", "list", "remove", "rotate", "export"}));
+        ->check(CLI::IsMember({"generate", "create", "add", "list", "remove", "rotate", "export"}));
     key->add_option("KEY", wanted.name, "remove: the name of the key, as `key list` has it.");
     auto* new_key_file =
         key->add_option("--new-key-file", wanted.new_key_file,
@@ -282,6 +326,10 @@ void add_key(Parser& parser) {
         arguments.command = Arguments::Command::key;
         if ((arguments.key.action == "remove") == arguments.key.name.empty()) {
             throw CLI::RequiredError(arguments.key.name.empty() ? "KEY" : "no KEY");
+        }
+        // Only an option names the file to generate: the environment's is a key that is in use.
+        if (arguments.key.action == "generate" && arguments.key.new_key_file.empty()) {
+            arguments.key.new_key_file = arguments.key_file;
         }
     });
 }

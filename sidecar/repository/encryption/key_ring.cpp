@@ -3,6 +3,7 @@
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/repository/encryption/key_wrapping.hpp"
+#include "sidecar/repository/encryption/password.hpp"
 #include "sidecar/repository/format/checksummed_text.hpp"
 #include "sidecar/repository/format/names.hpp"
 
@@ -95,8 +96,12 @@ RingKey ring_key_of(const Fields& fields) {
 
 OpeningKey new_password_key(std::string_view password) {
     PasswordRecipe recipe{random_bytes(password_salt_size), {}};
-    const Secret secret = stretch_password(password, recipe.salt, recipe.cost);
+    const Secret secret = stretch_password(canonical_password(password), recipe.salt, recipe.cost);
     return {secret, std::move(recipe)};
+}
+
+std::string key_name(const Secret& secret) {
+    return name_of_key(KeyPairOfKey(secret).public_key());
 }
 
 KeyRing::KeyRing(const OpeningKey& first) {
@@ -169,14 +174,17 @@ std::optional<KeyRing::Opened> KeyRing::open(const Secret& secret) const {
 }
 
 std::optional<KeyRing::Opened> KeyRing::open_with_password(std::string_view password) const {
-    for (const RingKey& key : keys_) {
-        if (!key.password) {
-            continue;
-        }
-        const KeyPairOfKey pair(stretch_password(password, key.password->salt, key.password->cost));
-        if (pair.public_key() == key.public_key) {
-            auto masters = unwrap_masters(key, pair);
-            return Opened{key.name, std::move(masters)};
+    for (const std::string& variant : password_variants(password)) {
+        for (const RingKey& key : keys_) {
+            if (!key.password) {
+                continue;
+            }
+            const KeyPairOfKey pair(
+                stretch_password(variant, key.password->salt, key.password->cost));
+            if (pair.public_key() == key.public_key) {
+                auto masters = unwrap_masters(key, pair);
+                return Opened{key.name, std::move(masters)};
+            }
         }
     }
     return std::nullopt;

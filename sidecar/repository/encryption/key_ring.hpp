@@ -33,8 +33,10 @@ struct OpeningKey {
     std::optional<PasswordRecipe> password;  // none: it is that of a key file
 };
 
-// A password that was thought up, with a salt of its own.
+// Of the canonical form of a password (password.hpp), with a salt of its own.
 OpeningKey new_password_key(std::string_view password);
+// The name that this key has in every ring.
+std::string key_name(const Secret& secret);
 
 struct RingKey {
     std::string name;  // eight hexadecimal digits: the beginning of its public key's digest

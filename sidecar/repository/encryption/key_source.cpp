@@ -1,35 +1,17 @@
 #include "sidecar/repository/encryption/key_source.hpp"
 
 #include "sidecar/repository/encryption/key_text.hpp"
+#include "sidecar/repository/encryption/password.hpp"
+#include "sidecar/repository/encryption/secret_input.hpp"
 
 #include <algorithm>
 
 namespace hot_backup {
 namespace {
 
-// Far more than a key with many remarks has.
-constexpr std::size_t most_key_text = std::size_t{64} << 10;
-
 constexpr std::string_view key_remark =
     "# A key of RabbitMQ Hot Backup. Who has it can read the backups; without any key nobody "
     "can.\n";
-
-// Of a file that is no part of a repository: no backup is missing or damaged with it.
-std::string read_small_file(const Path& path, const char* what) {
-    try {
-        const auto file = posix_file_system().open(path);
-        std::string text(most_key_text, '\0');
-        text.resize(file->read_at(0, text));
-        return text;
-    } catch (const Error& error) {
-        throw Error(
-            ErrorCode::failed, std::string("the ") + what + " is of no use: " + error.what(),
-            error.code() == ErrorCode::not_found
-                ? "Check its path. If it is lost, any other key of the repository opens it, "
-                  "too, such as the one on paper."
-                : error.hint());
-    }
-}
 
 Error wrong_key(const Path& repository, const std::string& what) {
     return {ErrorCode::failed, what + " does not open repository " + repository.string(),
@@ -52,36 +34,44 @@ NoKey::NoKey(const Path& repository)
       repository_(repository) {}
 
 Secret read_key_file(const Path& path) {
-    const std::string text = read_small_file(path, "key file");
+    const std::string text = read_key_text(path);
     try {
         return key_from_text(text);
     } catch (const BadKeyText& bad) {
-        throw Error(ErrorCode::failed, path.string() + " is no key file: " + bad.what(),
-                    "`rabbitmq-hot-backup key create` and `key add` make key files. One that was "
-                    "typed in from paper has the four lines that are printed there.");
+        throw Error(
+            ErrorCode::failed, path.string() + " is no key file: " + bad.what(),
+            "`rabbitmq-hot-backup key generate`, `key create` and `key add` make key files. One "
+            "that was typed in from paper has the four lines that are printed there.");
     }
 }
 
 void make_key_file(const Path& path, const Secret& key) {
     const auto file = posix_file_system().create(path);
-    file->append(std::string(key_remark) + key_to_text(key));
+    file->append(key_file_text(key));
     file->sync();
     posix_file_system().sync_parent(path);
 }
 
-std::string read_password_file(const Path& path) {
-    const std::string text = read_small_file(path, "password file");
-    std::string password = text.substr(0, text.find_first_of("\r\n"));
-    if (password.empty()) {
-        throw Error(ErrorCode::failed, "there is no password in " + path.string(),
-                    "Write it into the file's first line.");
-    }
-    return password;
+std::string key_file_text(const Secret& key) {
+    return std::string(key_remark) + key_to_text(key);
 }
 
 OpeningKey new_key_from(const KeySource& source) {
-    return source.key_file.empty() ? new_password_key(source.password())
-                                   : OpeningKey{read_key_file(source.key_file), std::nullopt};
+    if (!source.key_file.empty()) {
+        return {read_key_file(source.key_file), std::nullopt};
+    }
+    const std::string password = source.password();
+    if (password_line(password).empty()) {
+        throw Error(ErrorCode::failed, "the new password is empty",
+                    "Write it into the first line.");
+    }
+    // Not an error: scripts that create repositories with such a password keep working.
+    if (is_short_password(password) && source.warn) {
+        source.warn("the new password is shorter than " + std::to_string(minimum_password_length) +
+                    " characters: anyone who can read the repository can try to guess it. Replace "
+                    "it with `key add` and `key remove`");
+    }
+    return new_password_key(password);
 }
 
 KeyRing::Opened open_ring(const KeyRing& ring, const Path& repository, const KeySource& source) {

@@ -15,11 +15,13 @@ namespace hot_backup {
 
 struct KeySource {
     std::string key_file;                   // empty: none
-    std::function<std::string()> password;  // null: none
+    std::function<std::string()> password;  // null: none. Its input: password.hpp
     // Asks somebody for the password of the repository at this path. Nothing: nobody knows it.
     std::function<std::optional<std::string>(const Path& repository)> ask;
     // Whether an unencrypted repository may be read although a key is given.
     bool allow_unencrypted = false;
+    // Is told of a weak new password. Null: nobody is.
+    std::function<void(const std::string& text)> warn = {};
 
     // Whether it was told what to encrypt with: then nothing is written that is not.
     bool is_given() const { return !key_file.empty() || password; }
@@ -43,8 +45,8 @@ private:
 Secret read_key_file(const Path& path);
 // Makes a key file that only its owner may read. Error failed: it is there.
 void make_key_file(const Path& path, const Secret& key);
-// The password in the first line of a file. Errors as of read_key_file().
-std::string read_password_file(const Path& path);
+// What such a file contains.
+std::string key_file_text(const Secret& key);
 
 // The key that a new repository, or one more for an old one, is to have. The source is given.
 OpeningKey new_key_from(const KeySource& source);

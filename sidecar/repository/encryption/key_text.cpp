@@ -1,5 +1,7 @@
 #include "sidecar/repository/encryption/key_text.hpp"
 
+#include "sidecar/base/unicode.hpp"
+
 #include <array>
 #include <cctype>
 #include <optional>
@@ -15,7 +17,6 @@ constexpr std::size_t line_length = 16;
 constexpr std::size_t group_length = 4;
 // Five bits each. Without letters that look like digits, and without U.
 constexpr std::string_view key_letters = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
 
 // Of a line, counted from 1: a line in the place of another is wrong, too.
 std::string check_of_line(std::size_t number, std::string_view bytes) {
@@ -78,10 +79,9 @@ std::string key_to_text(const Secret& key) {
     return text;
 }
 
-Secret key_from_text(std::string_view text) {
-    if (text.starts_with(byte_order_mark)) {
-        text.remove_prefix(byte_order_mark.size());
-    }
+Secret key_from_text(std::string_view file) {
+    const std::string decoded = decode_text_file(file);
+    std::string_view text = decoded;
     std::string key;
     std::size_t lines = 0;
     while (!text.empty()) {

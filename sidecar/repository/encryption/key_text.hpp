@@ -23,6 +23,6 @@ public:
 std::string key_to_text(const Secret& key);
 // Case, blanks and dashes do not matter, nor lines that begin with '#', and O, I and L are taken
 // for the digits that they look like. Throws BadKeyText.
-Secret key_from_text(std::string_view text);
+Secret key_from_text(std::string_view file);
 
 }  // namespace hot_backup

@@ -1,0 +1,53 @@
+# As cluster.yaml, with encrypted backups. The Secret has the output of `rabbitmq-hot-backup key generate`. The claim hot-backups is that
+# of cluster.yaml.
+apiVersion: rabbitmq.com/v1beta1
+kind: RabbitmqCluster
+metadata:
+  name: hot
+spec:
+  image: rabbitmq:4.2-management
+  replicas: 3
+  persistence:
+    storage: 10Gi
+  rabbitmq:
+    additionalPlugins: [rabbitmq_hot_backup]
+    additionalConfig: |
+      hot_backup.encryption.key_file = /etc/hot-backup/key
+      hot_backup.schedule = 30 2 * * *
+      hot_backup.retention.keep_daily = 7
+  override:
+    statefulSet:
+      spec:
+        template:
+          spec:
+            initContainers:
+              - name: hot-backup-plugin
+                image: registry.example.com/rabbitmq-hot-backup:0.1.0
+                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                securityContext:
+                  allowPrivilegeEscalation: false
+                  runAsNonRoot: true
+                  capabilities:
+                    drop: [ALL]
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /plugin
+            containers:
+              - name: rabbitmq
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
+                  - name: hot-backups
+                    mountPath: /var/backups/rabbitmq
+                  - name: hot-backup-key
+                    mountPath: /etc/hot-backup
+                    readOnly: true
+            volumes:
+              - name: hot-backup-key
+                secret:
+                  secretName: hot-backup-key
+              - name: hot-backup-plugin
+                emptyDir: {}
+              - name: hot-backups
+                persistentVolumeClaim:
+                  claimName: hot-backups

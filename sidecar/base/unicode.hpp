@@ -1,0 +1,21 @@
+// Unicode: byte order marks, UTF-16 and normalization. The wrapper of utf8proc.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace hot_backup {
+
+inline constexpr std::string_view utf8_byte_order_mark = "\xEF\xBB\xBF";
+
+// The text of a file, without a leading byte order mark. Well-formed UTF-16 that begins with one
+// is converted to UTF-8; any other bytes stay as they are.
+std::string decode_text_file(std::string_view bytes);
+// Well-formed UTF-8 as Windows PowerShell writes it: UTF-16LE, with a byte order mark.
+std::string to_utf16_file(std::string_view text);
+
+enum class NormalForm { nfc, nfd, nfkc, nfkd };
+// Bytes that are not well-formed UTF-8 are returned unchanged.
+std::string normalize(std::string_view text, NormalForm form);
+
+}  // namespace hot_backup
