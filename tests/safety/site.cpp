@@ -9,7 +9,7 @@ namespace safety_test {
 
 using namespace hot_backup;
 
-Site::Site(Storage storage, bool encrypted)
+Site::Site(Storage storage, bool encrypted, StoreOpener server)
     : root_(storage >= Storage::object_storage ? "s3://bucket/r" : "/r"),
       is_cached_(storage == Storage::cached_objects) {
     if (encrypted) {
@@ -18,8 +18,15 @@ Site::Site(Storage storage, bool encrypted)
         make_key_file(keys_.key_file = key_directory_ / "key", secret);
     }
     if (storage >= Storage::object_storage) {
-        store_ = std::make_shared<storage_test::Contents>();
-        ObjectFileSystem objects(std::make_unique<storage_test::MemoryStore>(store_), root_);
+        open_store_ = std::move(server);
+        if (!open_store_) {
+            store_ = std::make_shared<storage_test::Contents>();
+            open_store_ = [this] {
+                return std::make_unique<storage_test::MemoryStore>(store_, nullptr, 1 << 20);
+            };
+        }
+        raw_ = open_store_();
+        ObjectFileSystem objects(open_store_(), root_);
         Repository::open_or_create(objects, root_, {}, keys_);
         return;
     }
@@ -32,11 +39,11 @@ Site::Site(Storage storage, bool encrypted)
 const Repository& Site::open(unsigned dies_at) {
     repository_.reset();
     listing_.reset();
-    if (store_) {
+    if (raw_) {
         const auto fault = dies_at == 0 ? storage_test::MemoryStore::Before()
                                         : storage_test::die_at(dies_at, std::make_shared<bool>());
         auto objects = std::make_unique<ObjectFileSystem>(
-            std::make_unique<storage_test::MemoryStore>(store_, fault, 1 << 20), root_);
+            std::make_unique<FaultyStore>(open_store_(), fault, falsify), root_);
         if (is_cached_) {
             objects->cache_in(cache(), UploadCleanup::daily, {.free_bytes = 0});
             listing_.emplace(*objects);
@@ -55,6 +62,13 @@ void Site::recover(std::mt19937& random) {
     process_.reset();
     if (store_) {
         store_->pass(std::chrono::minutes(11));
+    } else if (raw_) {
+        // A server's clock cannot be moved.
+        auto claims = names();
+        std::erase_if(claims, [](const std::string& name) {
+            return name.find(".claims/") == std::string::npos;
+        });
+        raw_->remove(claims);
     } else {
         disk_.cut_power(random);
     }
@@ -62,8 +76,10 @@ void Site::recover(std::mt19937& random) {
 
 std::vector<std::string> Site::names() {
     std::vector<std::string> names;
-    if (store_) {
-        names = store_->keys();
+    if (raw_) {
+        for (const auto& object : raw_->list("").objects) {
+            names.push_back(object.key);
+        }
         std::erase_if(names, [](const std::string& key) { return key.ends_with('/'); });
         return names;
     }
@@ -74,12 +90,17 @@ std::vector<std::string> Site::names() {
 }
 
 std::string Site::read(const std::string& name) {
-    return store_ ? store_->objects.at(name).bytes : disk_.content(root_ / name);
+    if (!raw_) {
+        return disk_.content(root_ / name);
+    }
+    std::string bytes(raw_->find(name).value().size, '\0');
+    raw_->read(name, 0, bytes);
+    return bytes;
 }
 
 void Site::write(const std::string& name, std::string bytes) {
-    if (store_) {
-        store_->put(name, std::move(bytes));
+    if (raw_) {
+        raw_->put(name, bytes);
         return;
     }
     disk_.make_directory((root_ / name).parent_path());
@@ -88,8 +109,8 @@ void Site::write(const std::string& name, std::string bytes) {
 }
 
 void Site::remove(const std::string& name) {
-    if (store_) {
-        store_->objects.erase(name);
+    if (raw_) {
+        raw_->remove({name});
         return;
     }
     disk_.remove(root_ / name);

@@ -1,10 +1,12 @@
-// Site: one repository in memory, on any kind of storage, with access to its raw files for faults.
+// Site: one repository on any kind of storage, in memory or on a real server, with access to its
+// raw files for faults.
 #pragma once
 
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/memory_file_system.hpp"
+#include "tests/safety/faulty_store.hpp"
 #include "tests/storage/memory_store.hpp"
 
 #include <random>
@@ -16,9 +18,15 @@ using hot_backup::Repository;
 // `cached_objects`: object storage as the schedule uses it, with the cache and a held listing.
 enum class Storage { disk, disk_without_holes, object_storage, cached_objects };
 
+using StoreOpener = std::function<std::unique_ptr<hot_backup::ObjectStore>()>;
+
 class Site {
 public:
-    Site(Storage storage, bool encrypted);
+    // Without `server`, object storage is in memory.
+    Site(Storage storage, bool encrypted, StoreOpener server = {});
+
+    bool is_object_storage() const noexcept { return raw_ != nullptr; }
+    FaultyStore::Falsify falsify;
 
     // As a new process would, without caches in memory; the result of the call before becomes
     // invalid. With `dies_at`, that call to the storage and all later ones fail.
@@ -27,7 +35,7 @@ public:
     void recover(std::mt19937& random);
     const hot_backup::KeySource& keys() const noexcept { return keys_; }
     hot_backup::Path cache() const { return key_directory_ / "cache"; }
-    // Null on a disk.
+    // Null on a disk and on a server.
     const std::shared_ptr<storage_test::Contents>& store() const noexcept { return store_; }
 
     // Raw files, by their names within the repository, such as "packs/ID.0001.pack".
@@ -46,6 +54,8 @@ private:
     const bool is_cached_;
     repository_test::MemoryFileSystem disk_;
     std::shared_ptr<storage_test::Contents> store_;
+    StoreOpener open_store_;
+    std::unique_ptr<hot_backup::ObjectStore> raw_;
     std::unique_ptr<hot_backup::FileSystem> process_;
     std::optional<hot_backup::HeldListing> listing_;
     std::optional<Repository> repository_;

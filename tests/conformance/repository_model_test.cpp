@@ -1,0 +1,29 @@
+// The repository's model on a real server. HOT_BACKUP_SOAK=1 plays more seeds; HOT_BACKUP_SEED=N
+// plays only that one.
+#include "tests/conformance/backend.hpp"
+#include "tests/safety/model.hpp"
+
+namespace repository_model_cases {
+
+using namespace safety_test;
+
+TEST_CASE("no sequence of commands and faults destroys a backup on the server") {
+    auto& backend = conformance::Backend::under_test();
+    const Server server = [&]() -> StoreOpener {
+        return [&backend, prefix = backend.new_prefix()] { return backend.open(prefix); };
+    };
+    const char* only = std::getenv("HOT_BACKUP_SEED");
+    const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
+    const unsigned seeds = only == nullptr && std::getenv("HOT_BACKUP_SOAK") != nullptr ? 12 : 1;
+    Coverage coverage;
+    for (unsigned seed = first; seed < first + seeds; ++seed) {
+        CAPTURE(seed);
+        const auto storage = seed / 2 % 2 == 0 ? Storage::cached_objects : Storage::object_storage;
+        Model(seed, storage, seed % 2 == 0, coverage, server).play(30);
+    }
+    if (only == nullptr) {
+        CHECK(coverage["copied"] > 0);
+    }
+}
+
+}  // namespace repository_model_cases
