@@ -93,7 +93,8 @@ public:
                    std::string (*find)(const std::string&, const std::string&)) {
         const auto text = read(file);
         for (const auto& setting : store_settings()) {
-            if (auto value = find(text, setting.*name); value == "auto") {
+            // As in the plugin: the default of path_style, which leaves the choice to the client.
+            if (auto value = find(text, setting.*name); value == "false") {
                 store.erase(setting.variable);
             } else if (!value.empty()) {
                 store[setting.variable] = std::move(value);

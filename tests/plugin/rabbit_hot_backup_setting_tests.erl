@@ -146,3 +146,15 @@ map(Schema, Name, Text) ->
         Configuration ->
             {ok, proplists:get_value(rabbitmq_hot_backup, Configuration)}
     end.
+
+%% Configurations that spell out the default must keep the path style that an endpoint implies.
+path_style_false_leaves_the_choice_to_the_program_test() ->
+    Variable = fun(Value) ->
+                       application:set_env(rabbitmq_hot_backup, s3_path_style, Value),
+                       proplists:get_value("HOT_BACKUP_S3_PATH_STYLE", rabbit_hot_backup_store:variables())
+               end,
+    try
+        ?assertEqual(["true", "virtual", undefined], lists:map(Variable, [true, virtual, false]))
+    after
+        application:unset_env(rabbitmq_hot_backup, s3_path_style)
+    end.

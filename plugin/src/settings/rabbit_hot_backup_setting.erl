@@ -66,7 +66,7 @@ s3_settings(Prefix, KeyPrefix, Widen) ->
     [file_only(Prefix ++ "." ++ Name, list_to_atom(KeyPrefix ++ "_" ++ Name), Type, Default)
      || {Name, Type, Default} <- [{"endpoint", Widen(address), none},
                                   {"region", region, none},
-                                  {"path_style", {one_of, [auto, true, false]}, auto},
+                                  {"path_style", {one_of, [true, false, virtual]}, false},
                                   {"ca_file", Widen(path), none},
                                   {"profile", word, none},
                                   {"sse", word, none},

@@ -336,7 +336,7 @@ copy_to() ->
 copy_retention() ->
     retention(copy_retention).
 
--spec store(Name :: binary()) -> none | auto | boolean() | string() | binary().
+-spec store(Name :: binary()) -> none | virtual | boolean() | string() | binary().
 %% A setting of object storage, such as <<"s3.endpoint">>.
 store(Name) ->
     %% Only the file counts, so nobody waits for the metadata store.

@@ -70,8 +70,8 @@ for_copy(Name) -> ?COPY_PREFIX ++ Name.
 -spec written(Setting :: string()) -> [string()].
 written(Setting) ->
     case rabbit_hot_backup_settings:store(list_to_binary(Setting)) of
-        Unset when Unset =:= none; Unset =:= auto -> [];
-        Switch when is_boolean(Switch) -> [atom_to_list(Switch)];
+        Unset when Unset =:= none; Unset =:= false -> [];
+        Choice when is_atom(Choice) -> [atom_to_list(Choice)];
         Text -> [unicode:characters_to_list(Text)]
     end.
 
