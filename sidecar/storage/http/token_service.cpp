@@ -128,7 +128,7 @@ HttpUrl confidential_url(const std::string& address, const std::string& setting)
         throw Error(ErrorCode::usage, setting + " is not the address of a service",
                     "It begins with https://.");
     }
-    if (!url->tls && url->host != "localhost" && url->host != "127.0.0.1" && url->host != "::1") {
+    if (!url->tls && !is_loopback(url->host)) {
         throw Error(ErrorCode::usage,
                     setting + " would send a token to " + url->host + " unencrypted",
                     "Without https it can only name this machine.");
