@@ -20,8 +20,8 @@
 namespace hot_backup {
 namespace {
 
-constexpr auto variables = {"RABBITMQ_CTL_ERL_ARGS", "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS",
-                            "RABBITMQ_SERVER_ERL_ARGS"};
+constexpr auto erlang_argument_variables = {
+    "RABBITMQ_CTL_ERL_ARGS", "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "RABBITMQ_SERVER_ERL_ARGS"};
 
 std::string content_of(const std::string& path) {
     std::ifstream file(path);
@@ -42,7 +42,7 @@ std::string active_lines(const std::string& script) {
 }
 
 std::string configured_tls_file() {
-    for (const char* variable : variables) {
+    for (const char* variable : erlang_argument_variables) {
         if (const auto file = tls_file_in(environment_value(variable).value_or(""));
             !file.empty()) {
             return file;
