@@ -11,3 +11,10 @@ add_watched_test(conformance.azurite ${arguments})
 foreach(server seaweedfs minio azurite)
     set_property(TEST conformance.${server} APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_STORE=${server})
 endforeach()
+
+add_hot_backup_test(conformance.requests
+    LABEL integration
+    TIMEOUT 900
+    SOURCES backend.cpp requests_test.cpp ../s3/stand_in.cpp
+    LIBRARIES schedule_support test_azure_server)
+set_property(TEST conformance.requests APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_STORE=minio)

@@ -35,19 +35,34 @@ Backend::Backend() {
     http_.emplace(options);
 }
 
+std::string Backend::address(const std::string& prefix) const {
+    return (azure_ ? "azure://backups/" : "s3://backups/") + prefix;
+}
+
+harness::Environment Backend::environment_through(const StandIn& relay) const {
+    auto environment = azure_ ? azure_->environment() : s3_->environment();
+    if (azure_) {
+        environment["HOT_BACKUP_AZURE_ENDPOINT"] =
+            relay.url() + '/' + harness::AzureServer::account;
+    } else {
+        environment["AWS_ENDPOINT_URL_S3"] = relay.url();
+    }
+    return environment;
+}
+
 std::unique_ptr<ObjectStore> Backend::open(const std::string& prefix) const {
-    return azure_ ? open_azure_store(azure_->place("azure://backups/" + prefix))
-                  : open_s3_store(s3_place_from_environment("s3://backups/" + prefix));
+    return azure_ ? open_azure_store(azure_->place(address(prefix)))
+                  : open_s3_store(s3_place_from_environment(address(prefix)));
 }
 
 std::unique_ptr<ObjectStore> Backend::open_through(const StandIn& relay, const std::string& prefix,
                                                    std::chrono::seconds patience) const {
     if (azure_) {
-        auto place = azure_->place("azure://backups/" + prefix, relay.port());
+        auto place = azure_->place(address(prefix), relay.port());
         place.patience = patience;
         return open_azure_store(place);
     }
-    auto place = s3_place_from_environment("s3://backups/" + prefix);
+    auto place = s3_place_from_environment(address(prefix));
     place.endpoint = relay.url();
     place.patience = patience;
     return open_s3_store(place);

@@ -22,6 +22,9 @@ public:
     std::unique_ptr<hot_backup::ObjectStore> open_through(const StandIn& relay,
                                                           const std::string& prefix,
                                                           std::chrono::seconds patience) const;
+    // The address of a repository, and what a program needs to reach it through the relay.
+    std::string address(const std::string& prefix) const;
+    harness::Environment environment_through(const StandIn& relay) const;
     // The server's answer to a request that a relay has received.
     StandInAnswer forward(const StandInRequest& request);
 

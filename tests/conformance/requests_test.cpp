@@ -1,0 +1,112 @@
+// The requests of real scheduled rounds, counted at a relay in front of the server.
+#include "tests/conformance/backend.hpp"
+#include "tests/harness/amqp_client.hpp"
+#include "tests/harness/cluster.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/schedule/runs.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <iostream>
+
+namespace requests_cases {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+struct Count {
+    std::size_t all = 0;
+    std::size_t put_or_list = 0;
+};
+
+bool is_put_or_list(const StandInRequest& request) {
+    const bool has_query = request.target.find('?') != std::string::npos;
+    return request.method == "PUT" || request.method == "POST" ||
+           (request.method == "GET" && has_query);
+}
+
+class Scene {
+public:
+    explicit Scene(std::size_t nodes)
+        : cluster_(nodes, {.configuration = "hot_backup.repository = " +
+                                            backend_.address(backend_.new_prefix()) + '\n',
+                           .environment = backend_.environment_through(relay_)}) {
+        harness::AmqpClient client(cluster_.at(0).amqp_port());
+        client.declare_queue("orders");
+        client.publish("", "orders", "one of them");
+    }
+
+    void keep(int backups) {
+        for (std::size_t node = 0; node < cluster_.size(); ++node) {
+            schedule_tests::set(cluster_.at(node), "retention",
+                                "[{keep_last," + std::to_string(backups) + "}]");
+        }
+    }
+
+    // Of three rounds, the one with the fewest requests: waiting for a lock adds some.
+    Count cheapest_round(const char* title) {
+        std::vector<Count> counts;
+        for (int round = 0; round < 3; ++round) {
+            counts.push_back(count([&] {
+                REQUIRE(schedule_tests::run_now(cluster_.at(0)) == "done");
+                for (std::size_t node = 0; node < cluster_.size(); ++node) {
+                    harness::wait_for("the end of the round", 5min,
+                                      [&] { return schedule_tests::is_idle(cluster_.at(node)); });
+                }
+                look();
+            }));
+            std::cout << cluster_.size() << " nodes, " << title << ": " << counts.back().all
+                      << " requests, " << counts.back().put_or_list << " PUT or LIST\n";
+        }
+        return std::ranges::min(counts, {}, &Count::all);
+    }
+
+    // What the page and a scrape of the metrics ask for.
+    void look() {
+        for (std::size_t node = 0; node < cluster_.size(); ++node) {
+            cluster_.at(node).eval(
+                "{[_ | _], _} = rabbit_hot_backup_catalogue:list(), rabbit_hot_backup:status(),"
+                " rabbit_hot_backup_catalogue:space(), rabbit_hot_backup_monitor:metrics(), ok.",
+                2min);
+        }
+    }
+
+    Count count(const std::function<void()>& action) {
+        const auto before = static_cast<std::ptrdiff_t>(relay_.requests().size());
+        action();
+        auto requests = relay_.requests();
+        requests.erase(requests.begin(), requests.begin() + before);
+        return {requests.size(),
+                static_cast<std::size_t>(std::ranges::count_if(requests, is_put_or_list))};
+    }
+
+private:
+    conformance::Backend& backend_ = conformance::Backend::under_test();
+    StandIn relay_{[this](const StandInRequest& request) { return backend_.forward(request); }};
+    harness::Cluster cluster_;
+};
+
+}  // namespace
+
+TEST_CASE("a node's round takes at most 40 requests, and a look at its backups none") {
+    Scene scene(1);
+    scene.keep(100);
+    scene.cheapest_round("first rounds");
+    const auto round = scene.cheapest_round("nothing to delete");
+    CHECK(round.all <= 40);
+    CHECK(round.put_or_list <= 15);
+    CHECK(scene.count([&] { scene.look(); }).all == 0);
+    scene.keep(6);
+    CHECK(scene.cheapest_round("one deletion").all <= 60);
+}
+
+TEST_CASE("the requests of a cluster's round are bounded") {
+    Scene scene(3);
+    scene.keep(100);
+    CHECK(scene.cheapest_round("nothing to delete").all <= 600);
+    scene.keep(3);
+    CHECK(scene.cheapest_round("one deletion").all <= 600);
+}
+
+}  // namespace requests_cases
