@@ -25,10 +25,6 @@ std::filesystem::path minio_client() {
     return find_minio().value().parent_path() / "mc";
 }
 
-const char* product_name(S3Product product) {
-    return product == S3Product::minio ? "MinIO" : "SeaweedFS";
-}
-
 void openssl(const std::vector<std::string>& arguments) {
     const Result result = run("openssl", arguments);
     if (result.exit_code != 0) {
@@ -41,13 +37,6 @@ void openssl(const std::vector<std::string>& arguments) {
 bool S3Server::is_installed(S3Product product) {
     return product == S3Product::minio ? find_minio() && std::filesystem::exists(minio_client())
                                        : find_weed().has_value();
-}
-
-void S3Server::skip_unless_installed(S3Product product) {
-    if (!is_installed(product)) {
-        skip(std::string(product_name(product)) +
-             " is not installed: tests/packages.sh needs micromamba for it");
-    }
 }
 
 S3Server::S3Server(S3Product product, const std::filesystem::path& contents)

@@ -23,10 +23,20 @@ namespace harness {
 
 enum class S3Product { seaweedfs, minio };
 
+inline const char* product_name(S3Product product) {
+    return product == S3Product::minio ? "MinIO" : "SeaweedFS";
+}
+
 class S3Server {
 public:
     static bool is_installed(S3Product product = S3Product::seaweedfs);
-    static void skip_unless_installed(S3Product product = S3Product::seaweedfs);
+    // Inline, since programs without Catch2 link the harness, too.
+    static void skip_unless_installed(S3Product product = S3Product::seaweedfs) {
+        if (!is_installed(product)) {
+            skip(std::string(product_name(product)) +
+                 " is not installed: tests/packages.sh needs micromamba for it");
+        }
+    }
 
     // Ready when the constructor returns. Throws Error when it does not become so.
     // `contents`: a directory for the bytes of objects, in the place of its own.
