@@ -29,19 +29,15 @@ bool is_put_or_list(const StandInRequest& request) {
 class Scene {
 public:
     explicit Scene(std::size_t nodes)
-        : cluster_(nodes, {.configuration = "hot_backup.repository = " +
-                                            backend_.address(backend_.new_prefix()) + '\n',
-                           .environment = backend_.environment_through(relay_)}) {
+        : cluster_(nodes, {.environment = backend_.environment_through(relay_)}) {
+        set_on_all("repository", '"' + backend_.address(backend_.new_prefix()) + '"');
         harness::AmqpClient client(cluster_.at(0).amqp_port());
         client.declare_queue("orders");
         client.publish("", "orders", "one of them");
     }
 
     void keep(int backups) {
-        for (std::size_t node = 0; node < cluster_.size(); ++node) {
-            schedule_tests::set(cluster_.at(node), "retention",
-                                "[{keep_last," + std::to_string(backups) + "}]");
-        }
+        set_on_all("retention", "[{keep_last," + std::to_string(backups) + "}]");
     }
 
     // Of three rounds, the one with the fewest requests: waiting for a lock adds some.
@@ -56,6 +52,7 @@ public:
                 }
                 look();
             }));
+            REQUIRE(counts.back().put_or_list > 0);
             std::cout << cluster_.size() << " nodes, " << title << ": " << counts.back().all
                       << " requests, " << counts.back().put_or_list << " PUT or LIST\n";
         }
@@ -82,6 +79,12 @@ public:
     }
 
 private:
+    void set_on_all(const std::string& setting, const std::string& value) {
+        for (std::size_t node = 0; node < cluster_.size(); ++node) {
+            schedule_tests::set(cluster_.at(node), setting, value);
+        }
+    }
+
     conformance::Backend& backend_ = conformance::Backend::under_test();
     StandIn relay_{[this](const StandInRequest& request) { return backend_.forward(request); }};
     harness::Cluster cluster_;
