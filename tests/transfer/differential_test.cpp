@@ -104,7 +104,7 @@ QueueListings read_queues(const Broker& broker, const std::string& backup,
             ended.insert(queue);
         }
         if (!boot && page.value("booted", false)) {
-            declined.insert(queue);
+            declined.insert(queue + ": " + page.value("boot_reason", ""));
         }
     }
     REQUIRE(ended.size() == traffic.upper_bounds().size());

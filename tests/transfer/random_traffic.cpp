@@ -217,8 +217,6 @@ void RandomTraffic::await_confirms() {
     }
 }
 
-// No consumer holds more than 32 messages: RabbitMQ 3 would return them in the order of a hash,
-// and the reader declines such a queue.
 void RandomTraffic::add_consumer(const std::string& queue) {
     const auto prefetch = one_of<std::uint16_t>({1, 2, 5, 20});
     const auto priority = one_of<std::int32_t>({0, 0, 0, 1, 5, -1});
@@ -243,7 +241,9 @@ void RandomTraffic::work(Consumer& consumer) {
         may_cancel = false;
     } else if (action < 60 && !held.empty()) {
         const auto chosen = held.begin() + static_cast<std::ptrdiff_t>(below(held.size()));
-        const bool multiple = action >= 40 && chance(20);
+        // RabbitMQ 3 returns more than 32 messages in the order of a hash, so the reader declines
+        // the queue. Prefetch is no bound: 3.10 grants extra credit at the delivery limit.
+        const bool multiple = action >= 40 && chance(20) && chosen - held.begin() < 32;
         if (action < 40) {
             client->acknowledge(*chosen);
         } else {
