@@ -107,9 +107,9 @@ TEST_CASE("a node's round takes at most 40 requests, and a look at its backups n
 TEST_CASE("the requests of a cluster's round are bounded") {
     Scene scene(3);
     scene.keep(100);
-    CHECK(scene.cheapest_round("nothing to delete").all <= 600);
+    CHECK(scene.cheapest_round("nothing to delete").all <= 500);
     scene.keep(3);
-    CHECK(scene.cheapest_round("one deletion").all <= 600);
+    CHECK(scene.cheapest_round("one deletion").all <= 500);
 }
 
 }  // namespace requests_cases
