@@ -149,6 +149,7 @@ map(Schema, Name, Text) ->
 
 %% Configurations that spell out the default must keep the path style that an endpoint implies.
 path_style_false_leaves_the_choice_to_the_program_test() ->
+    _ = application:load(rabbitmq_hot_backup),
     Variable = fun(Value) ->
                        application:set_env(rabbitmq_hot_backup, s3_path_style, Value),
                        proplists:get_value("HOT_BACKUP_S3_PATH_STYLE", rabbit_hot_backup_store:variables())
@@ -156,5 +157,5 @@ path_style_false_leaves_the_choice_to_the_program_test() ->
     try
         ?assertEqual(["true", "virtual", undefined], lists:map(Variable, [true, virtual, false]))
     after
-        application:unset_env(rabbitmq_hot_backup, s3_path_style)
+        application:set_env(rabbitmq_hot_backup, s3_path_style, false)
     end.
