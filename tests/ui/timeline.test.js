@@ -68,7 +68,7 @@ async function pretend(count) {
                     Id = re:replace(Text, "[-:Z]", "", [global, {return, binary}]),
                     Newest#{<<"backup">> := <<Id/binary, ".000Z">>, <<"instant">> := list_to_binary(Text)}
                 end || Age <- lists:seq(${count}, 1, -1)],
-        setelement(5, setelement(3, State, {Made, Error}), undefined)
+        setelement(6, setelement(3, State, {Made, Error}), undefined)
     end), ok.`);
 }
 
