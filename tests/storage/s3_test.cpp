@@ -161,9 +161,10 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
     const Operator user(broker, server);
     CHECK(user.list(its_own).size() == 2);
     // The node's own list is renewed by the round.
-    CHECK(erlang::to_string(broker.eval("[Outcome || #{<<\"verified\">> := #{<<\"outcome\">> := Outcome}} <- "
-                      "element(1, rabbit_hot_backup_catalogue:list())] "
-                      "=:= [<<\"intact\">>, <<\"intact\">>].")) == "true");
+    CHECK(erlang::to_string(
+              broker.eval("[Outcome || #{<<\"verified\">> := #{<<\"outcome\">> := Outcome}} <- "
+                          "element(1, rabbit_hot_backup_catalogue:list())] "
+                          "=:= [<<\"intact\">>, <<\"intact\">>].")) == "true");
     user.run({"verify", "--all", "-r", its_own});
     wait_for("the copies", 60s, [&] { return user.list("s3://backups/copies").size() == 3; });
     schedule_tests::expect_last_failure(broker, "none");
