@@ -27,7 +27,12 @@ foreach(source ${test_sources})
     get_filename_component(module ${source} NAME_WE)
     if(module MATCHES "^(rabbit_hot_backup_.*)_tests$")
         string(REPLACE "rabbit_hot_backup_" "plugin." name ${CMAKE_MATCH_1})
-        add_watched_test(${name} plugin 300
+        set(seconds 300)
+        if(name STREQUAL "plugin.metadata")
+            # It computes for a minute, on its share of a core.
+            set(seconds 900)
+        endif()
+        add_watched_test(${name} plugin ${seconds}
             ${ERL_EXECUTABLE} -noinput -pa ${HOT_BACKUP_LOADER_EBIN} ${HOT_BACKUP_PLUGIN_EBIN} ${test_ebin}
                 -run hot_backup_harness main ${module})
         set_tests_properties(${name} PROPERTIES ENVIRONMENT

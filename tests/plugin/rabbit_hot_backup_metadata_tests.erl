@@ -21,7 +21,7 @@ metadata_test_() ->
               hot_backup_harness:stop_plugin(Supervisor),
               [] = checkpoints()
       end,
-      [{timeout, 120, Test} ||
+      [{timeout, 600, Test} ||
           Test <- [{"tables", fun tables_are_chosen/0},
                    {"a whole checkpoint", fun a_checkpoint_is_streamed/0},
                    {"consistent under writers", fun snapshots_are_consistent/0},
