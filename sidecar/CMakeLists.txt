@@ -41,6 +41,7 @@ add_layer(storage storage)
 add_layer(object_storage storage/http storage/s3 storage/azure storage/google storage/object)
 add_layer(rabbitmq rabbitmq rabbitmq/message)
 add_layer(queue_files rabbitmq/queue)
+add_layer(salvage rabbitmq/salvage)
 add_layer(definitions definitions)
 add_layer(repository repository/format repository/encryption repository
     repository/maintenance repository/write repository/copy)

@@ -85,6 +85,24 @@ std::string read_noatime(const Path& path) {
     }
 }
 
+void read_noatime_at(const Descriptor& file, const Path& path, std::uint64_t offset,
+                     std::string& bytes) {
+    for (std::size_t done = 0; done < bytes.size();) {
+        const auto got = retry([&] {
+            return ::pread(file.number(), bytes.data() + done, bytes.size() - done,
+                           static_cast<off_t>(offset + done));
+        });
+        if (got < 0) {
+            throw reading_error(errno, path);
+        }
+        if (got == 0) {
+            throw Error(ErrorCode::failed, path.string() + " shrank while it was read",
+                        "A node that runs elsewhere may use this directory: stop it first.");
+        }
+        done += static_cast<std::size_t>(got);
+    }
+}
+
 std::vector<std::string> list_noatime(const Path& directory) {
     const Descriptor opened = open_noatime(directory);
     const int number = ::dup(opened.number());

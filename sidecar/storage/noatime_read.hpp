@@ -16,6 +16,9 @@ namespace hot_backup {
 // For reading; a symbolic link is not followed. Error failed, with what to do.
 Descriptor open_noatime(const Path& path);
 std::string read_noatime(const Path& path);
+// Fills `bytes`. Error failed, also if the file ends before.
+void read_noatime_at(const Descriptor& file, const Path& path, std::uint64_t offset,
+                     std::string& bytes);
 // The names in a directory, in byte order.
 std::vector<std::string> list_noatime(const Path& directory);
 

@@ -5,6 +5,9 @@ endforeach()
 
 add_hot_backup_test(rabbitmq.queues LABEL unit SOURCES classic_queue_test.cpp quorum_queue_test.cpp stream_queue_test.cpp LIBRARIES hot_backup_queue_files)
 
+file(GLOB salvage_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} salvage/*_test.cpp)
+add_hot_backup_test(rabbitmq.salvage LABEL unit SOURCES ${salvage_tests} LIBRARIES hot_backup_salvage)
+
 set(readers sidecar/rabbitmq/queue)
 add_fuzzer(fuzz_classic_queue ${readers}/classic_index.cpp ${readers}/classic_queue.cpp ${readers}/data_directory.cpp
     sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stored_messages.cpp)

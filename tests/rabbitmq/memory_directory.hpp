@@ -19,7 +19,7 @@ public:
     std::vector<DataFile> list(std::string_view directory) const override {
         std::vector<DataFile> found;
         for (const auto& [path, content] : files) {
-            if (path.starts_with(std::string(directory) + '/')) {
+            if (directory.empty() || path.starts_with(std::string(directory) + '/')) {
                 found.push_back({path, content.size()});
             }
         }

@@ -1,0 +1,19 @@
+#include "sidecar/rabbitmq/salvage/node_check.hpp"
+
+#include "sidecar/rabbitmq/salvage/queue_names.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace hot_backup {
+
+Findings check_node(RepairedDirectory& data, const std::string& node) {
+    NodeCheck check{data, node, queue_names_in_metadata(data)};
+    std::ranges::stable_sort(check.findings.damage, {}, [](const FileDamage& damage) {
+        return std::tie(damage.path, damage.offset);
+    });
+    std::ranges::stable_sort(check.findings.queues, {}, &FoundQueue::name);
+    return std::move(check.findings);
+}
+
+}  // namespace hot_backup
