@@ -17,18 +17,12 @@ namespace hot_backup {
 namespace {
 
 // OTP's lib/kernel/src/disk_log.hrl and disk_log_1.erl.
-constexpr std::size_t file_header = 8;
 constexpr std::size_t record_length_size = 4;
-constexpr std::size_t entry_header = 8;
 constexpr std::string_view mark{"\x62\x57\x4C\x41", 4};
 // Without a digest of the length, whatever the length.
 constexpr std::string_view old_mark{"\x0C\x2C\x37\x42", 4};
 constexpr std::size_t shortest_with_digest = 65528;
 constexpr std::size_t digest_size = 16;
-
-std::uint32_t length_at(std::string_view content, std::size_t at) {
-    return static_cast<std::uint32_t>(load_big_endian<record_length_size>(content.data() + at));
-}
 
 struct Entry {
     std::string_view message;
@@ -36,23 +30,13 @@ struct Entry {
 };
 
 Entry entry_at(std::string_view content, std::size_t at) {
-    const std::string_view found = content.substr(at + record_length_size, mark.size());
-    if (found != mark && found != old_mark) {
+    const auto header = parse_mnesia_entry_header(content.substr(at));
+    if (!header || header->size + header->term_size > content.size() - at) {
         return {};
     }
-    const std::size_t length = length_at(content, at);
-    const std::size_t begin =
-        at + entry_header + (found == mark && length >= shortest_with_digest ? digest_size : 0);
-    if (begin > content.size() || length > content.size() - begin) {
-        return {};
-    }
-    const std::string_view message = content.substr(begin, length);
-    try {
-        erlang::check_message(message);
-    } catch (const Error&) {
-        return {};
-    }
-    return {message, begin + length};
+    const std::string_view message = content.substr(at + header->size, header->term_size);
+    return is_mnesia_term(message) ? Entry{message, at + header->size + header->term_size}
+                                   : Entry{};
 }
 
 std::string entry_of(const erlang::Term& term) {
@@ -65,9 +49,31 @@ std::string entry_of(const erlang::Term& term) {
 
 }  // namespace
 
+std::optional<MnesiaEntryHeader> parse_mnesia_entry_header(std::string_view bytes) {
+    if (bytes.size() < MnesiaEntryHeader::shortest) {
+        return std::nullopt;
+    }
+    const std::string_view found = bytes.substr(record_length_size, mark.size());
+    if (found != mark && found != old_mark) {
+        return std::nullopt;
+    }
+    const std::size_t length = load_big_endian<record_length_size>(bytes.data());
+    const bool has_digest = found == mark && length >= shortest_with_digest;
+    return MnesiaEntryHeader{MnesiaEntryHeader::shortest + (has_digest ? digest_size : 0), length};
+}
+
+bool is_mnesia_term(std::string_view message) {
+    try {
+        erlang::check_message(message);
+        return true;
+    } catch (const Error&) {
+        return false;
+    }
+}
+
 bool is_mnesia_log(const Path& path) {
     const auto status = posix_file_system().status(path);
-    return status && status->size >= file_header;
+    return status && status->size >= mnesia_log_header;
 }
 
 std::uint64_t read_mnesia_log(const Path& path,
@@ -77,10 +83,10 @@ std::uint64_t read_mnesia_log(const Path& path,
     }
     const MappedFile mapped(open_target(path, O_RDONLY), path);
     const std::string_view content = mapped.content();
-    std::size_t end = file_header;
+    std::size_t end = mnesia_log_header;
     // As disk_log's repair does, which a log that was not closed goes through: byte by byte where
     // no entry begins.
-    for (std::size_t at = end; at + entry_header <= content.size();) {
+    for (std::size_t at = end; at + MnesiaEntryHeader::shortest <= content.size();) {
         const Entry entry = entry_at(content, at);
         if (entry.end == 0) {
             ++at;

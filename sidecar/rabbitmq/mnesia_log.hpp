@@ -11,9 +11,26 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
+#include <string_view>
 #include <vector>
 
 namespace hot_backup {
+
+inline constexpr std::size_t mnesia_log_header = 8;
+inline constexpr std::string_view open_mnesia_log{"\1\2\3\4\6\7\x08\x09", mnesia_log_header};
+inline constexpr std::string_view closed_mnesia_log{"\1\2\3\4\x63\x58\x4D\x0B", mnesia_log_header};
+
+struct MnesiaEntryHeader {
+    static constexpr std::size_t shortest = 8;
+
+    std::size_t size = 0;
+    std::size_t term_size = 0;  // follows the header
+};
+// Reads the first `shortest` bytes. Nothing if they are fewer, or have no marker.
+std::optional<MnesiaEntryHeader> parse_mnesia_entry_header(std::string_view bytes);
+// The format has no checksum: an entry counts if it is a well-formed term.
+bool is_mnesia_term(std::string_view message);
 
 // Whether there is one, with its header.
 bool is_mnesia_log(const Path& path);

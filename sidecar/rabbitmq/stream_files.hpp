@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -17,6 +18,8 @@ inline constexpr std::uint64_t stream_file_header = 8;
 inline constexpr std::string_view stream_segment_header{"OSIL\0\0\0\1", stream_file_header};
 inline constexpr std::string_view stream_index_header{"OSII\0\0\0\1", stream_file_header};
 inline constexpr std::uint64_t stream_index_record = 29;
+
+enum class StreamChunkType : char { messages, tracking, snapshot };
 
 // An index has one for each chunk of its segment.
 struct StreamIndexRecord {
@@ -29,6 +32,7 @@ struct StreamIndexRecord {
     std::uint64_t place;  // in the segment
     bool has_messages;    // other chunks track consumers, and also use up an offset
     bool is_snapshot;     // of all tracking, at the beginning of a segment
+    StreamChunkType type;
 };
 
 inline std::uint64_t place_in_stream_index(std::uint64_t chunk) {
@@ -38,6 +42,7 @@ inline std::uint64_t place_in_stream_index(std::uint64_t chunk) {
 // The header of a chunk in a segment. A filter, the data and a trailer follow, in this order.
 struct StreamChunkHeader {
     static constexpr std::size_t size = 48;
+    static constexpr char first_byte = '\x50';  // the magic, and version 0
 
     explicit StreamChunkHeader(std::span<const char, size> bytes);
 
@@ -45,11 +50,19 @@ struct StreamChunkHeader {
     std::uint64_t data_offset() const { return size + filter_size; }
     std::uint64_t chunk_size() const { return data_offset() + data_size + trailer_size; }
 
+    // The header, and the index record of the chunk at `place`.
+    std::string bytes() const;
+    std::string index_record(std::uint64_t place) const;
+
     bool has_magic;
     bool has_messages;  // other chunks track the offsets of consumers
+    StreamChunkType type;
     std::uint64_t entries;
     std::uint64_t records;
+    std::uint64_t time;
+    std::uint64_t epoch;
     std::uint64_t first_offset;  // the ID of the chunk
+    std::uint64_t checksum;      // CRC-32 of the data alone
     std::uint64_t data_size;
     std::uint64_t trailer_size;
     std::uint64_t filter_size;

@@ -12,7 +12,9 @@ set(readers sidecar/rabbitmq/queue)
 add_fuzzer(fuzz_classic_queue ${readers}/classic_index.cpp ${readers}/classic_queue.cpp ${readers}/data_directory.cpp
     sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stored_messages.cpp)
 add_fuzzer(fuzz_stream_queue ${readers}/batch_codecs.cpp ${readers}/stream_chunk.cpp ${readers}/stream_queue.cpp
-    ${readers}/data_directory.cpp sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stream_files.cpp)
+    ${readers}/data_directory.cpp sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stream_files.cpp
+    ${readers}/stream_tracking.cpp sidecar/rabbitmq/salvage/queue_names.cpp sidecar/rabbitmq/salvage/repaired_directory.cpp
+    sidecar/rabbitmq/salvage/stream_check.cpp sidecar/rabbitmq/salvage/stream_names.cpp sidecar/rabbitmq/salvage/stream_scan.cpp)
 add_fuzzer(fuzz_quorum_queue ${readers}/data_directory.cpp ${readers}/fifo_commands.cpp ${readers}/fifo_dispatch.cpp
     ${readers}/fifo_failures.cpp ${readers}/fifo_terms.cpp ${readers}/quorum_queue.cpp ${readers}/ra_config.cpp ${readers}/ra_log.cpp
     sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/erlang_text.cpp)

@@ -1,4 +1,6 @@
-// libFuzzer: whatever the files of a stream hold, it is read or refused with an Error.
+// libFuzzer: whatever the files of a stream hold, it is read or refused with an Error; and its
+// check never fails.
+#include "sidecar/rabbitmq/salvage/stream_check.hpp"
 #include "tests/rabbitmq/queue_file_builders.hpp"
 
 using namespace queue_files;
@@ -18,6 +20,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     segment.chunks += entries;
     MemoryDirectory directory;
     segment.add({"last"}).write(directory);
+    hot_backup::RepairedDirectory repaired(directory);
+    hot_backup::NodeCheck check{repaired, "rabbit@host", {}};
+    hot_backup::check_streams(check);
     try {
         read_all(*open_stream_s(directory));
     } catch (const hot_backup::Error&) {

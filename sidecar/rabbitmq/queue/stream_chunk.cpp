@@ -1,6 +1,5 @@
 #include "sidecar/rabbitmq/queue/stream_chunk.hpp"
 
-#include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
 #include "sidecar/rabbitmq/stream_files.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
@@ -13,13 +12,11 @@ namespace hot_backup {
 std::optional<WholeChunk> read_stream_chunk(DataDirectory& data, const DataFile& segment,
                                             std::uint64_t place, std::uint64_t first_offset) {
     constexpr std::size_t header_size = StreamChunkHeader::size;
-    constexpr std::size_t checksum_at = 32;
     if (place + header_size > segment.size) {
         return std::nullopt;
     }
     const std::string_view bytes = data.read(segment, place, header_size);
     const StreamChunkHeader header(std::span<const char, header_size>(bytes.data(), header_size));
-    const std::uint64_t checksum = load_big_endian<4>(&bytes[checksum_at]);
     const std::uint64_t start = place + header.data_offset();
     if (!header.has_magic || header.first_offset != first_offset ||
         start + header.data_size > segment.size) {
@@ -28,7 +25,7 @@ std::optional<WholeChunk> read_stream_chunk(DataDirectory& data, const DataFile&
     const std::string_view content =
         data.read(segment, place + header_size, header.filter_size + header.data_size);
     const std::string_view entries = content.substr(header.filter_size);
-    if (crc32_of(entries) != checksum) {
+    if (crc32_of(entries) != header.checksum) {
         return std::nullopt;
     }
     return WholeChunk{header.records, header.entries, header.trailer_size,

@@ -12,18 +12,32 @@ bool is_channel_writer(std::string_view name) {
            name.substr(end).starts_with(">_");
 }
 
-}  // namespace
+enum : char { sequence_entry, offset_entry, timestamp_entry };
 
 // `Type:8 Length:8 Name Value:64`. In a snapshot a sequence has a chunk ID before its value.
+std::size_t tracking_entry_size(std::string_view entries, bool is_snapshot) {
+    const std::size_t length = static_cast<unsigned char>(entries[1]);
+    return 2 + length + (is_snapshot && entries[0] == sequence_entry ? 16U : 8U);
+}
+
+}  // namespace
+
+bool is_valid_tracking(std::string_view entries, bool is_snapshot) {
+    while (entries.size() >= 2 && static_cast<unsigned char>(entries[0]) <= timestamp_entry &&
+           tracking_entry_size(entries, is_snapshot) <= entries.size()) {
+        entries.remove_prefix(tracking_entry_size(entries, is_snapshot));
+    }
+    return entries.empty();
+}
+
 bool StreamTracking::apply(std::string_view entries, bool is_snapshot) {
-    enum : char { sequence_entry, offset_entry };
     if (is_snapshot) {
         *this = {};
     }
     while (entries.size() >= 2) {
         const char type = entries[0];
         const std::size_t length = static_cast<unsigned char>(entries[1]);
-        const std::size_t size = 2 + length + (is_snapshot && type == sequence_entry ? 16U : 8U);
+        const std::size_t size = tracking_entry_size(entries, is_snapshot);
         if (size > entries.size()) {
             return false;
         }

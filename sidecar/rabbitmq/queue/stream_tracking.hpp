@@ -17,4 +17,7 @@ struct StreamTracking {
     [[nodiscard]] bool apply(std::string_view entries, bool is_snapshot);
 };
 
+// Whether Osiris can recover these entries: they are whole, and of the types that it has.
+bool is_valid_tracking(std::string_view entries, bool is_snapshot);
+
 }  // namespace hot_backup

@@ -1,6 +1,8 @@
 #include "sidecar/rabbitmq/salvage/node_check.hpp"
 
+#include "sidecar/rabbitmq/salvage/mnesia_check.hpp"
 #include "sidecar/rabbitmq/salvage/queue_names.hpp"
+#include "sidecar/rabbitmq/salvage/stream_check.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -9,6 +11,8 @@ namespace hot_backup {
 
 Findings check_node(RepairedDirectory& data, const std::string& node) {
     NodeCheck check{data, node, queue_names_in_metadata(data)};
+    check_streams(check);
+    check_mnesia(check);
     std::ranges::stable_sort(check.findings.damage, {}, [](const FileDamage& damage) {
         return std::tie(damage.path, damage.offset);
     });

@@ -47,9 +47,8 @@ bool may_hold_metadata(std::string_view path) {
 
 }  // namespace
 
-std::set<QueueName> queue_names_in_metadata(DataDirectory& data) {
+void for_each_name_in_metadata(DataDirectory& data, const NameInMetadata& consume) {
     constexpr auto atom = "\10resource"sv;
-    std::set<QueueName> names;
     for (const auto& file : data.list("")) {
         for (std::uint64_t offset = 0; may_hold_metadata(file.path) && offset < file.size;
              offset += name_scan_step) {
@@ -57,11 +56,18 @@ std::set<QueueName> queue_names_in_metadata(DataDirectory& data) {
             for (auto at = bytes.find(atom); at != std::string_view::npos;
                  at = bytes.find(atom, at + 1)) {
                 if (auto name = queue_resource_in(bytes.substr(at + atom.size()))) {
-                    names.insert(std::move(*name));
+                    consume(std::move(*name), bytes, at);
                 }
             }
         }
     }
+}
+
+std::set<QueueName> queue_names_in_metadata(DataDirectory& data) {
+    std::set<QueueName> names;
+    for_each_name_in_metadata(data, [&](QueueName name, std::string_view, std::size_t) {
+        names.insert(std::move(name));
+    });
     return names;
 }
 

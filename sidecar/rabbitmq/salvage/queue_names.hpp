@@ -5,9 +5,14 @@
 #include "sidecar/rabbitmq/queue/data_directory.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 
+#include <functional>
 #include <set>
 
 namespace hot_backup {
+
+// The name is at `place` in `bytes`, a part of a file.
+using NameInMetadata = std::function<void(QueueName, std::string_view bytes, std::size_t place)>;
+void for_each_name_in_metadata(DataDirectory& data, const NameInMetadata& consume);
 
 // Includes deleted queues, and queues of other nodes.
 std::set<QueueName> queue_names_in_metadata(DataDirectory& data);
