@@ -64,6 +64,7 @@ function(add_hot_backup_test name)
     # Catch2 tags each case with the name of its file. Hidden cases stay hidden.
     set(cases ${test_SOURCES})
     list(FILTER cases INCLUDE REGEX "_test[.]cpp$")
+    list(TRANSFORM cases REPLACE ".*/" "")
     list(TRANSFORM cases REPLACE "(.*)[.]cpp" "[#\\1]~[.]")
     if(test_WITHOUT)
         list(TRANSFORM cases APPEND "~[${test_WITHOUT}]")
