@@ -52,6 +52,7 @@ add_layer(restore restore)
 add_layer(backup backup)
 add_layer(sandbox sandbox)
 add_layer(transfer transfer transfer/amqp)
+add_layer(standby standby)
 add_layer(drill drill)
 
 add_executable(rabbitmq-hot-backup)

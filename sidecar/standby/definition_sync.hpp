@@ -1,0 +1,57 @@
+// Definition sync: makes the definitions of a standby equal to those of a backup.
+#pragma once
+
+#include "sidecar/standby/standby_state.hpp"
+#include "sidecar/transfer/plugin_target.hpp"
+
+#include <map>
+
+namespace hot_backup {
+
+// Error usage: the broker is not empty; names what it has.
+OwnDefinitions survey_empty_broker(PluginTarget& target);
+
+// A queue of the backup, as the standby has it.
+struct StandbyQueue {
+    std::string type;
+    bool prioritized = false;  // it may deliver messages of a higher priority first
+    bool auto_delete = false;
+};
+
+struct DefinitionChanges {
+    std::uint64_t added = 0;
+    std::uint64_t changed = 0;
+    std::uint64_t removed = 0;
+    std::uint64_t held_back = 0;
+    std::set<QueueName> empty_queues;   // just declared, or deleted and declared again
+    std::vector<std::string> problems;  // definitions that the standby refuses or lacks
+    std::vector<std::string> notices;   // deliberate adaptations, such as a dropped `ha-mode`
+};
+
+class DefinitionSync {
+public:
+    enum class Mode {
+        follow,   // does nothing if the backup's definitions are those of the last call
+        check,    // compares with the standby in any case
+        promote,  // and declares what was held back
+    };
+
+    // `target` outlives it, and has the standby's lock.
+    DefinitionSync(PluginTarget& target, OwnDefinitions own, bool quorum);
+
+    // `before_change` is called before anything is changed. Can be repeated after any interruption.
+    DefinitionChanges apply(Snapshot& backup, const std::string& rabbitmq_version, Mode mode,
+                            const std::function<void()>& before_change);
+    // After apply(): the backup's queues that the standby has.
+    const std::map<QueueName, StandbyQueue>& queues() const noexcept { return queues_; }
+    // After apply(): deletes one of queues(), and declares it again with its bindings.
+    void recreate_queue(const QueueName& queue);
+
+private:
+    PluginTarget& target_;
+    OwnDefinitions own_;
+    bool quorum_;
+    std::map<QueueName, StandbyQueue> queues_;
+};
+
+}  // namespace hot_backup

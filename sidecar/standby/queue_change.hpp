@@ -1,0 +1,16 @@
+// What a round has done to one queue of the standby.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace hot_backup {
+
+struct QueueChange {
+    std::uint64_t messages = 0;  // that the backup has
+    std::uint64_t appended = 0;
+    std::uint64_t removed = 0;
+    std::string rebuilt = {};  // why it was emptied and filled again; empty: it was not
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,112 @@
+#include "sidecar/standby/standby_state.hpp"
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/json.hpp"
+#include "sidecar/base/text.hpp"
+
+#include <array>
+
+namespace hot_backup {
+namespace {
+
+constexpr int standby_state_version = 1;
+constexpr std::array phase_names{"following", "stopped", "promoted"};
+
+OrderedJson milliseconds_json(const std::optional<Timestamp>& time) {
+    using std::chrono::milliseconds;
+    return time ? OrderedJson(std::chrono::floor<milliseconds>(time->time_since_epoch()).count())
+                : OrderedJson();
+}
+
+std::optional<Timestamp> time_of_json(const Json& milliseconds) {
+    return milliseconds.is_null()
+               ? std::nullopt
+               : std::optional(
+                     Timestamp(std::chrono::milliseconds(milliseconds.get<std::int64_t>())));
+}
+
+StandbyState::Phase phase_of(const std::string& name) {
+    for (std::size_t number = 0; number < phase_names.size(); ++number) {
+        if (name == phase_names.at(number)) {
+            return static_cast<StandbyState::Phase>(number);
+        }
+    }
+    throw std::invalid_argument("unknown state " + name);
+}
+
+StandbyState read_standby_state(const Json& json) {
+    if (json.at("version") != standby_state_version) {
+        throw std::invalid_argument("it has version " + json.at("version").dump());
+    }
+    StandbyState state{.phase = phase_of(json.at("state")),
+                       .reason = json.at("reason"),
+                       .source = json.at("source"),
+                       .source_name = json.at("source_name"),
+                       .repository = json.at("repository"),
+                       .quorum = json.at("quorum"),
+                       .delay_ms = json.at("delay_ms"),
+                       .own = {json.at("own_users"), json.at("own_global_parameters")},
+                       .backup = json.at("backup"),
+                       .instant = time_of_json(json.at("instant_ms")),
+                       .applied = time_of_json(json.at("applied_ms")),
+                       .checked = time_of_json(json.at("checked_ms")),
+                       .applying = json.at("applying"),
+                       .boots = json.at("boots"),
+                       .queues = json.at("queues"),
+                       .messages = json.at("messages"),
+                       .held_back = json.at("held_back"),
+                       .problems = json.at("problems")};
+    for (const auto& queue : json.at("behind")) {
+        state.behind.insert({from_base64(queue.at(0).get<std::string>()).value(),
+                             from_base64(queue.at(1).get<std::string>()).value()});
+    }
+    return state;
+}
+
+}  // namespace
+
+std::string_view name_of(StandbyState::Phase phase) {
+    return phase_names.at(static_cast<std::size_t>(phase));
+}
+
+std::string to_text(const StandbyState& state) {
+    // Names need not be UTF-8.
+    auto behind = OrderedJson::array();
+    for (const auto& [vhost, name] : state.behind) {
+        behind.push_back(OrderedJson::array({to_base64(vhost), to_base64(name)}));
+    }
+    const OrderedJson json{{"version", standby_state_version},
+                           {"state", name_of(state.phase)},
+                           {"reason", state.reason},
+                           {"source", state.source},
+                           {"source_name", state.source_name},
+                           {"repository", state.repository},
+                           {"quorum", state.quorum},
+                           {"delay_ms", state.delay_ms},
+                           {"own_users", state.own.users},
+                           {"own_global_parameters", state.own.global_parameters},
+                           {"backup", state.backup},
+                           {"instant_ms", milliseconds_json(state.instant)},
+                           {"applied_ms", milliseconds_json(state.applied)},
+                           {"checked_ms", milliseconds_json(state.checked)},
+                           {"applying", state.applying},
+                           {"boots", state.boots},
+                           {"queues", state.queues},
+                           {"messages", state.messages},
+                           {"held_back", state.held_back},
+                           {"behind", std::move(behind)},
+                           {"problems", state.problems}};
+    return json.dump(-1, ' ', false, OrderedJson::error_handler_t::replace);
+}
+
+StandbyState standby_state_of(std::string_view text) {
+    try {
+        return read_standby_state(Json::parse(text));
+    } catch (const std::exception& error) {
+        throw Error(ErrorCode::failed,
+                    std::string("invalid global parameter hot_backup_standby: ") + error.what(),
+                    "Use the version of rabbitmq-hot-backup that wrote it, or reset the broker.");
+    }
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,58 @@
+// Standby state: all that a follower must remember. It is kept in the standby's own metadata, as
+// the JSON value of the global parameter `hot_backup_standby`, and so also marks the broker as a
+// standby.
+#pragma once
+
+#include "sidecar/base/timestamp.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// What the broker had when it became a standby. Following never changes or removes it.
+struct OwnDefinitions {
+    std::set<std::string> users;
+    std::set<std::string> global_parameters;
+};
+
+struct StandbyState {
+    enum class Phase { following, stopped, promoted };
+
+    Phase phase = Phase::following;
+    std::string reason = {};  // why it stopped
+    std::string source = {};  // the identity of the data that it follows
+    std::string source_name = {};
+    std::string repository = {};
+    bool quorum = false;  // classic queues become quorum queues
+    std::uint64_t delay_ms = 0;
+    OwnDefinitions own = {};
+
+    std::string backup = {};  // the last one that was applied; empty: none yet
+    std::optional<Timestamp> instant = {};
+    std::optional<Timestamp> applied = {};  // when that was finished
+    std::optional<Timestamp> checked = {};  // when all messages were last compared
+    // Set before the first change of a round, and cleared after the last: until then no queue is
+    // known to be equal to any backup.
+    std::string applying = {};
+    std::string boots = {};  // StandbyView::boots when `backup` was applied
+    std::uint64_t queues = 0;
+    std::uint64_t messages = 0;
+    std::uint64_t held_back = 0;  // shovels and the like, which a promotion turns on
+    // What is not equal to `backup`, and why.
+    std::set<QueueName> behind = {};
+    std::vector<std::string> problems = {};
+};
+
+std::string_view name_of(StandbyState::Phase phase);
+
+// The plugin reads some of its keys: docs/protocol.md, "Standby".
+std::string to_text(const StandbyState& state);
+// Error failed: somebody has changed the parameter, or a later version has written it.
+StandbyState standby_state_of(std::string_view text);
+
+}  // namespace hot_backup
