@@ -28,6 +28,7 @@ init([]) ->
                 worker(rabbit_hot_backup_jobs),
                 worker(rabbit_hot_backup_checkpoints),
                 supervisor(rabbit_hot_backup_delivery_sup, mixed),
+                supervisor(rabbit_hot_backup_standby_sup, mixed),
                 supervisor(rabbit_hot_backup_session_sup,
                            {rabbit_hot_backup_session, [rabbit_hot_backup_operations]}),
                 supervisor(rabbit_hot_backup_task_sup, {rabbit_hot_backup_task, []}),

@@ -150,6 +150,10 @@ private:
             parameter.name == "imported_definition_hash_value") {
             return;
         }
+        // A standby's state describes that broker alone.
+        if (parameter.name == "hot_backup_standby") {
+            return;
+        }
         has_backup_settings_ = has_backup_settings_ || parameter.name == "hot_backup";
         json_.begin_object();
         member("name", parameter.name);

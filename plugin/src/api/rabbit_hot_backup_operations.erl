@@ -213,6 +213,14 @@ plan(Operation, Arguments, #{part := Part})
         bad_arguments -> bad_arguments(Operation);
         Plan -> Plan
     end;
+plan(Operation, Arguments, #{session := Session})
+  when Operation =:= standby_look; Operation =:= standby_lock; Operation =:= standby_write;
+       Operation =:= standby_count; Operation =:= standby_take; Operation =:= standby_settle;
+       Operation =:= standby_purge ->
+    case rabbit_hot_backup_standby_operations:plan(Operation, Arguments, Session) of
+        bad_arguments -> bad_arguments(Operation);
+        Plan -> Plan
+    end;
 plan(Operation, _, _)
   when Operation =:= job_begin; Operation =:= job_end; Operation =:= stop;
        Operation =:= checkpoint_stream; Operation =:= statistics_stream;

@@ -2,6 +2,7 @@
 %%
 %% The only other modules of the plugin that call RabbitMQ are rabbit_hot_backup_declaration
 %% (imports definitions), rabbit_hot_backup_delivery_compat (delivers messages to queues),
+%% rabbit_hot_backup_consumer_compat (consumes from the queues of a standby),
 %% rabbit_hot_backup_parameter_compat (finds out who wrote a parameter),
 %% rabbit_hot_backup_queue_compat (queries queue contents), rabbit_hot_backup_khepri (the newer
 %% metadata store) and rabbit_hot_backup_sandbox (boots another broker). The functions called here
@@ -21,7 +22,8 @@
 -export([dirty_writers/0, retained_messages/0]).
 -export([policy_keys/0, is_locator_refused/0]).
 -export([decode_json/1, encode_json/1]).
--export([global_parameter/1, set_global_parameter/3]).
+-export([global_parameter/1, set_global_parameter/3, await_metadata/0]).
+-export([boot/0, client_counters/0, has_consumers/0]).
 
 -export_type([configuration_file/0, place/0, queue/0, store_fingerprint/0]).
 
@@ -421,6 +423,37 @@ set_global_parameter(Name, Members, User) ->
             log(warning, "the global parameter ~ts cannot be written: ~0tp", [Name, {Class, Reason}]),
             error
     end.
+
+-spec await_metadata() -> ok.
+%% Afterwards this node reads all that was committed on any node. Only Khepri's replicas lag.
+await_metadata() ->
+    case metadata_store() =:= khepri andalso has(rabbit_khepri, fence, 1) of
+        true -> ok = rabbit_khepri:fence(20000);
+        false -> ok
+    end.
+
+-spec boot() -> binary().
+%% Differs after each start of RabbitMQ, also in the same VM.
+boot() ->
+    iolist_to_binary(io_lib:format("~w", [{node(), os:getpid(), erlang:system_info(creation),
+                                           whereis(rabbit_sup)}])).
+
+-spec client_counters() -> #{{published | delivered | consumers, Labels :: term()} => integer()}.
+%% Since boot/0, for each protocol and queue type. From 3.10.
+client_counters() ->
+    maps:from_list([{{Key, Labels}, Value}
+                    || {Labels, Counters} <- maps:to_list(rabbit_global_counters:overview()),
+                       {Key, Name} <- [{published, messages_received_total},
+                                       {delivered, messages_delivered_total},
+                                       {consumers, consumers}],
+                       #{Name := Value} <- [Counters]]).
+
+-spec has_consumers() -> boolean().
+%% Whether a queue of the cluster has a consumer. Those of the stream protocol are not in the table.
+has_consumers() ->
+    lists:any(fun({ok, Size}) -> is_integer(Size) andalso Size > 0;
+                 (_) -> false
+              end, erpc:multicall(running(), ets, info, [consumer_created, size], 10000)).
 
 -spec has(module(), atom(), arity()) -> boolean().
 %% Whether this release has the function.

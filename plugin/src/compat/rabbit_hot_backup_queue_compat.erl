@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_queue_compat).
 
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
-         member_uid/3]).
+         member_uid/3, depth/2]).
 %% Called by Ra in a queue's own process.
 -export([count/1]).
 
@@ -116,6 +116,20 @@ occupancy(_, Queue, _) ->
     [{messages, Messages}, {consumers, Consumers}, {message_bytes_ready, Bytes}] =
         rabbit_amqqueue:info(Queue, [messages, consumers, message_bytes_ready]),
     #{messages => Messages, consumers => Consumers, bytes => Bytes}.
+
+-spec depth(rabbit_hot_backup_compat:queue(), timeout()) ->
+          {Ready :: non_neg_integer(), Unacknowledged :: non_neg_integer()}.
+%% Exact, and cheap enough to poll: it writes nothing. A queue that does not serve raises an exception.
+depth({VHost, Name}, Timeout) ->
+    {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
+    #{ready := Ready, unacknowledged := Unacknowledged} =
+        case type(Queue) of
+            <<"classic">> -> classic(Queue);
+            <<"quorum">> -> quorum(Queue, Timeout);
+            Type -> #{ready => map_get(messages, occupancy(Type, Queue, Timeout)), unacknowledged => 0}
+        end,
+    true = is_integer(Ready),
+    {Ready, Unacknowledged}.
 
 -spec limits(Type :: binary(), term()) -> limits().
 %% Of an argument and a policy, the lower limit applies.

@@ -1,0 +1,80 @@
+%% The operations of a standby's follower: docs/protocol.md, "Standby".
+-module(rabbit_hot_backup_standby_operations).
+
+-export([plan/3]).
+
+-type answer() :: rabbit_hot_backup_requests:answer().
+-type error() :: rabbit_hot_backup_protocol:error().
+
+-define(MOST_TAKEN, 2000).
+
+-spec plan(atom(), rabbit_hot_backup_protocol:details(), Session :: pid()) ->
+          rabbit_hot_backup_session:plan() | bad_arguments.
+plan(standby_look, _, _) ->
+    {later, fun() -> answer(rabbit_hot_backup_standby:look()) end};
+plan(standby_lock, #{preempt := Preempt}, Session) when is_boolean(Preempt) ->
+    {later, fun() -> answer(rabbit_hot_backup_standby:lock(Session, Preempt)) end};
+plan(standby_write, #{state := State, reset_activity := Reset}, Session)
+  when is_binary(State), is_boolean(Reset) ->
+    {later, fun() -> answer(rabbit_hot_backup_standby:write(Session, State, Reset)) end};
+plan(standby_count, #{queues := Queues}, Session) when is_list(Queues) ->
+    case [{VHost, Name} || {<<VHost/binary>>, <<Name/binary>>} <- Queues] of
+        Queues -> guarded(fun rabbit_hot_backup_standby:has_lock/1, Session,
+                          fun() -> count(Queues, []) end);
+        _ -> bad_arguments
+    end;
+plan(standby_take, #{vhost := VHost, queue := Name, count := Count, held := Held}, Session)
+  when is_binary(VHost), is_binary(Name), is_integer(Count), Count >= 0, Count =< ?MOST_TAKEN,
+       is_integer(Held) ->
+    removing(Session,
+             fun() ->
+                     case rabbit_hot_backup_standby_queue:take(Session, {VHost, Name}, Count, Held) of
+                         {ok, Messages} -> {ok, #{messages => Messages}};
+                         {error, Error} -> {error, Error}
+                     end
+             end);
+plan(standby_settle, #{vhost := VHost, queue := Name, ids := Ids}, Session)
+  when is_binary(VHost), is_binary(Name), is_list(Ids) ->
+    case lists:all(fun is_integer/1, Ids) of
+        true -> removing(Session,
+                         fun() -> rabbit_hot_backup_standby_queue:settle(Session, {VHost, Name}, Ids) end);
+        false -> bad_arguments
+    end;
+plan(standby_purge, #{vhost := VHost, queue := Name}, Session)
+  when is_binary(VHost), is_binary(Name) ->
+    removing(Session, fun() -> rabbit_hot_backup_standby_queue:purge(Session, {VHost, Name}) end);
+plan(_, _, _) ->
+    bad_arguments.
+
+-spec count([rabbit_hot_backup_compat:queue()], [non_neg_integer() | none]) ->
+          {ok, map()} | {error, error()}.
+count([], Counts) ->
+    {ok, #{counts => lists:reverse(Counts)}};
+count([{VHost, Name} = Queue | Queues], Counts) ->
+    try rabbit_hot_backup_standby_queue:count(Queue) of
+        Count -> count(Queues, [Count | Counts])
+    catch
+        _:_ -> {error, rabbit_hot_backup_protocol:error(
+                         failed, "queue ~ts in vhost ~ts is down, or has no leader", [Name, VHost],
+                         "Start its nodes.")}
+    end.
+
+-spec removing(Session :: pid(), fun(() -> ok | {ok, map()} | {error, error()})) ->
+          rabbit_hot_backup_session:plan().
+removing(Session, Work) ->
+    guarded(fun rabbit_hot_backup_standby:may_remove/1, Session, Work).
+
+-spec guarded(fun((pid()) -> ok | {error, error()}), Session :: pid(),
+              fun(() -> ok | {ok, map()} | {error, error()})) -> rabbit_hot_backup_session:plan().
+guarded(Guard, Session, Work) ->
+    {later, fun() ->
+                    case Guard(Session) of
+                        ok -> answer(Work());
+                        {error, Error} -> {error, Error}
+                    end
+            end}.
+
+-spec answer(ok | {ok, map()} | {error, error()}) -> answer().
+answer(ok) -> {ok, #{}, #{}};
+answer({ok, Result}) -> {ok, Result, #{}};
+answer({error, Error}) -> {error, Error}.

@@ -1,0 +1,163 @@
+%% Consumes from one classic or quorum queue without a channel: what differs between the releases
+%% of RabbitMQ from 3.10 to 4.3. A queue that does not serve raises an exception.
+%%
+%% A classic queue is read with basic.get: cancelling a consumer would delete an auto-delete queue.
+%% A quorum queue gets a consumer for each batch, because basic.get costs a Raft command for each
+%% message. The consumer is cancelled at once, which leaves its messages checked out.
+-module(rabbit_hot_backup_consumer_compat).
+
+-export([open/1, take/3, settle/2, purge/1, event/2, renew_lease/1]).
+
+-export_type([consumer/0, receipt/0]).
+
+-record(consumer, {queue :: term(), type :: binary(), state :: term()}).
+
+-opaque consumer() :: #consumer{}.
+
+-type receipt() :: {ConsumerTag :: binary(), MessageId :: term()}.
+
+-type message() :: {receipt(), Priority :: non_neg_integer(), Received :: non_neg_integer()}.
+
+-define(USER, <<"rmq-internal">>).
+%% From 4.3 a quorum queue requeues what is held for longer than this, in milliseconds: ten years.
+-define(CONSUMER_TIMEOUT, 10 * 365 * 24 * 3600 * 1000).
+
+-spec open(rabbit_hot_backup_compat:queue()) -> {ok, consumer()} | error.
+%% The caller monitors a classic queue from now on.
+open({VHost, Name}) ->
+    case rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)) of
+        {ok, Queue} ->
+            Type = rabbit_hot_backup_queue_compat:type(Queue),
+            _ = [erlang:monitor(process, amqqueue:get_pid(Queue)) || Type =:= <<"classic">>],
+            case lists:member(Type, [<<"classic">>, <<"quorum">>]) of
+                true -> {ok, #consumer{queue = Queue, type = Type, state = rabbit_queue_type:init()}};
+                false -> error
+            end;
+        {error, not_found} ->
+            error
+    end.
+
+-spec take(Count :: non_neg_integer(), timeout(), consumer()) -> {[message()], consumer()}.
+%% In delivery order; fewer only if the queue has no more.
+take(0, _, Consumer) ->
+    {[], Consumer};
+take(Count, _, #consumer{type = <<"classic">>} = Consumer) ->
+    fetch(Count, [], Consumer);
+take(Count, Timeout, #consumer{queue = Queue} = Consumer) ->
+    Depth = fun() ->
+                    rabbit_hot_backup_queue_compat:depth(rabbit_hot_backup_queue_compat:name(Queue),
+                                                         Timeout)
+            end,
+    {_, Before} = Depth(),
+    {Tag, Consuming} = consume(#{mode => {simple_prefetch, Count}, prefetch_count => Count}, Consumer),
+    %% Messages may have expired since they were counted.
+    {_, After} = Depth(),
+    {Messages, Received} = collect(After - Before, [], Timeout, Consuming),
+    {Messages, cancel(Tag, Received)}.
+
+-spec fetch(non_neg_integer(), [message()], consumer()) -> {[message()], consumer()}.
+fetch(0, Messages, Consumer) ->
+    {lists:reverse(Messages), Consumer};
+fetch(Count, Messages, #consumer{queue = Queue, state = State} = Consumer) ->
+    case rabbit_queue_type:dequeue(Queue, false, none, <<>>, State) of
+        {ok, _, Delivery, Next} ->
+            fetch(Count - 1, [message(<<>>, Delivery) | Messages], Consumer#consumer{state = Next});
+        {empty, Next} ->
+            fetch(0, Messages, Consumer#consumer{state = Next})
+    end.
+
+-spec consume(Credit :: map(), consumer()) -> {Tag :: binary(), consumer()}.
+%% The specification has the keys of all releases.
+consume(Credit, #consumer{queue = Queue, state = State} = Consumer) ->
+    Tag = iolist_to_binary(io_lib:format("hot-backup-standby-~12..0b",
+                                         [erlang:unique_integer([positive, monotonic])])),
+    Specification = #{no_ack => false, channel_pid => self(), limiter_pid => none,
+                      limiter_active => false, consumer_tag => Tag, exclusive_consume => false,
+                      args => [], ok_msg => undefined, acting_user => ?USER,
+                      timeout => ?CONSUMER_TIMEOUT},
+    case rabbit_queue_type:consume(Queue, maps:merge(Specification, Credit), State) of
+        {ok, Next} -> {Tag, Consumer#consumer{state = Next}};
+        {ok, Next, _} -> {Tag, Consumer#consumer{state = Next}}
+    end.
+
+-spec cancel(Tag :: binary(), consumer()) -> consumer().
+cancel(Tag, #consumer{queue = Queue, state = State} = Consumer) ->
+    {ok, Next} = case erlang:function_exported(rabbit_queue_type, cancel, 3) of
+                     true -> rabbit_queue_type:cancel(Queue, #{consumer_tag => Tag, user => ?USER}, State);
+                     false -> rabbit_queue_type:cancel(Queue, Tag, undefined, ?USER, State)
+                 end,
+    Consumer#consumer{state = Next}.
+
+-spec collect(Missing :: integer(), [message()], timeout(), consumer()) -> {[message()], consumer()}.
+collect(Missing, Messages, _, Consumer) when Missing =< 0 ->
+    {lists:reverse(Messages), Consumer};
+collect(Missing, Messages, Timeout, Consumer) ->
+    receive
+        {'$gen_cast', Event} ->
+            {ok, Next, New} = event(Event, Consumer),
+            collect(Missing - length(New), lists:reverse(New, Messages), Timeout, Next)
+    after Timeout ->
+            error(delivery_timeout)
+    end.
+
+-spec event(Cast :: term(), consumer()) -> {ok, consumer(), [message()]} | ended.
+event({queue_event, Name, Event}, #consumer{state = State} = Consumer) ->
+    case rabbit_queue_type:handle_event(Name, Event, State) of
+        {ok, Next, Actions} ->
+            {ok, Consumer#consumer{state = Next},
+             [message(Tag, Delivery) || {deliver, Tag, _, Deliveries} <- Actions,
+                                        Delivery <- Deliveries]};
+        _ ->
+            ended
+    end;
+event(_, Consumer) ->
+    {ok, Consumer, []}.
+
+-spec message(Tag :: binary(), Delivery :: tuple()) -> message().
+%% Messages are containers from 3.13.
+message(Tag, {_, _, Id, _, Message}) when element(1, Message) =:= basic_message ->
+    Properties = element(3, rabbit_binary_parser:ensure_content_decoded(element(4, Message))),
+    {{Tag, Id}, number(element(6, Properties)), 0};
+message(Tag, {_, _, Id, _, Container}) ->
+    {{Tag, Id}, number(mc:priority(Container)), number(mc:get_annotation(rts, Container))}.
+
+-spec number(non_neg_integer() | undefined) -> non_neg_integer().
+number(undefined) -> 0;
+number(Number) -> Number.
+
+-spec settle([receipt()], consumer()) -> consumer().
+%% Asynchronous. A classic queue is fastest with the receipts in delivery order.
+settle([], Consumer) ->
+    Consumer;
+settle([{Tag, _} | _] = Receipts, #consumer{queue = Queue, state = State} = Consumer) ->
+    {Same, Others} = lists:splitwith(fun({Its, _}) -> Its =:= Tag end, Receipts),
+    {ok, Next, _} = rabbit_queue_type:settle(amqqueue:get_name(Queue), complete, Tag,
+                                             [Id || {_, Id} <- Same], State),
+    settle(Others, Consumer#consumer{state = Next}).
+
+-spec purge(consumer()) -> ok.
+%% Removes the ready messages.
+purge(#consumer{queue = Queue}) ->
+    {ok, _} = rabbit_amqqueue:purge(Queue),
+    ok.
+
+-spec renew_lease(rabbit_hot_backup_compat:queue()) -> ok.
+%% Restarts the time of `x-expires`. Only a consumer does that for a quorum queue on all releases;
+%% this one has no credit.
+renew_lease({VHost, Name}) ->
+    {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
+    Expires = lists:keymember(<<"x-expires">>, 1, amqqueue:get_arguments(Queue))
+        orelse rabbit_policy:get(<<"expires">>, Queue) =/= undefined,
+    _ = case rabbit_hot_backup_queue_compat:type(Queue) of
+            <<"classic">> when Expires ->
+                rabbit_amqqueue:stat(Queue);
+            <<"quorum">> when Expires ->
+                Credit = {<<"x-credit">>, table, [{<<"credit">>, long, 0}, {<<"drain">>, bool, false}]},
+                {ok, Consumer} = open({VHost, Name}),
+                {Tag, Consuming} = consume(#{mode => {credited, 0}, prefetch_count => 0,
+                                             args => [Credit]}, Consumer),
+                cancel(Tag, Consuming);
+            _ ->
+                ok
+        end,
+    ok.
