@@ -28,7 +28,9 @@ public:
           version_(version) {}
 
     const QueueCounts& counts() const noexcept { return counts_; }
-    StreamTracking tracking() { return contents_->tracking(); }
+    StreamTracking tracking(std::uint64_t from_offset = 0) {
+        return contents_->tracking(from_offset);
+    }
     // `position` counts from 0. Nothing behind the end. Error damaged: names the file.
     std::optional<Message> read(std::uint64_t position);
     // `position` is below counts().messages.

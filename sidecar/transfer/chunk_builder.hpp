@@ -16,6 +16,12 @@
 namespace hot_backup {
 
 // docs/protocol.md, "Streams".
+struct TrackingEntry {
+    std::string type;  // "offset", "sequence" or "note"
+    std::string name;
+    std::uint64_t value = 0;
+};
+
 struct OutgoingChunk {
     std::uint64_t records = 0;
     std::string filters = {};
@@ -24,6 +30,9 @@ struct OutgoingChunk {
     std::vector<std::uint32_t> gaps = {};
     // Records whose new offset the target reports: the offset in the backup, the index here.
     std::vector<std::pair<std::uint64_t, std::uint64_t>> marks = {};
+    // In place of `gaps`: tracking chunks come first until the stream has reached this offset.
+    std::optional<std::uint64_t> least_offset = {};
+    std::vector<TrackingEntry> trailer = {};  // in place of `padding`
 };
 
 class ChunkBuilder {

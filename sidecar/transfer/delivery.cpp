@@ -2,6 +2,7 @@
 
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
+#include "sidecar/transfer/live_stream.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -123,11 +124,18 @@ void Delivery::add(OutgoingChunk chunk) {
         marks.push_back(erlang::tuple({erlang::integer(key), erlang::integer(record)}));
     }
     // More than a gap takes in a request: each one costs the target a write.
-    const auto form_size = overhead + 32 * (gaps.size() + marks.size());
-    auto form =
-        erlang::tuple({erlang::atom("chunk"), erlang::integer(chunk.records),
-                       erlang::integer(chunk.filters.size()), erlang::integer(chunk.padding),
-                       erlang::list(std::move(gaps)), erlang::list(std::move(marks))});
+    auto form_size = overhead + 32 * (gaps.size() + marks.size());
+    for (const auto& entry : chunk.trailer) {
+        form_size += 32 + entry.name.size();
+    }
+    auto before = chunk.least_offset
+                      ? erlang::tuple({erlang::atom("until"), erlang::integer(*chunk.least_offset)})
+                      : erlang::list(std::move(gaps));
+    auto trailer =
+        chunk.trailer.empty() ? erlang::integer(chunk.padding) : tracking_terms(chunk.trailer);
+    auto form = erlang::tuple({erlang::atom("chunk"), erlang::integer(chunk.records),
+                               erlang::integer(chunk.filters.size()), std::move(trailer),
+                               std::move(before), erlang::list(std::move(marks))});
     Message message;
     message.body = std::move(chunk.entries.insert(0, chunk.filters));
     append(std::move(message), std::move(form), form_size, chunk.records);

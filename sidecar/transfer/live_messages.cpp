@@ -15,41 +15,40 @@ void require_live_messages(TransferTarget& target) {
     }
 }
 
-void lock_live_queue(TransferTarget& target, const QueueName& queue) {
-    target.plugin()->call(
+void lock_live_queue(Broker& target, const QueueName& queue) {
+    target.call(
         "lock_queue",
         make_map({{"vhost", erlang::binary(queue.vhost)}, {"queue", erlang::binary(queue.name)}}),
         std::chrono::minutes(3));
 }
 
-std::deque<Fingerprint> read_fingerprints(TransferTarget& target, const PlannedQueue& queue,
+std::deque<Fingerprint> read_fingerprints(Broker& target, const PlannedQueue& queue,
                                           const std::string& backup_version) {
     const auto& [from, to] = queue.move;
     std::deque<Fingerprint> all;
     std::optional<Error> failure;
-    target.plugin()->stream_maps(
-        "fingerprint_stream",
-        {{"vhost", erlang::binary(to.vhost)},
-         {"queue", erlang::binary(to.name)},
-         {"source_queue", erlang::binary(from.name)},
-         {"source_version", erlang::binary(backup_version)}},
-        [&](const erlang::Map& item) {
-            const MapFields fields("fingerprints", item);
-            if (fields.find("error") != nullptr) {
-                failure = error_of(item, "error");
-            } else if (fields.find("restart") != nullptr) {
-                all.clear();
-            } else {
-                const auto bytes = from_base64(fields.text("fingerprints"));
-                if (!bytes || bytes->size() % Fingerprint::encoded_size != 0) {
-                    MapFields::throw_unexpected("stream", "fingerprints");
-                }
-                for (std::string_view rest = *bytes; !rest.empty();
-                     rest.remove_prefix(Fingerprint::encoded_size)) {
-                    all.push_back(Fingerprint::decode(rest));
-                }
-            }
-        });
+    target.stream_maps("fingerprint_stream",
+                       {{"vhost", erlang::binary(to.vhost)},
+                        {"queue", erlang::binary(to.name)},
+                        {"source_queue", erlang::binary(from.name)},
+                        {"source_version", erlang::binary(backup_version)}},
+                       [&](const erlang::Map& item) {
+                           const MapFields fields("fingerprints", item);
+                           if (fields.find("error") != nullptr) {
+                               failure = error_of(item, "error");
+                           } else if (fields.find("restart") != nullptr) {
+                               all.clear();
+                           } else {
+                               const auto bytes = from_base64(fields.text("fingerprints"));
+                               if (!bytes || bytes->size() % Fingerprint::encoded_size != 0) {
+                                   MapFields::throw_unexpected("stream", "fingerprints");
+                               }
+                               for (std::string_view rest = *bytes; !rest.empty();
+                                    rest.remove_prefix(Fingerprint::encoded_size)) {
+                                   all.push_back(Fingerprint::decode(rest));
+                               }
+                           }
+                       });
     if (failure) {
         throw Error(ErrorCode::failed,
                     "cannot tell which messages " + describe(to) + " lacks: " + failure->what(),

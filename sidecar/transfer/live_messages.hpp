@@ -15,11 +15,11 @@ void require_live_messages(TransferTarget& target);
 
 // Keeps other restores of missing messages away from the queue until the session ends, and waits
 // for what an interrupted restore had in flight. Error locked: another restore is at work on it.
-void lock_live_queue(TransferTarget& target, const QueueName& queue);
+void lock_live_queue(Broker& target, const QueueName& queue);
 
 // Of all messages in the queue, ready or unacknowledged; none if it does not exist. They are
 // comparable with those of a backup of RabbitMQ `backup_version`. Error failed: names the queue.
-std::deque<Fingerprint> read_fingerprints(TransferTarget& target, const PlannedQueue& queue,
+std::deque<Fingerprint> read_fingerprints(Broker& target, const PlannedQueue& queue,
                                           const std::string& backup_version);
 
 }  // namespace hot_backup

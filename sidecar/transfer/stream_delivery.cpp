@@ -1,15 +1,10 @@
 #include "sidecar/transfer/stream_delivery.hpp"
 
-#include "sidecar/broker/fields.hpp"
-
 #include <algorithm>
 #include <iterator>
 
 namespace hot_backup {
 namespace {
-
-constexpr std::chrono::seconds stream_answer_time{60};
-constexpr std::size_t tracking_per_request = 2000;
 
 std::int64_t shift_of(const StreamMarks::value_type& mark) {
     return static_cast<std::int64_t>(mark.second - mark.first);
@@ -62,8 +57,7 @@ StreamOutcome StreamDelivery::without_chunks(bool from_files) {
 
 StreamDelivery::StreamDelivery(Broker& target, QueueName stream, Delivery& delivery,
                                BackupQueues& backup, const QueueName& source, QueueJournal& journal)
-    : target_(target),
-      stream_(std::move(stream)),
+    : live_(target, std::move(stream)),
       delivery_(delivery),
       journal_(journal),
       source_(read_source(backup, source)),
@@ -79,7 +73,7 @@ StreamDelivery::Source StreamDelivery::read_source(BackupQueues& backup, const Q
 }
 
 ChunkBuilder::Options StreamDelivery::builder_options() {
-    const Info info = query();
+    const auto info = live_.info();
     if (delivery_.position() == 0 && (journal_.sent == 0 || !delivery_.remembered())) {
         journal_.stream.start_offset = info.next_offset;
     }
@@ -88,15 +82,6 @@ ChunkBuilder::Options StreamDelivery::builder_options() {
         options.stored_offsets.insert(consumer.second);
     }
     return options;
-}
-
-StreamDelivery::Info StreamDelivery::query() {
-    const auto result = target_.call("stream_info",
-                                     make_map({{"vhost", erlang::binary(stream_.vhost)},
-                                               {"queue", erlang::binary(stream_.name)}}),
-                                     stream_answer_time);
-    const MapFields fields("answer to stream_info", result);
-    return {fields.count("first_offset"), fields.count("next_offset"), fields.count("filter_size")};
 }
 
 bool StreamDelivery::add(const StreamPlace& place) {
@@ -149,7 +134,7 @@ void StreamDelivery::report_offsets(StreamOutcome& outcome) {
     outcome.warnings.emplace_back(
         "its chunks have the time of the restore, which counts for max-age and for consumers that "
         "attach by timestamp");
-    if (const auto oldest = query().first_offset; oldest > marks.begin()->second) {
+    if (const auto oldest = live_.info().first_offset; oldest > marks.begin()->second) {
         outcome.warnings.push_back(
             "retention has already dropped restored messages: the stream "
             "now begins at offset " +
@@ -192,33 +177,19 @@ void StreamDelivery::restore_tracking(bool is_whole, StreamOutcome& outcome) {
 // Returns how many of the entries the stream has afterwards.
 std::uint64_t StreamDelivery::store(const std::string& type, const Entries& entries,
                                     StreamOutcome& outcome) {
+    std::vector<TrackingEntry> wanted;
+    for (const auto& [name, value] : entries) {
+        wanted.push_back({type, name, value});
+    }
     std::uint64_t stored = entries.size();
-    for (auto entry = entries.begin(); entry != entries.end();) {
-        std::vector<erlang::Term> terms;
-        for (; entry != entries.end() && terms.size() < tracking_per_request; ++entry) {
-            terms.push_back(erlang::tuple({erlang::atom(type), erlang::binary(entry->first),
-                                           erlang::integer(entry->second)}));
-        }
-        const auto result = target_.call("store_tracking",
-                                         make_map({{"vhost", erlang::binary(stream_.vhost)},
-                                                   {"queue", erlang::binary(stream_.name)},
-                                                   {"entries", erlang::list(std::move(terms))}}),
-                                         stream_answer_time);
-        for (const auto& present : MapFields("answer to store_tracking", result).list("present")) {
-            const auto* name =
-                present.element(2) ? present.element(1)->as<erlang::Binary>() : nullptr;
-            if (name == nullptr || !entries.contains(name->bytes)) {
-                MapFields::throw_unexpected("answer to store_tracking", "present");
-            }
-            const std::uint64_t wanted = entries.at(name->bytes);
-            if (present.element(2)->as_unsigned() != wanted) {
-                --stored;
-                outcome.warnings.push_back(name->bytes + " keeps the " + type + " " +
-                                           erlang::to_string(*present.element(2)) +
-                                           " that it has in the live stream; the restored one "
-                                           "would be " +
-                                           std::to_string(wanted));
-            }
+    for (const auto& [name, value] : live_.store_absent(wanted)) {
+        if (const auto entry = entries.find(name);
+            entry != entries.end() && entry->second != value) {
+            --stored;
+            outcome.warnings.push_back(
+                name + " keeps the " + type + " " + std::to_string(value) +
+                " that it has in the live stream; the restored one would be " +
+                std::to_string(entry->second));
         }
     }
     return stored;

@@ -6,6 +6,7 @@
 #include "sidecar/transfer/chunk_builder.hpp"
 #include "sidecar/transfer/delivery.hpp"
 #include "sidecar/transfer/journal.hpp"
+#include "sidecar/transfer/live_stream.hpp"
 #include "sidecar/transfer/stream_outcome.hpp"
 
 namespace hot_backup {
@@ -30,11 +31,6 @@ public:
     StreamOutcome finish(std::uint64_t messages, bool of_period);
 
 private:
-    struct Info {
-        std::uint64_t first_offset = 0;
-        std::uint64_t next_offset = 0;
-        std::size_t filter_size = 0;
-    };
     struct Source {
         std::optional<std::uint64_t> messages = {};  // none: they come from earlier backups
         StreamTracking tracking = {};
@@ -42,15 +38,13 @@ private:
     using Entries = std::map<std::string, std::uint64_t>;
 
     static Source read_source(BackupQueues& backup, const QueueName& stream);
-    Info query();
     ChunkBuilder::Options builder_options();
     bool is_new() const { return journal_.stream.start_offset == 0; }
     void report_offsets(StreamOutcome& outcome);
     void restore_tracking(bool is_whole, StreamOutcome& outcome);
     std::uint64_t store(const std::string& type, const Entries& entries, StreamOutcome& outcome);
 
-    Broker& target_;
-    QueueName stream_;
+    LiveStream live_;
     Delivery& delivery_;
     QueueJournal& journal_;
     Source source_;

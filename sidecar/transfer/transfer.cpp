@@ -90,7 +90,7 @@ public:
         }
         kind_ = queue.type == delaying_type ? Destination::exchange : Destination::queue;
         if (options_.missing) {
-            lock_live_queue(target_, to);
+            lock_live_queue(*target_.plugin(), to);
         }
         entry_ = journal_.find(to, kind_);
         auto delivery = begin_delivery(to);
@@ -218,9 +218,9 @@ private:
         MessageSource* messages = &chosen;
         std::optional<MissingMessages> missing;
         if (options_.missing) {
-            messages =
-                &missing.emplace(chosen, read_fingerprints(target_, queue, options_.backup_version),
-                                 [this] { poll(); });
+            messages = &missing.emplace(
+                chosen, read_fingerprints(*target_.plugin(), queue, options_.backup_version),
+                [this] { poll(); });
         }
         const auto stream = begin_stream(queue, delivery);
         here_ = before_ = chunk_start_ = {};

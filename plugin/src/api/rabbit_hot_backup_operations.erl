@@ -182,8 +182,25 @@ plan(retain_messages, #{vhost := VHost, messages := Messages}, _)
         true -> {later, fun() -> delivered(rabbit_hot_backup_retained:retain(VHost, Messages)) end};
         false -> bad_arguments(retain_messages)
     end;
+plan(stream_info, #{vhost := VHost, queue := Queue, from_end := Counts}, _)
+  when is_binary(VHost), is_binary(Queue), is_list(Counts) ->
+    case lists:all(fun is_offset/1, Counts) of
+        true -> {later, fun() -> delivered(rabbit_hot_backup_osiris:info(VHost, Queue, Counts)) end};
+        false -> bad_arguments(stream_info)
+    end;
 plan(stream_info, #{vhost := VHost, queue := Queue}, _) when is_binary(VHost), is_binary(Queue) ->
     {later, fun() -> delivered(rabbit_hot_backup_osiris:info(VHost, Queue)) end};
+plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries, until := Until}, _)
+  when is_binary(VHost), is_binary(Queue), is_list(Entries) ->
+    case lists:all(fun is_tracking/1, Entries) andalso is_offset(Until) of
+        true ->
+            {later, fun() ->
+                            delivered(rabbit_hot_backup_osiris:update_tracking(VHost, Queue,
+                                                                               Entries, Until))
+                    end};
+        false ->
+            bad_arguments(store_tracking)
+    end;
 plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries}, _)
   when is_binary(VHost), is_binary(Queue), is_list(Entries) ->
     case lists:all(fun is_tracking/1, Entries) of
@@ -359,8 +376,13 @@ key(_) ->
 -spec is_tracking(term()) -> boolean().
 is_tracking({Type, Name, Value}) when Type =:= offset; Type =:= sequence ->
     is_binary(Name) andalso byte_size(Name) < 256 andalso is_between(0, Value, 1 bsl 64 - 1);
+is_tracking({note, Name, Value}) ->
+    is_binary(Name) andalso byte_size(Name) < 128 andalso is_offset(Value);
 is_tracking(_) ->
     false.
+
+-spec is_offset(term()) -> boolean().
+is_offset(Number) -> is_between(0, Number, 1 bsl 62 - 1).
 
 -spec is_between(integer(), term(), integer()) -> boolean().
 is_between(Least, Number, Most) ->
@@ -370,6 +392,11 @@ is_between(Least, Number, Most) ->
 is_message({Exchange, RoutingKey, {Received, Form}, Bytes})
   when is_integer(Received), Received >= 0, is_binary(Form) orelse tuple_size(Form) =:= 5 ->
     is_message({Exchange, RoutingKey, Form, Bytes});
+is_message({<<>>, <<>>, {chunk, _, _, Trailer, _, _} = Chunk, Bytes}) when is_list(Trailer) ->
+    lists:all(fun is_tracking/1, Trailer)
+        andalso is_message({<<>>, <<>>, setelement(4, Chunk, 0), Bytes});
+is_message({<<>>, <<>>, {chunk, _, _, _, {until, Offset}, _} = Chunk, Bytes}) ->
+    is_offset(Offset) andalso is_message({<<>>, <<>>, setelement(5, Chunk, []), Bytes});
 is_message({<<>>, <<>>, {chunk, Records, FiltersSize, Padding, Gaps, Marks}, Bytes})
   when is_list(Gaps), is_list(Marks), is_binary(Bytes), is_integer(FiltersSize) ->
     is_between(1, Records, 1 bsl 31)

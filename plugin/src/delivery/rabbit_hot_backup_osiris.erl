@@ -5,7 +5,7 @@
 %% chunk go in one message, and a call follows them, which returns when that chunk is written.
 -module(rabbit_hot_backup_osiris).
 
--export([info/2, store_tracking/3, open/1, write/4]).
+-export([info/2, info/3, store_tracking/3, update_tracking/4, open/1, write/4]).
 
 -export_type([writer/0, chunk/0, marks/0]).
 
@@ -18,27 +18,48 @@
 -opaque writer() :: #writer{}.
 
 -type chunk() :: {chunk, Records :: pos_integer(), FiltersSize :: non_neg_integer(),
-                  Padding :: non_neg_integer(), Gaps :: [pos_integer()],
+                  Trailer :: non_neg_integer() | [tracking()],
+                  Gaps :: [non_neg_integer()] | {until, Offset :: non_neg_integer()},
                   Marks :: [{Key :: non_neg_integer(), Record :: non_neg_integer()}]}.
 
 -type marks() :: #{Key :: non_neg_integer() => Offset :: non_neg_integer()}.
 
--type tracking() :: {offset | sequence, Name :: binary(), Value :: non_neg_integer()}.
+-type tracking() :: {offset | sequence | note, Name :: binary(), Value :: non_neg_integer()}.
 
 -define(TIMEOUT, 30000).
 -define(DEFAULT_FILTER_SIZE, 16).
 %% A tracking entry is a type, a length, a name and a value.
 -define(ENTRY_OVERHEAD, 10).
 -define(LONGEST_NAME, 255).
+%% A note is an entry of the type `timestamp`, which no client sees. Its time is so far ahead that
+%% no snapshot drops it.
+-define(NOTE_PREFIX, "hot_backup.").
+-define(NOTE_EPOCH, (1 bsl 62)).
 
 -spec info(VHost :: binary(), Name :: binary()) ->
           {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
 info(VHost, Name) ->
+    with_writer(VHost, Name, fun range/1).
+
+-spec info(VHost :: binary(), Name :: binary(), FromEnd :: [non_neg_integer()]) ->
+          {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
+%% Also the notes, and the offsets of the messages that have so many messages after them.
+info(VHost, Name, FromEnd) ->
     with_writer(VHost, Name,
-                fun(#writer{filter_bits = Bits} = Writer) ->
-                        #{first_offset => counter(first_offset, Writer),
-                          next_offset => next_offset(Writer), filter_size => Bits div 8}
+                fun(#writer{pid = Pid} = Writer) ->
+                        #{next_offset := End} = Range = range(Writer),
+                        #{dir := Directory} = gen_batch_server:call(Pid, get_reader_context, ?TIMEOUT),
+                        Range#{notes => [{note, Id, Value}
+                                         || {Id, Value} <- maps:to_list(map_get(note, tracked(Writer)))],
+                               offsets => erpc:call(node(Pid), rabbit_hot_backup_stream_index,
+                                                    offsets_from_end, [Directory, End, FromEnd],
+                                                    ?TIMEOUT)}
                 end).
+
+-spec range(writer()) -> map().
+range(#writer{filter_bits = Bits} = Writer) ->
+    #{first_offset => counter(first_offset, Writer), next_offset => next_offset(Writer),
+      filter_size => Bits div 8}.
 
 -spec store_tracking(VHost :: binary(), Name :: binary(), [tracking()]) ->
           {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
@@ -47,14 +68,36 @@ store_tracking(VHost, Name, Entries) ->
     with_writer(VHost, Name, fun(Writer) -> #{present => store_absent(Entries, Writer)} end).
 
 -spec store_absent([tracking()], writer()) -> [tracking()].
-store_absent(Entries, #writer{pid = Pid} = Writer) ->
-    #{offsets := Offsets, sequences := Sequences} = osiris:read_tracking(Pid),
-    Tracked = #{offset => Offsets, sequence => maps:map(fun(_, {_, Last}) -> Last end, Sequences)},
+store_absent(Entries, Writer) ->
+    Tracked = tracked(Writer),
     {Present, Absent} =
         lists:partition(fun({Type, Id, _}) -> is_map_key(Id, map_get(Type, Tracked)) end, Entries),
-    _ = [write_chunk([{write_tracking, Id, Type, Value} || {Type, Id, Value} <- Absent], Writer)
-         || Absent =/= []],
+    _ = [write_chunk(trailer(Absent), Writer) || Absent =/= []],
     [{Type, Id, map_get(Id, map_get(Type, Tracked))} || {Type, Id, _} <- Present].
+
+-spec update_tracking(VHost :: binary(), Name :: binary(), [tracking()], Until :: non_neg_integer()) ->
+          {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
+%% Stores the entries that the stream lacks or has with other values, and uses up the offsets below
+%% `Until`.
+update_tracking(VHost, Name, Entries, Until) ->
+    with_writer(VHost, Name,
+                fun(Writer) ->
+                        Tracked = tracked(Writer),
+                        Changed = [Entry || {Type, Id, Value} = Entry <- Entries,
+                                            maps:find(Id, map_get(Type, Tracked)) =/= {ok, Value}],
+                        _ = [write_chunk(trailer(Changed), Writer) || Changed =/= []],
+                        ok = write_gaps({until, Until}, Writer),
+                        #{}
+                end).
+
+-spec tracked(writer()) -> #{offset | sequence | note => #{binary() => integer()}}.
+tracked(#writer{pid = Pid}) ->
+    #{offsets := Offsets, sequences := Sequences} = All = osiris:read_tracking(Pid),
+    Notes = [{Id, Time - ?NOTE_EPOCH}
+             || {<<?NOTE_PREFIX, Id/binary>>, Time} <- maps:to_list(maps:get(timestamps, All, #{})),
+                Time >= ?NOTE_EPOCH],
+    #{offset => Offsets, sequence => maps:map(fun(_, {_, Last}) -> Last end, Sequences),
+      note => maps:from_list(Notes)}.
 
 -spec with_writer(binary(), binary(), fun((writer()) -> map())) ->
           {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
@@ -94,7 +137,7 @@ writer(Queue) ->
 -spec write(chunk(), Bytes :: binary(), Correlation :: term(), writer()) ->
           {ok, writer(), marks()} | {error, malformed_chunk | no_leader}.
 %% The writer confirms with the event `osiris_written`. It would crash on a malformed entry.
-write({chunk, Records, FiltersSize, Padding, Gaps, Marks}, Bytes, Correlation, Writer0) ->
+write({chunk, Records, FiltersSize, Trailer, Gaps, Marks}, Bytes, Correlation, Writer0) ->
     try
         <<Filters:FiltersSize/binary, Encoded/binary>> = Bytes,
         Writer = with_values(Filters, Writer0),
@@ -102,13 +145,27 @@ write({chunk, Records, FiltersSize, Padding, Gaps, Marks}, Bytes, Correlation, W
         true = length(Entries) < 16#8000,
         Commands = [{write, self(), undefined, Correlation, Entry}
                     || Entry <- with_filters(Entries, filters(Filters, Writer))],
-        _ = [write_chunk(padding(Gap), Writer) || Gap <- Gaps],
-        {ok, Writer, write_marked(Commands ++ padding(Padding), Records, Marks, Writer)}
+        ok = write_gaps(Gaps, Writer),
+        {ok, Writer, write_marked(Commands ++ trailer(Trailer), Records, Marks, Writer)}
     catch
         exit:_ -> {error, no_leader};
         error:{erpc, _} -> {error, no_leader};
         error:_ -> {error, malformed_chunk}
     end.
+
+-spec write_gaps([non_neg_integer()] | {until, non_neg_integer()}, writer()) -> ok.
+write_gaps({until, Offset}, Writer) ->
+    fill(next_offset(Writer), Offset, Writer);
+write_gaps(Sizes, Writer) ->
+    lists:foreach(fun(Size) -> write_chunk(padding(Size), Writer) end, Sizes).
+
+-spec fill(Next :: non_neg_integer(), Until :: non_neg_integer(), writer()) -> ok.
+%% A tracking chunk takes one offset, and so does a snapshot that the writer may add.
+fill(Next, Until, _) when Next >= Until ->
+    ok;
+fill(_, Until, Writer) ->
+    _ = write_chunk(padding(?ENTRY_OVERHEAD), Writer),
+    fill(last_chunk(Writer) + 1, Until, Writer).
 
 -spec write_marked([tuple()], pos_integer(), [{non_neg_integer(), non_neg_integer()}], writer()) ->
           marks().
@@ -148,6 +205,15 @@ next_offset(Writer) ->
 counter(Key, #writer{pid = Pid, name = Name}) ->
     All = erpc:call(node(Pid), osiris_counters, overview, [], ?TIMEOUT),
     max(0, map_get(Key, map_get({osiris_writer, Name}, All))).
+
+-spec trailer(Padding :: non_neg_integer() | [tracking()]) -> [tuple()].
+trailer(Padding) when is_integer(Padding) ->
+    padding(Padding);
+trailer(Entries) ->
+    [case Type of
+         note -> {write_tracking, <<?NOTE_PREFIX, Id/binary>>, timestamp, ?NOTE_EPOCH + Value};
+         _ -> {write_tracking, Id, Type, Value}
+     end || {Type, Id, Value} <- Entries].
 
 -spec padding(Bytes :: non_neg_integer()) -> [tuple()].
 %% Tracking entries of this total size. RabbitMQ does not use their type, and the next snapshot

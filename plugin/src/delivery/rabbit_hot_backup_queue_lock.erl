@@ -30,14 +30,23 @@ lock(Queue, Session) ->
     end.
 
 -spec hold(rabbit_hot_backup_compat:queue(), Session :: pid(), Caller :: pid()) -> ok.
-%% `global` releases a lock when the process that set it ends.
+%% `global` releases a lock when the process that set it ends. A session that asks again gets no
+%% second such process.
 hold(Queue, Session, Caller) ->
+    case global:set_lock({{?MODULE, Queue, Session}, self()}, [node()], 0) of
+        true -> hold_first(Queue, Session, Caller);
+        false -> Caller ! {self(), locked}, ok
+    end.
+
+-spec hold_first(rabbit_hot_backup_compat:queue(), Session :: pid(), Caller :: pid()) -> ok.
+hold_first(Queue, Session, Caller) ->
     Monitor = erlang:monitor(process, Session),
     case global:set_lock({{?MODULE, Queue}, Session}, [node() | nodes()], ?RETRIES) of
         true ->
             Caller ! {self(), locked},
             receive {'DOWN', Monitor, process, Session, _} -> ok end;
         false ->
+            true = global:del_lock({{?MODULE, Queue, Session}, self()}, [node()]),
             ok
     end.
 

@@ -236,7 +236,8 @@ private:
             const auto source = period_ ? open_period(queue) : files_.open(queue.move.from);
             ChosenMessages chosen(*source, wanted_.messages, poll);
             MissingMessages missing(
-                chosen, read_fingerprints(target_, queue, backup_.rabbitmq_version), poll);
+                chosen, read_fingerprints(*target_.plugin(), queue, backup_.rabbitmq_version),
+                poll);
             auto& count = expected[queue.move.from] = {0, false};
             while (missing.next()) {
                 ++count.messages;

@@ -41,6 +41,7 @@ struct QueueCounts {
     // Of the first and the last message of a stream that has any.
     std::optional<std::uint64_t> first_offset = {};
     std::optional<std::uint64_t> last_offset = {};
+    std::uint64_t end_offset = 0;  // of a stream: after its last chunk, of messages or of tracking
 };
 
 struct StoredMessage {
@@ -75,8 +76,9 @@ public:
     virtual StoredMessage read(std::uint64_t position) = 0;
     // Reads at most an index.
     virtual MessageLocation locate(std::uint64_t position) = 0;
-    // Of a stream: reads its newest segment. Error damaged: names the file.
-    virtual StreamTracking tracking() { return {}; }
+    // Of a stream: at least the entries that were stored at `from_offset` or later. Reads its
+    // newest segment from there on. Error damaged: names the file.
+    virtual StreamTracking tracking(std::uint64_t /*from_offset*/ = 0) { return {}; }
 };
 
 }  // namespace hot_backup

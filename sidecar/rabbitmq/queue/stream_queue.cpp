@@ -1,5 +1,6 @@
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
 
+#include "sidecar/rabbitmq/queue/scan_cache.hpp"
 #include "sidecar/rabbitmq/queue/stream_chunk.hpp"
 #include "sidecar/rabbitmq/stream_files.hpp"
 
@@ -44,6 +45,23 @@ struct StreamSegment {
     std::uint64_t end_offset = 0;      // after its last record
     std::uint64_t first_position = 0;  // among the stream's messages
     TrackingGap gap = {};              // before it
+};
+
+struct SegmentSummary {
+    std::uint64_t index_size = 0;
+    std::uint64_t file_size = 0;
+    std::uint64_t end_offset = 0;
+    std::uint64_t messages = 0;
+    std::uint64_t first_offset = 0;  // of those
+    std::uint64_t last_offset = 0;
+    TrackingGap gap = {};  // after them
+
+    std::uint64_t end() const { return index_size; }
+    auto bounds() const { return std::tuple(index_size, file_size, end_offset); }
+};
+
+struct SegmentScan {
+    std::vector<SegmentSummary> records;  // at most one
 };
 
 struct StreamReplica {
@@ -110,8 +128,15 @@ public:
                     : replica.end_offset;
             segment.first_position = counts_.messages;
             segment.gap = std::move(gap);
-            gap = for_each_chunk(segment, [&](const Chunk& chunk) { count(chunk); });
+            SegmentSummary summary = summarize(segment);
+            if (summary.messages > 0) {
+                counts_.messages += summary.messages;
+                counts_.first_offset = counts_.first_offset.value_or(summary.first_offset);
+                counts_.last_offset = summary.last_offset;
+            }
+            gap = std::move(summary.gap);
         }
+        counts_.end_offset = replica.end_offset;
     }
 
     QueueCounts counts() const override { return counts_; }
@@ -135,7 +160,7 @@ public:
     }
 
     // The newest segment begins with a snapshot, unless nothing was tracked before it.
-    StreamTracking tracking() override {
+    StreamTracking tracking(std::uint64_t from_offset) override {
         StreamTracking tracking;
         if (segments_.empty()) {
             return tracking;
@@ -145,6 +170,7 @@ public:
         for (std::uint64_t n = 0; n < segment.chunks; ++n) {
             index.push_back(read_stream_index_record(data_, segment.index, n));
         }
+        std::erase_if(index, [&](const auto& record) { return record.first_offset < from_offset; });
         for (const StreamIndexRecord& record : index) {
             const auto entries = tracking_entries(segment.file, record);
             if (!entries || !tracking.apply(*entries, record.is_snapshot)) {
@@ -164,12 +190,29 @@ private:
         TrackingGap gap = {};  // before it
     };
 
-    void count(const Chunk& chunk) {
-        if (chunk.records > 0) {
-            counts_.messages += chunk.records;
-            counts_.first_offset = counts_.first_offset.value_or(chunk.first_offset);
-            counts_.last_offset = chunk.first_offset + chunk.records - 1;
+    // The index of a full segment is read once for successive backups.
+    SegmentSummary summarize(const StreamSegment& segment) {
+        ScanCache* const cache = &segment == &segments_.back() ? nullptr : data_.scan_cache();
+        auto* const known =
+            cache ? &cache->resume<SegmentScan>(data_, segment.index).records : nullptr;
+        SegmentSummary summary{segment.index.size, segment.file.size, segment.end_offset};
+        if (known && !known->empty() && known->front().bounds() == summary.bounds()) {
+            return known->front();
         }
+        summary.gap = for_each_chunk(segment, [&](const Chunk& chunk) {
+            if (chunk.records > 0) {
+                if (summary.messages == 0) {
+                    summary.first_offset = chunk.first_offset;
+                }
+                summary.messages += chunk.records;
+                summary.last_offset = chunk.first_offset + chunk.records - 1;
+            }
+        });
+        // Without messages, its gap depends on the segments before it.
+        if (known && summary.messages > 0) {
+            *known = {summary};
+        }
+        return summary;
     }
 
     // The trailer of a chunk of messages, unless the file ends in it; the record of any other.

@@ -1,0 +1,43 @@
+// Stream cursor: how much of the primary's stream a stream of the standby has, and the proof that
+// a backup continues it.
+//
+// The cursor is kept in the stream's own tracking, and advances in the trailer of each chunk. So
+// whatever a crash or a change of leader leaves of the stream, the cursor matches it.
+#pragma once
+
+#include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/transfer/fingerprint.hpp"
+#include "sidecar/transfer/live_stream.hpp"
+
+#include <deque>
+
+namespace hot_backup {
+
+// Offsets are the primary's unless noted.
+struct StreamCursor {
+    // A message's offset on the standby is at least its own minus this.
+    std::uint64_t base = 0;
+    std::uint64_t next = 0;     // after the last message that was copied; 0: none was
+    std::uint64_t digest = 0;   // of that message's chunk
+    std::uint64_t tracked = 0;  // the tracking below this offset was copied
+    // The standby's offset after its last message; 0 in the middle of a round.
+    std::uint64_t standby_next = 0;
+
+    static StreamCursor of(const LiveStream::Values& notes);
+    // The notes that turn `earlier` into this cursor.
+    std::vector<TrackingEntry> notes_since(const StreamCursor& earlier) const;
+    // `last` ends its chunk.
+    void advance(const StreamPlace& last);
+};
+
+// How many of the stream's messages have an offset of at most `offset`.
+std::uint64_t messages_up_to(BackupQueue& stream, std::uint64_t offset);
+
+// Why `source` does not continue the standby's stream; empty if it does. Reads one chunk.
+std::string find_divergence(const LiveStream::Tail& standby, BackupQueue& source);
+// The same by the fingerprints of all the standby's messages, once find_divergence() has passed.
+std::string find_content_divergence(const LiveStream::Tail& standby,
+                                    const std::deque<Fingerprint>& fingerprints,
+                                    BackupQueue& source, const std::function<void()>& poll);
+
+}  // namespace hot_backup
