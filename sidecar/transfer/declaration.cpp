@@ -110,8 +110,14 @@ Term& element(Term& declaration, std::size_t number) {
     return std::get<erlang::Tuple>(declaration.value()).elements.at(number);
 }
 
-// Takes those out of a list of tuples whose first element is a binary that is refused.
+// Removes the refused keys from a map, or from a list of tuples that begin with their key.
 void take_out(Term& list, const std::function<bool(const std::string& key)>& refused) {
+    if (auto* map = std::get_if<erlang::Map>(&list.value())) {
+        std::erase_if(map->pairs, [&](const std::pair<Term, Term>& pair) {
+            const auto* key = pair.first.as<erlang::Binary>();
+            return key != nullptr && refused(key->bytes);
+        });
+    }
     if (!std::holds_alternative<erlang::List>(list.value())) {
         return;
     }
@@ -153,8 +159,17 @@ void leave_out(Term& declaration, const std::function<bool(const std::string& ke
         take_out(element(declaration, arguments_at), refused);
         return;
     }
-    // A policy is a property list, and so is what it defines.
-    for (auto& property : std::get<erlang::List>(element(declaration, value_at).value()).elements) {
+    // A policy is a property list or a map, and so is what it defines.
+    auto& policy = element(declaration, value_at).value();
+    if (auto* map = std::get_if<erlang::Map>(&policy)) {
+        for (auto& [key, value] : map->pairs) {
+            if (key == binary("definition")) {
+                take_out(value, refused);
+            }
+        }
+        return;
+    }
+    for (auto& property : std::get<erlang::List>(policy).elements) {
         if (element(property, 0) == binary("definition")) {
             take_out(element(property, 1), refused);
         }

@@ -136,6 +136,18 @@ std::optional<StateNotice> restore_ring(const PlannedRing& planned, TransferTarg
 
 }  // namespace
 
+std::map<QueueName, HashRing> read_hash_rings(Snapshot& metadata) {
+    std::map<QueueName, HashRing> stored;
+    metadata.for_each(Category::other, [&](const erlang::Term& record) {
+        if (is_ring_record(record)) {
+            const auto exchange = resource_of(*record.element(1));
+            stored[{std::string(exchange.vhost), std::string(exchange.name)}] =
+                ring_of_buckets(*record.element(2)->as<erlang::Map>());
+        }
+    });
+    return stored;
+}
+
 std::vector<PlannedRing> plan_hash_rings(DefinitionDifference& difference, Snapshot& metadata,
                                          const DefinitionSet& backup,
                                          const std::optional<std::string>& moved_from) {
@@ -161,14 +173,7 @@ std::vector<PlannedRing> plan_hash_rings(DefinitionDifference& difference, Snaps
             }
         }
     }
-    std::map<QueueName, HashRing> stored;
-    metadata.for_each(Category::other, [&](const erlang::Term& record) {
-        if (is_ring_record(record)) {
-            const auto exchange = resource_of(*record.element(1));
-            stored[{std::string(exchange.vhost), std::string(exchange.name)}] =
-                ring_of_buckets(*record.element(2)->as<erlang::Map>());
-        }
-    });
+    const auto stored = read_hash_rings(metadata);
     std::vector<PlannedRing> rings;
     for (const auto& [exchange, slots] : bindings) {
         const auto found = stored.find({moved_from.value_or(exchange.vhost), exchange.name});

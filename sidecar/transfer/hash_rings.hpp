@@ -8,6 +8,7 @@
 #include "sidecar/transfer/transfer_target.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,6 +23,9 @@ struct RingMember {
     bool operator==(const RingMember&) const = default;
 };
 using HashRing = std::vector<RingMember>;  // in the order of the buckets
+
+// By exchange.
+std::map<QueueName, HashRing> read_hash_rings(Snapshot& metadata);
 
 struct PlannedRing {
     QueueName exchange;            // in the target

@@ -50,6 +50,12 @@ std::optional<Occupancy> occupancy_of(const MapFields& queue) {
 }  // namespace
 
 std::vector<Refusal> declare(Broker& broker, const std::vector<erlang::Term>& declarations) {
+    return submit_definitions(broker, "declare", declarations);
+}
+
+std::vector<Refusal> submit_definitions(Broker& broker, const std::string& operation,
+                                        const std::vector<erlang::Term>& declarations) {
+    const auto answer = "answer to " + operation;
     std::vector<Refusal> refusals;
     for (std::size_t begin = 0; begin < declarations.size();) {
         std::vector<erlang::Term> some;
@@ -61,8 +67,8 @@ std::vector<Refusal> declare(Broker& broker, const std::vector<erlang::Term>& de
         }
         const auto count = some.size();
         const auto result = broker.call(
-            "declare", make_map({{"definitions", erlang::list(std::move(some))}}), declaring_time);
-        const MapFields fields("answer to declare", result);
+            operation, make_map({{"definitions", erlang::list(std::move(some))}}), declaring_time);
+        const MapFields fields(answer, result);
         for (const auto& refused : fields.maps("refused")) {
             refusals.push_back({begin + refused.count("number"), refused.text("reason")});
         }

@@ -19,6 +19,9 @@ struct Refusal {
 
 // Declares one after the other. One that is refused concerns no other, but for what needs it.
 std::vector<Refusal> declare(Broker& broker, const std::vector<erlang::Term>& declarations);
+// The same for any operation that takes `definitions` and answers with `refused`.
+std::vector<Refusal> submit_definitions(Broker& broker, const std::string& operation,
+                                        const std::vector<erlang::Term>& declarations);
 
 // The limits by which a queue drops messages that it has confirmed, from arguments and policies.
 struct DropLimits {

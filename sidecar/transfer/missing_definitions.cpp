@@ -1,6 +1,7 @@
 #include "sidecar/transfer/missing_definitions.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/transfer/adaptation.hpp"
 #include "sidecar/transfer/declaration.hpp"
 
 #include <algorithm>
@@ -35,21 +36,6 @@ std::string difference(const Json& backup, const Json& target) {
     }
     compare("arguments", comparable_arguments(backup), comparable_arguments(target));
     return text;
-}
-
-// Takes items out of an object. Returns their names.
-template <class Condition>
-std::string take_keys(Json& object, const Condition& condition) {
-    std::string names;
-    for (auto item = object.begin(); item != object.end();) {
-        if (condition(item.key())) {
-            names += (names.empty() ? "" : ", ") + item.key();
-            item = object.erase(item);
-        } else {
-            ++item;
-        }
-    }
-    return names;
 }
 
 // The plugin that brings an exchange type, where it is one of RabbitMQ's own or widely used.
@@ -194,43 +180,23 @@ private:
 
     void queue(const QueueMove& move) {
         const auto& ours = backup_.queues.at(move.from);
-        auto text = ours.text;
-        const auto is_refused = [&](const std::string& key) {
+        Definition adapted{ours.text, ours.declaration};
+        const auto refused = drop_settings(adapted, [&](const std::string& key) {
             return rules_.refused_arguments.contains(key);
-        };
-        const auto refused = take_keys(text["arguments"], is_refused);
+        });
         const auto found = target_.queues.find(move.to);
         if (found != target_.queues.end()) {
-            find_existing("queue", move.to, text, found->second);
+            find_existing("queue", move.to, adapted.text, found->second);
             return;
         }
-        auto declaration = ours.declaration;
-        rename_queue(declaration, move.to.name);
-        leave_out(declaration, is_refused);
+        rename_queue(adapted.declaration, move.to.name);
         auto detail = without(refused, "refuses");
         if (wishes_.quorum && ours.type == "classic") {
-            detail += (detail.empty() ? "" : "; ") + to_quorum(text, declaration);
+            const auto lost = convert_to_quorum(adapted, rules_);
+            detail += std::string(detail.empty() ? "" : "; ") + "as a quorum queue" +
+                      (lost.empty() ? "" : ", without " + lost + ", which such a queue has not");
         }
-        declare("queue", move.to.vhost, move.to.name, std::move(declaration), detail);
-    }
-
-    // Says what the queue has to do without from now on.
-    std::string to_quorum(Json& text, erlang::Term& declaration) const {
-        // Nothing makes a quorum queue reject messages and dead-letter them, too.
-        const bool dead_letters_rejected =
-            text["arguments"].value("x-overflow", Json()) == "reject-publish-dlx";
-        const auto is_unsuitable = [&](const std::string& key) {
-            return !rules_.quorum_arguments.contains(key) ||
-                   (key == "x-overflow" && dead_letters_rejected);
-        };
-        make_quorum(declaration);
-        leave_out(declaration, is_unsuitable);
-        auto lost = take_keys(text["arguments"], is_unsuitable);
-        if (text.value("auto_delete", false)) {
-            lost += (lost.empty() ? "" : ", ") + std::string("auto-delete");
-        }
-        return "as a quorum queue" +
-               (lost.empty() ? "" : ", without " + lost + ", which such a queue has not");
+        declare("queue", move.to.vhost, move.to.name, std::move(adapted.declaration), detail);
     }
 
     // Empty when there are none.
@@ -314,17 +280,15 @@ private:
                          to_line(part_of(ours.text, "definition")));
                 continue;
             }
-            const auto is_unknown = [&](const std::string& key) {
-                return !rules_.policy_keys.contains(key);
-            };
-            auto text = ours.text;
-            const auto unknown = take_keys(text["definition"], is_unknown);
+            Definition adapted{ours.text, ours.declaration};
+            const auto unknown = drop_settings(
+                adapted, [&](const std::string& key) { return !rules_.policy_keys.contains(key); });
             const auto found = target_.policies.find(name);
             if (found != target_.policies.end()) {
-                const bool same = found->second.text == text;
+                const bool same = found->second.text == adapted.text;
                 find(same ? State::same : State::differs, "policy", name.vhost, name.name,
                      same ? "" : "it is " + to_line(found->second.text));
-            } else if (!unknown.empty() && text["definition"].empty()) {
+            } else if (!unknown.empty() && adapted.text["definition"].empty()) {
                 find(State::withheld, "policy", name.vhost, name.name,
                      rules_.rabbitmq + " does not know " + unknown +
                          (has_weaker(ours) ? "; policies of lower priority may apply in its place"
@@ -333,9 +297,7 @@ private:
                 find(State::withheld, "policy", name.vhost, name.name,
                      "it would change " + other + ", which exists");
             } else {
-                auto declaration = ours.declaration;
-                leave_out(declaration, is_unknown);
-                declare("policy", name.vhost, name.name, std::move(declaration),
+                declare("policy", name.vhost, name.name, std::move(adapted.declaration),
                         without(unknown, "does not know"));
             }
         }
