@@ -1,6 +1,7 @@
 // Definition sync: makes the definitions of a standby equal to those of a backup.
 #pragma once
 
+#include "sidecar/standby/definition_plan.hpp"
 #include "sidecar/standby/standby_state.hpp"
 #include "sidecar/transfer/plugin_target.hpp"
 
@@ -48,9 +49,14 @@ public:
     void recreate_queue(const QueueName& queue);
 
 private:
+    // Returns whether the standby has accepted everything.
+    bool converge(const std::function<void()>& before_change, DefinitionChanges& changes);
+
     PluginTarget& target_;
-    OwnDefinitions own_;
-    bool quorum_;
+    StandbyWishes wishes_;
+    DefinitionCatalog backup_;  // of the last call
+    // What the last call has reported, without its changes. None: it has to be repeated.
+    std::optional<DefinitionChanges> settled_;
     std::map<QueueName, StandbyQueue> queues_;
 };
 

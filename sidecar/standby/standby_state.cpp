@@ -38,24 +38,25 @@ StandbyState read_standby_state(const Json& json) {
     if (json.at("version") != standby_state_version) {
         throw std::invalid_argument("it has version " + json.at("version").dump());
     }
-    StandbyState state{.phase = phase_of(json.at("state")),
-                       .reason = json.at("reason"),
-                       .source = json.at("source"),
-                       .source_name = json.at("source_name"),
-                       .repository = json.at("repository"),
-                       .quorum = json.at("quorum"),
-                       .delay_ms = json.at("delay_ms"),
-                       .own = {json.at("own_users"), json.at("own_global_parameters")},
-                       .backup = json.at("backup"),
-                       .instant = time_of_json(json.at("instant_ms")),
-                       .applied = time_of_json(json.at("applied_ms")),
-                       .checked = time_of_json(json.at("checked_ms")),
-                       .applying = json.at("applying"),
-                       .boots = json.at("boots"),
-                       .queues = json.at("queues"),
-                       .messages = json.at("messages"),
-                       .held_back = json.at("held_back"),
-                       .problems = json.at("problems")};
+    StandbyState state{
+        .phase = phase_of(json.at("state")),
+        .reason = json.at("reason"),
+        .source = json.at("source"),
+        .source_name = json.at("source_name"),
+        .repository = json.at("repository"),
+        .quorum = json.at("quorum"),
+        .delay_ms = json.at("delay_ms"),
+        .own = {json.at("own_users"), json.at("own_global_parameters"), json.at("own_vhosts")},
+        .backup = json.at("backup"),
+        .instant = time_of_json(json.at("instant_ms")),
+        .applied = time_of_json(json.at("applied_ms")),
+        .checked = time_of_json(json.at("checked_ms")),
+        .applying = json.at("applying"),
+        .boots = json.at("boots"),
+        .queues = json.at("queues"),
+        .messages = json.at("messages"),
+        .held_back = json.at("held_back"),
+        .problems = json.at("problems")};
     for (const auto& queue : json.at("behind")) {
         state.behind.insert({from_base64(queue.at(0).get<std::string>()).value(),
                              from_base64(queue.at(1).get<std::string>()).value()});
@@ -85,6 +86,7 @@ std::string to_text(const StandbyState& state) {
                            {"delay_ms", state.delay_ms},
                            {"own_users", state.own.users},
                            {"own_global_parameters", state.own.global_parameters},
+                           {"own_vhosts", state.own.vhosts},
                            {"backup", state.backup},
                            {"instant_ms", milliseconds_json(state.instant)},
                            {"applied_ms", milliseconds_json(state.applied)},

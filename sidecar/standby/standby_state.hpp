@@ -18,6 +18,7 @@ namespace hot_backup {
 struct OwnDefinitions {
     std::set<std::string> users;
     std::set<std::string> global_parameters;
+    std::set<std::string> vhosts = {};  // they stay, but their contents follow the backup
 };
 
 struct StandbyState {

@@ -27,7 +27,7 @@ knows_releases(Module) ->
                           rabbit_hot_backup_revival, rabbit_hot_backup_last_member, rabbit_hot_backup_salvage,
                           rabbit_hot_backup_parameter_compat, rabbit_hot_backup_retention,
                           rabbit_hot_backup_hash_ring, rabbit_hot_backup_retained,
-                          rabbit_hot_backup_consumer_compat,
+                          rabbit_hot_backup_consumer_compat, rabbit_hot_backup_standby_definitions,
                           rabbit_hot_backup_prometheus, rabbit_hot_backup_mgmt_compat]).
 
 is_rabbitmq(Module) ->
@@ -40,7 +40,7 @@ is_rabbitmq(Module) ->
                           rabbit_queue_type, rabbit_queue_location, rabbit_registry, rabbit_amqqueue, amqqueue, rabbit_misc, rabbit_basic, rabbit_runtime_parameters,
                           rabbit_binary_parser, credit_flow, mc, mc_amqpl, amqp10_framing,
                           rabbit_framing_amqp_0_9_1, prometheus_model_helpers,
-                          rabbit_db_ch_exchange, rabbit_policy, rabbit_global_counters,
+                          rabbit_db_ch_exchange, rabbit_policy, rabbit_global_counters, rabbit_db_vhost_defaults,
                           rabbit_mgmt_util, rabbit_mgmt_headers]).
 
 is_handler(Module) ->

@@ -43,6 +43,16 @@ plan(standby_settle, #{vhost := VHost, queue := Name, ids := Ids}, Session)
 plan(standby_purge, #{vhost := VHost, queue := Name}, Session)
   when is_binary(VHost), is_binary(Name) ->
     removing(Session, fun() -> rabbit_hot_backup_standby_queue:purge(Session, {VHost, Name}) end);
+plan(standby_rules, _, _) ->
+    {later, fun() -> answer({ok, rabbit_hot_backup_standby_definitions:rules()}) end};
+plan(standby_remove, #{definitions := Definitions}, Session) when is_list(Definitions) ->
+    case lists:all(fun rabbit_hot_backup_standby_definitions:is_removable/1, Definitions) of
+        true -> removing(Session,
+                         fun() ->
+                                 {ok, rabbit_hot_backup_standby_definitions:remove(Session, Definitions)}
+                         end);
+        false -> bad_arguments
+    end;
 plan(_, _, _) ->
     bad_arguments.
 

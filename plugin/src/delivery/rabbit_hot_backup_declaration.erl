@@ -9,7 +9,7 @@
 %% The functions called here exist from 3.8 to 4.3 unless a comment says otherwise.
 -module(rabbit_hot_backup_declaration).
 
--export([declare/1, withdraw/2, is_definition/1]).
+-export([declare/1, withdraw/2, is_definition/1, binding/1, refusal/2]).
 -export([refused_arguments/0, exchange_types/0, quorum_arguments/0]).
 
 -export_type([definition/0, outcome/0]).
@@ -18,7 +18,7 @@
 %% Arguments as AMQP has them.
 
 -type definition() ::
-        {vhost, VHost :: binary(), Metadata :: map()}
+        {vhost | vhost_metadata, VHost :: binary(), Metadata :: map()}
       | {user, Name :: binary(), Properties :: map()}
       | {permission, VHost :: binary(), User :: binary(),
          Configure :: binary(), Write :: binary(), Read :: binary()}
@@ -35,6 +35,7 @@
       | {delayed, VHost :: binary(), Exchange :: binary(), QueueVHost :: binary(),
          Queue :: binary()}.
 %% Exchanges and queues are durable. A policy is a parameter, and so are the limits of a vhost.
+%% `vhost_metadata`: of a vhost that exists; it keeps its default queue type unless it gets one.
 %% `delayed`: the queue, which is there, gets a copy of what this node keeps for the exchange.
 
 -type outcome() :: declared | {refused, Reason :: binary()}.
@@ -61,7 +62,7 @@ withdraw(VHost, Name) ->
     end.
 
 -spec is_definition(term()) -> boolean().
-is_definition({Kind, Name, Properties}) when Kind =:= vhost; Kind =:= user ->
+is_definition({Kind, Name, Properties}) when Kind =:= vhost; Kind =:= vhost_metadata; Kind =:= user ->
     is_binary(Name) andalso is_map(Properties);
 is_definition({Kind, VHost, User, First, Second, Third})
   when Kind =:= permission; Kind =:= topic_permission ->
@@ -92,8 +93,12 @@ declare_one(Definition) ->
             false -> {refused, <<"something else has its name there">>}
         end
     catch
-        _:Reason -> {refused, unicode:characters_to_binary(reason(Reason, Definition))}
+        _:Reason -> refusal(Reason, Definition)
     end.
+
+-spec refusal(Reason :: term(), Definition :: tuple()) -> {refused, binary()}.
+refusal(Reason, Definition) ->
+    {refused, unicode:characters_to_binary(reason(Reason, Definition))}.
 
 -spec added(term()) -> true.
 %% What the functions return when they have done it. Everything else is a reason.
@@ -101,7 +106,7 @@ added(ok) -> true;
 added({ok, _}) -> true;
 added({new, _}) -> true;
 added({existing, _}) -> true;
-added(Exchange) when element(1, Exchange) =:= exchange -> true;
+added(Record) when element(1, Record) =:= exchange; element(1, Record) =:= vhost -> true;
 added(Refusal) -> throw(Refusal).
 
 -spec add(definition()) -> term().
@@ -111,6 +116,17 @@ add({vhost, VHost, Metadata}) ->
         true -> rabbit_vhost:add(VHost, Metadata, ?ACTOR);
         false -> rabbit_vhost:add(VHost, maps:get(description, Metadata, <<>>),
                                   maps:get(tags, Metadata, []), ?ACTOR)
+    end;
+add({vhost_metadata, VHost, Metadata}) ->
+    Replace = fun(Record) ->
+                      Kept = maps:with([default_queue_type], vhost:get_metadata(Record)),
+                      vhost:set_metadata(Record, maps:merge(Kept, Metadata))
+              end,
+    %% rabbit_db_vhost is there from 3.12.
+    case rabbit_hot_backup_compat:has(rabbit_db_vhost, update, 2) of
+        true -> rabbit_db_vhost:update(VHost, Replace);
+        false -> rabbit_misc:execute_mnesia_transaction(
+                   fun() -> rabbit_vhost:update(VHost, Replace) end)
     end;
 add({user, Name, Properties}) ->
     rabbit_auth_backend_internal:put_user(Properties#{name => Name}, ?ACTOR);
@@ -182,7 +198,7 @@ is_there(_) ->
     %% Permissions are written as they are.
     true.
 
--spec reason(term(), definition()) -> iodata().
+-spec reason(term(), Definition :: tuple()) -> iodata().
 %% In words. What RabbitMQ has none for is in the log of the node.
 reason({error, Reason}, Definition) ->
     reason(Reason, Definition);
@@ -203,11 +219,11 @@ reason({no_such_user, User}, _) ->
 reason({absent, _, _}, _) ->
     "it is on a node that is down";
 reason(Reason, Definition) ->
-    rabbit_hot_backup_compat:log(warning, "~ts was not declared: ~tp",
+    rabbit_hot_backup_compat:log(warning, "~ts was refused: ~tp",
                                  [named(Definition), Reason]),
     "RabbitMQ refused it, the log of its node says why".
 
--spec named(definition()) -> iodata().
+-spec named(Definition :: tuple()) -> iodata().
 %% Without its values: a parameter may hold a password.
 named(Definition) ->
     [lists:join(" ", [atom_to_binary(element(1, Definition))

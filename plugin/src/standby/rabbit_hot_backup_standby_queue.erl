@@ -7,7 +7,7 @@
 
 -behaviour(gen_server).
 
--export([count/1, take/4, settle/3, purge/2]).
+-export([count/1, take/4, settle/3, purge/2, release/2]).
 -export([start_link/2, init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -type queue() :: rabbit_hot_backup_compat:queue().
@@ -51,6 +51,12 @@ purge(Session, Queue) ->
         true -> call(Session, Queue, purge);
         false -> ok
     end.
+
+-spec release(Session :: pid(), queue()) -> ok.
+%% Forgets the held messages of a queue that was deleted: another one may get its name at once.
+release(Session, Queue) ->
+    _ = supervisor:terminate_child(?SUPERVISOR, {Session, Queue}),
+    ok.
 
 -spec call(Session :: pid(), queue(), term()) -> term().
 %% The requests of a session come one after the other, so nobody else uses this process.

@@ -1,0 +1,42 @@
+// Definition plan: computes what makes the definitions of a standby equal to those of a backup.
+//
+// A removal can take more with it: the bindings of a queue or an exchange, and auto-delete
+// exchanges that lose their last binding. So after the removals the standby is read and planned
+// again, and the declarations are those of that second plan.
+#pragma once
+
+#include "sidecar/standby/wanted_definitions.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+struct PlannedChange {
+    // `lift`: a vhost's limits are right, but would refuse queues that the backup has.
+    enum class Action { add, change, remove, lift };
+
+    Action action = Action::add;
+    DefinitionKey key;
+    // `Definition`s of docs/protocol.md. The removal, if there is one, must come first.
+    std::optional<erlang::Term> removal = {};
+    std::optional<erlang::Term> declaration = {};
+};
+
+struct DefinitionPlan {
+    // What others need comes first. Removals go in reverse order.
+    std::vector<PlannedChange> changes;
+    // The rings that have the backup's members and weights in another order.
+    std::vector<PlannedRing> rings;
+    WantedDefinitions wanted;
+};
+
+DefinitionPlan plan_definitions(const DefinitionCatalog& backup, const DefinitionCatalog& standby,
+                                const StandbyRules& rules, const StandbyWishes& wishes);
+
+// The definitions that keep a broker from becoming a standby, described.
+std::vector<std::string> find_occupants(const DefinitionCatalog& broker, const StandbyRules& rules);
+
+}  // namespace hot_backup

@@ -1,0 +1,330 @@
+#include "sidecar/standby/definition_sync.hpp"
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/broker/broker_snapshot.hpp"
+#include "sidecar/broker/fields.hpp"
+#include "sidecar/transfer/delayed_messages.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::chrono::seconds standby_rules_time{30};
+
+// By definition, the standby's reason.
+using RefusedChanges = std::map<DefinitionKey, std::string>;
+
+StandbyRules read_standby_rules(PluginTarget& target) {
+    StandbyRules rules{target.definition_rules()};
+    const auto result = target.plugin()->call("standby_rules", make_map({}), standby_rules_time);
+    const MapFields fields("answer to standby_rules", result);
+    for (const auto& component : fields.texts("parameter_components")) {
+        rules.parameter_components.insert(component);
+    }
+    for (const auto& user : fields.texts("default_users")) {
+        rules.configured.insert({Category::users, {}, user});
+    }
+    for (const auto& parameter : fields.maps("default_parameters")) {
+        const auto component = parameter.text("component");
+        rules.configured.insert({Category::parameters, parameter.text("vhost"),
+                                 component + ' ' + parameter.text("name"), component});
+    }
+    return rules;
+}
+
+// The standby as it is now, and what is left to do there.
+struct StandbyComparison {
+    DefinitionCatalog standby;
+    DefinitionPlan plan;
+};
+
+StandbyComparison compare_with_standby(PluginTarget& target, const DefinitionCatalog& backup,
+                                       const StandbyWishes& wishes) {
+    BrokerSnapshot stored(*target.plugin());
+    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
+    auto standby = read_catalog(snapshot, target.identity().rabbitmq_version);
+    auto plan = plan_definitions(backup, standby, read_standby_rules(target), wishes);
+    return {std::move(standby), std::move(plan)};
+}
+
+// Changes that go to the standby in one operation.
+class ChangeBatch {
+public:
+    void add(const DefinitionKey& key, const erlang::Term& definition) {
+        keys_.push_back(key);
+        definitions_.push_back(definition);
+    }
+    bool empty() const { return keys_.empty(); }
+
+    void submit(PluginTarget& target, const std::string& operation, RefusedChanges& refused) const {
+        for (const auto& refusal : submit_definitions(*target.plugin(), operation, definitions_)) {
+            refused.emplace(keys_.at(refusal.number), refusal.reason);
+        }
+    }
+
+private:
+    std::vector<DefinitionKey> keys_;
+    std::vector<erlang::Term> definitions_;
+};
+
+// Policies are removed after the declarations, so that no queue is between two of them.
+ChangeBatch removals_of(const DefinitionPlan& plan, bool of_policies) {
+    ChangeBatch batch;
+    std::for_each(plan.changes.rbegin(), plan.changes.rend(), [&](const PlannedChange& change) {
+        if (change.removal && change.key.is_policy() == of_policies) {
+            batch.add(change.key, *change.removal);
+        }
+    });
+    return batch;
+}
+
+// Returns the queues that it has declared.
+std::set<QueueName> declare_planned(PluginTarget& target, const DefinitionPlan& plan,
+                                    const std::function<bool(const DefinitionKey&)>& selected,
+                                    RefusedChanges& refused) {
+    ChangeBatch batch;
+    std::set<QueueName> queues;
+    for (const auto& change : plan.changes) {
+        if (change.declaration && !change.removal && selected(change.key)) {
+            batch.add(change.key, *change.declaration);
+            if (change.key.category == Category::queues) {
+                queues.insert({change.key.vhost, change.key.name});
+            }
+        }
+    }
+    batch.submit(target, "declare", refused);
+    std::erase_if(queues, [&](const QueueName& queue) {
+        return refused.contains({Category::queues, queue.vhost, queue.name});
+    });
+    return queues;
+}
+
+std::map<QueueName, StandbyQueue> queues_in_place(const StandbyComparison& now) {
+    // From RabbitMQ 4.0 on, every quorum queue has priorities.
+    const bool quorum_priorities =
+        RabbitmqVersion::of(now.standby.rabbitmq_version) >= RabbitmqVersion{4, 0, 0};
+    std::map<QueueName, StandbyQueue> queues;
+    for (const auto& [key, definition] : now.plan.wanted.definitions) {
+        if (key.category == Category::queues && now.standby.definitions.contains(key)) {
+            const auto type = text_of(definition.text, "type");
+            const bool prioritized =
+                type == "quorum"
+                    ? quorum_priorities
+                    : type == "classic" &&
+                          part_of(definition.text, "arguments").contains("x-max-priority");
+            queues[{key.vhost, key.name}] = {type, prioritized,
+                                             definition.text.value("auto_delete", false)};
+        }
+    }
+    for (const auto& change : now.plan.changes) {
+        if (change.key.category == Category::queues) {
+            queues.erase({change.key.vhost, change.key.name});
+        }
+    }
+    return queues;
+}
+
+// Counts what was planned and is not `left`, and names the rest.
+void report_outcome(const std::vector<PlannedChange>& planned,
+                    const std::vector<PlannedChange>& left, const RefusedChanges& refused,
+                    DefinitionChanges& changes) {
+    using Action = PlannedChange::Action;
+    std::set<DefinitionKey> open;
+    std::map<std::string, std::vector<std::string>> failures;
+    for (const auto& change : left) {
+        if (change.action == Action::lift) {
+            continue;
+        }
+        open.insert(change.key);
+        const auto reason = refused.find(change.key);
+        failures[std::string(change.action == Action::add      ? "missing on the standby"
+                             : change.action == Action::remove ? "still on the standby"
+                                                               : "different on the standby") +
+                 (reason == refused.end() ? "" : ": " + reason->second)]
+            .push_back(describe(change.key));
+    }
+    for (const auto& [what, names] : failures) {
+        changes.problems.push_back(abridged(names) + ": " + what);
+    }
+    for (const auto& change : planned) {
+        if (change.action != Action::lift && !open.contains(change.key)) {
+            ++(change.action == Action::add      ? changes.added
+               : change.action == Action::remove ? changes.removed
+                                                 : changes.changed);
+        }
+    }
+}
+
+// They are in no queue, and the standby would publish them when they are due.
+void report_delayed_messages(const DefinitionCatalog& backup, Snapshot& snapshot,
+                             std::vector<std::string>& problems) {
+    std::vector<DelayedMessages> delayed;
+    for (const auto& [key, definition] : backup.definitions) {
+        if (key.category == Category::exchanges &&
+            text_of(definition.text, "type") == delaying_type) {
+            delayed.push_back({.exchange = {{key.vhost, key.name}, {key.vhost, key.name}}});
+        }
+    }
+    count_in_metadata(delayed, snapshot, backup.rabbitmq_version);
+    for (const auto& waiting : delayed) {
+        if (waiting.messages != std::uint64_t{0}) {
+            problems.push_back(
+                describe_exchange(waiting.exchange.from) + ": its delayed messages (" +
+                (waiting.messages ? std::to_string(*waiting.messages) : "number unknown") +
+                ") are not copied to a standby; after the promotion, `restore --into` delivers "
+                "them");
+        }
+    }
+}
+
+// The state of a standby holds them, and has to stay small.
+void cap_report(std::vector<std::string>& lines) {
+    constexpr std::size_t most = 50;
+    if (lines.size() > most) {
+        const auto others = lines.size() - most;
+        lines.resize(most);
+        lines.push_back("and " + std::to_string(others) + " more about definitions");
+    }
+}
+
+}  // namespace
+
+OwnDefinitions survey_empty_broker(PluginTarget& target) {
+    BrokerSnapshot stored(*target.plugin());
+    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
+    const auto broker = read_catalog(snapshot, target.identity().rabbitmq_version);
+    const auto rules = read_standby_rules(target);
+    auto occupants = find_occupants(broker, rules);
+    snapshot.for_each(Category::queues, [&](const erlang::Term& record) {
+        if (const auto queue = queue_of(record); !queue.is_lasting()) {
+            occupants.push_back(
+                "transient " +
+                describe(DefinitionKey{Category::queues, std::string(queue.resource.vhost),
+                                       std::string(queue.resource.name)}));
+        }
+    });
+    if (!occupants.empty()) {
+        throw Error(ErrorCode::usage,
+                    target.identity().node + " is not empty: it has " + abridged(occupants),
+                    "Nothing was changed. A standby deletes whatever the backup does not have, so "
+                    "start it on a new broker.");
+    }
+    OwnDefinitions own;
+    for (const auto& [key, definition] : broker.definitions) {
+        if (key.category == Category::users) {
+            own.users.insert(key.name);
+        } else if (key.category == Category::vhosts) {
+            own.vhosts.insert(key.name);
+        } else if (key.category == Category::global_parameters &&
+                   !belongs_to_standby(key, rules, {})) {
+            own.global_parameters.insert(key.name);
+        }
+    }
+    return own;
+}
+
+DefinitionSync::DefinitionSync(PluginTarget& target, OwnDefinitions own, bool quorum)
+    : target_(target), wishes_{std::move(own), quorum} {}
+
+DefinitionChanges DefinitionSync::apply(Snapshot& backup, const std::string& rabbitmq_version,
+                                        Mode mode, const std::function<void()>& before_change) {
+    auto catalog = read_catalog(backup, rabbitmq_version);
+    DefinitionChanges changes;
+    if (mode == Mode::follow && settled_ && !wishes_.promoted && catalog == backup_) {
+        changes = *settled_;
+    } else {
+        settled_.reset();
+        backup_ = std::move(catalog);
+        wishes_.promoted = mode == Mode::promote;
+        if (converge(before_change, changes)) {
+            settled_.emplace();
+            settled_->held_back = changes.held_back;
+            settled_->problems = changes.problems;
+            settled_->notices = changes.notices;
+        }
+    }
+    report_delayed_messages(backup_, backup, changes.problems);
+    cap_report(changes.problems);
+    cap_report(changes.notices);
+    return changes;
+}
+
+bool DefinitionSync::converge(const std::function<void()>& before_change,
+                              DefinitionChanges& changes) {
+    auto now = compare_with_standby(target_, backup_, wishes_);
+    const auto planned = now.plan.changes;
+    RefusedChanges refused;
+    if (!planned.empty() || !now.plan.rings.empty()) {
+        before_change();
+    }
+    if (!planned.empty()) {
+        if (const auto removals = removals_of(now.plan, false); !removals.empty()) {
+            removals.submit(target_, "standby_remove", refused);
+            now = compare_with_standby(target_, backup_, wishes_);
+        }
+        changes.empty_queues = declare_planned(
+            target_, now.plan, [](const DefinitionKey&) { return true; }, refused);
+        removals_of(now.plan, true).submit(target_, "standby_remove", refused);
+        now = compare_with_standby(target_, backup_, wishes_);
+    }
+    queues_ = queues_in_place(now);
+    std::erase_if(changes.empty_queues,
+                  [&](const QueueName& queue) { return !queues_.contains(queue); });
+    changes.held_back = now.plan.wanted.held_back;
+    changes.problems = std::move(now.plan.wanted.problems);
+    changes.notices = std::move(now.plan.wanted.notices);
+    report_outcome(planned, now.plan.changes, refused, changes);
+    bool complete = now.plan.changes.empty();
+    for (const auto& ring : restore_hash_rings(now.plan.rings, target_)) {
+        if (ring.restored) {
+            ++changes.changed;
+        } else {
+            changes.problems.push_back(ring.text);
+            complete = false;
+        }
+    }
+    return complete;
+}
+
+void DefinitionSync::recreate_queue(const QueueName& queue) {
+    const DefinitionKey key{Category::queues, queue.vhost, queue.name};
+    // An interruption from here on leaves the standby without the queue.
+    auto settled = std::exchange(settled_, std::nullopt);
+    RefusedChanges refused;
+    ChangeBatch removal;
+    removal.add(key, backup_.definitions.at(key).declaration);
+    removal.submit(target_, "standby_remove", refused);
+    auto now = compare_with_standby(target_, backup_, wishes_);
+    ChangeBatch limits;
+    for (const auto& change : now.plan.changes) {
+        if (change.action == PlannedChange::Action::lift) {
+            limits.add(change.key, *change.removal);
+        }
+    }
+    if (!limits.empty()) {
+        limits.submit(target_, "standby_remove", refused);
+        now = compare_with_standby(target_, backup_, wishes_);
+    }
+    // Only apply() can tell its caller of other queues that are empty.
+    const auto is_selected = [&](const DefinitionKey& other) {
+        return other.vhost == queue.vhost && (other.category != Category::queues || other == key);
+    };
+    if (!declare_planned(target_, now.plan, is_selected, refused).contains(queue)) {
+        throw Error(ErrorCode::failed,
+                    describe(key) + " cannot be declared again on the standby" +
+                        (refused.contains(key) ? ": " + refused.at(key) : ""),
+                    "See the standby's log.");
+    }
+    if (!backup_.rings.empty()) {
+        restore_hash_rings(compare_with_standby(target_, backup_, wishes_).plan.rings, target_);
+    }
+    if (refused.empty()) {
+        settled_ = std::move(settled);
+    }
+}
+
+}  // namespace hot_backup

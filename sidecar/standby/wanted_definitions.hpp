@@ -1,0 +1,46 @@
+// Wanted definitions: those of a backup as a standby is to have them. They are adapted to its
+// RabbitMQ, and lack what is its own and what is held back until a promotion.
+#pragma once
+
+#include "sidecar/standby/definition_catalog.hpp"
+#include "sidecar/standby/standby_state.hpp"
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// What the standby accepts, and what it declares by itself.
+struct StandbyRules : DefinitionRules {
+    std::set<std::string> parameter_components = {};
+    // The default users, limits and operator policies of the node's configuration.
+    std::set<DefinitionKey> configured = {};
+};
+
+struct StandbyWishes {
+    OwnDefinitions own = {};
+    bool quorum = false;
+    bool promoted = false;  // nothing is held back
+};
+
+struct WantedDefinitions {
+    Definitions definitions;
+    std::uint64_t held_back = 0;
+    std::vector<std::string> problems;  // something is lost
+    std::vector<std::string> notices;   // nothing is
+};
+
+// Whether following neither changes nor removes it, whatever the backup has.
+bool belongs_to_standby(const DefinitionKey& key, const StandbyRules& rules,
+                        const OwnDefinitions& own);
+
+WantedDefinitions want_definitions(const DefinitionCatalog& backup,
+                                   const DefinitionCatalog& standby, const StandbyRules& rules,
+                                   const StandbyWishes& wishes);
+
+// The first few of `names`, and the number of the others.
+std::string abridged(const std::vector<std::string>& names);
+
+}  // namespace hot_backup
