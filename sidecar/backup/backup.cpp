@@ -84,6 +84,7 @@ struct Plan {
     std::chrono::milliseconds max_pause{};
     std::chrono::milliseconds busy_patience{};
     std::uint64_t rate_limit = 0;
+    std::chrono::milliseconds pacing{};
     Compression compression = Compression::zstd;
     NamedFiles named_files = NamedFiles::definitions;
 };
@@ -96,6 +97,7 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
     plan.max_pause = request.max_pause.value_or(job.max_pause);
     plan.busy_patience = request.busy_patience;
     plan.rate_limit = request.rate_limit.value_or(job.rate_limit);
+    plan.pacing = job.pacing;
     plan.compression = request.compression.value_or(job.compression);
     if (request.secrets || job.secrets) {
         plan.named_files = NamedFiles::all;
@@ -245,18 +247,22 @@ void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& sum
                       .policies = standing[Category::policies]};
 }
 
-std::unique_ptr<LiveCopy> begin_copy(const Work& work) {
+std::unique_ptr<LiveCopy> begin_copy(const Work& work, Pacer& pacer) {
     CopyOptions options;
     options.rate_limit = work.plan.rate_limit;
     options.poll = [&] { work.broker.poll(); };
     options.earlier = work.parent_backup.files(work.known);
     return std::make_unique<LiveCopy>(
         work.plan.roots, single_files_of(work.plan.node),
-        [&](std::string_view bytes) { return work.writer.store(bytes); }, options);
+        [&](std::string_view bytes) {
+            pacer.wait(bytes.size());
+            return work.writer.store(bytes);
+        },
+        options);
 }
 
 // The part of a backup that is of one instant: the node's files, its metadata and its counts.
-void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
+void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summary) {
     auto& broker = work.broker;
     const auto all = copy.remainder();
     work.space.check(all.memory_bytes + all.tail_bytes - all.known_bytes);
@@ -275,8 +281,8 @@ void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
     if (work.part) {
         calls.ready = [&](const Remainder& left) { return work.part->ready(left); };
     }
-    const auto image =
-        take_image(broker, copy, work.plan.max_pause, work.plan.busy_patience, calls, work.log);
+    const auto image = take_image(broker, copy, pacer, work.plan.max_pause, work.plan.busy_patience,
+                                  calls, work.log);
     auto entries = std::async([&copy] { return copy.take_entries(); });
     summary.instant = image.instant;
     summary.cut = image.cut;
@@ -309,7 +315,8 @@ void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
 
 Summary write_and_publish(const Work& work) {
     work.log.begun(work.plan.node.identity, work.plan.max_pause, work.plan.rate_limit);
-    auto copy = begin_copy(work);
+    Pacer pacer(Pacer::Clock::now() + work.plan.pacing);
+    auto copy = begin_copy(work, pacer);
     work.writer.build_upon(work.parent_backup.backup());
     write_configuration(work.writer, work.plan.node.configuration, work.plan.named_files,
                         work.warnings);
@@ -319,7 +326,7 @@ Summary write_and_publish(const Work& work) {
         summary.kind = part_kind;
         summary.part = {work.part->order().cluster_backup, summary.node, false};
     }
-    write_instant(work, *copy, summary);
+    write_instant(work, *copy, pacer, summary);
     // Giving up thousands of watches takes as long as publishing.
     const auto given_up = std::async([&copy] { copy.reset(); });
     if (work.original) {

@@ -43,6 +43,10 @@ void CreationLog::waited(Clock::time_point since) {
     log_.add("wait", "the repository was free after " + seconds_text(since));
 }
 
+void CreationLog::paced(std::uint64_t rate) {
+    log_.add("pass", "the next pass is paced at " + bytes_text(rate) + "/s");
+}
+
 void CreationLog::passed(std::uint64_t number, const Pass& pass, Clock::time_point since) {
     const auto& left = pass.remainder;
     log_.add("pass", "pass " + std::to_string(number) + ": " + std::to_string(pass.files) +

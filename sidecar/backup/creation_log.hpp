@@ -25,6 +25,7 @@ public:
         log_.add("configuration", std::to_string(files) + " configuration files");
     }
     void warning(const std::string& text) { log_.add("warning", text); }
+    void paced(std::uint64_t rate);
     void passed(std::uint64_t number, const Pass& pass, Clock::time_point since);
     void counted(const MessageTotals& totals);
     void checkpoint(const Checkpoint& checkpoint);

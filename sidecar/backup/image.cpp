@@ -28,6 +28,7 @@ constexpr auto affordable_time = 6ms;
 constexpr std::uint64_t affordable_tails = std::uint64_t{256} << 20;
 constexpr double progress_made = 0.7;  // what is left of what was left before
 constexpr std::uint64_t most_passes = 12;
+constexpr std::uint64_t most_paced_passes = 5;
 // So often the backup looks for a moment in which nobody changes metadata. Then writers have to
 // wait for it.
 constexpr std::uint64_t polite_attempts = 4;
@@ -83,10 +84,11 @@ bool has_changed(const MetadataLog& log) {
 // One backup's way to its image.
 class Taker {
 public:
-    Taker(Broker& broker, LiveCopy& copy, std::chrono::milliseconds max_pause,
+    Taker(Broker& broker, LiveCopy& copy, Pacer& pacer, std::chrono::milliseconds max_pause,
           std::chrono::milliseconds patience, const ImageCalls& calls, CreationLog& log)
         : broker_(broker),
           copy_(copy),
+          pacer_(pacer),
           max_pause_(max_pause),
           patience_(patience),
           calls_(calls),
@@ -95,6 +97,7 @@ public:
     }
 
     Image take() {
+        copy_paced();
         converge();
         for (;;) {
             wait_for_store(LiveCopy::Clock::time_point::max());
@@ -139,6 +142,26 @@ private:
                 return answer.lock;
             }
             catch_up();
+        }
+    }
+
+    // Copies most of what is new at the pacer's speed. Unpaced passes follow, so a stop finds no
+    // more left than without it.
+    void copy_paced() {
+        if (pacer_.has_expired()) {
+            return;
+        }
+        auto left = copy_.remainder();
+        for (std::uint64_t round = 1; round <= most_paced_passes; ++round) {
+            const auto rate = pacer_.rate_for(
+                left.memory_bytes + left.tail_bytes - left.known_bytes, Pacer::Clock::now());
+            if (!rate) {
+                return;
+            }
+            log_.paced(*rate);
+            pacer_.begin_pass(*rate);
+            left = pass(Pace::steady).remainder;
+            pacer_.end_pass();
         }
     }
 
@@ -410,6 +433,7 @@ private:
 
     Broker& broker_;
     LiveCopy& copy_;
+    Pacer& pacer_;
     std::chrono::milliseconds max_pause_;
     std::chrono::milliseconds patience_;
     const ImageCalls& calls_;
@@ -443,10 +467,10 @@ private:
 
 }  // namespace
 
-Image take_image(Broker& broker, LiveCopy& copy, std::chrono::milliseconds max_pause,
+Image take_image(Broker& broker, LiveCopy& copy, Pacer& pacer, std::chrono::milliseconds max_pause,
                  std::chrono::milliseconds patience, const ImageCalls& calls, CreationLog& log) {
     const WatchWhileWaiting watching(broker, copy);
-    return Taker(broker, copy, max_pause, patience, calls, log).take();
+    return Taker(broker, copy, pacer, max_pause, patience, calls, log).take();
 }
 
 }  // namespace hot_backup

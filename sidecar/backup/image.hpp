@@ -4,6 +4,7 @@
 #pragma once
 
 #include "sidecar/backup/creation_log.hpp"
+#include "sidecar/backup/pacer.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/capture/live_copy.hpp"
 
@@ -44,7 +45,8 @@ struct Image {
 // be had. Afterwards copy.take_entries() has the files. Throws Error: then there is no image, and
 // the message says what kept it from becoming one. `log` is told what happens.
 // `patience`: how long it waits for a node that is too busy for a stop.
-Image take_image(Broker& broker, LiveCopy& copy, std::chrono::milliseconds max_pause,
+// `pacer`: the one that the copy waits for before it stores a block.
+Image take_image(Broker& broker, LiveCopy& copy, Pacer& pacer, std::chrono::milliseconds max_pause,
                  std::chrono::milliseconds patience, const ImageCalls& calls, CreationLog& log);
 
 }  // namespace hot_backup

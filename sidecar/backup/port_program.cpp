@@ -62,7 +62,6 @@ void run_port_program(std::unique_ptr<erlang::Channel> channel) {
                          .full = order->full,
                          .part = order->part},
                         {});
-            log_line("backup " + result.id + " is published in " + order->repository);
             for (const auto& warning : result.warnings) {
                 log_line("warning: " + warning);
             }

@@ -231,6 +231,9 @@ Job Broker::begin_job(const std::string& repository, std::optional<std::uint64_t
               fields.find("secrets") && fields.atom("secrets") == "true",
               fields.find("compression") ? compression_of(fields.atom("compression"))
                                          : Compression::zstd};
+    if (fields.find("pacing")) {
+        begun.pacing = std::chrono::milliseconds(fields.integer("pacing"));
+    }
     // An earlier plugin knows none.
     if (fields.find("published")) {
         for (const auto& backup : fields.maps("published")) {

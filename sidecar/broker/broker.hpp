@@ -83,6 +83,7 @@ struct Job {
     bool secrets = false;          // whether keys and the like are backed up, too
     Compression compression = Compression::zstd;
     std::vector<KnownBackup> known = {};
+    std::chrono::milliseconds pacing{0};  // over how long the copy may be spread
 };
 
 // Mnesia's log at a moment when all that was committed was in it.

@@ -277,7 +277,7 @@ FileCopyPtr copy_file(CopyContext& context, RateLimiter& limiter, CopyTask task,
         return nullptr;
     }
     task.before = confirmed(file, status, task, context.block_size);
-    const ReadPlan plan = plan_read(file, status, task, context.block_size);
+    const ReadPlan plan = plan_read(file, status, task, context.new_block_size);
     // Many small blocks are read at once.
     const std::size_t ahead = plan.block < buffer.size() ? buffer.size() : 0;
     std::uint64_t held_from = 0;

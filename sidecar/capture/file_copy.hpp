@@ -102,6 +102,7 @@ using Fetch =
 struct CopyContext {
     StoreBlock store;
     std::size_t block_size = 0;
+    std::size_t new_block_size = 0;  // of what copy_file() stores anew; at most `block_size`
     std::atomic<bool> ended{false};  // nobody wants what is being read any more
     std::atomic<std::uint64_t> read_bytes{0};
 };

@@ -16,6 +16,8 @@ constexpr std::chrono::milliseconds listener_interval{100};
 constexpr std::chrono::milliseconds drain_interval{20};
 // What a cut is given beyond twice of what the last pass left.
 constexpr std::uint64_t arena_slack = std::uint64_t{4} << 20;
+// Storing it takes a processor and the disk for some milliseconds. It is no short extent yet.
+constexpr std::size_t steady_block = std::size_t{1} << 20;
 // Most of what a cut reads of files that are written in place is as it was copied, and not kept.
 constexpr std::uint64_t read_for_each_kept = 8;
 // The front of a Raft segment that was not read yet, with the number of entries that Ra has by
@@ -318,7 +320,9 @@ private:
     // Has all jobs done, and takes note of reports meanwhile.
     void conduct(const NextJob& next_job, const std::function<void(Readers::Result)>& take,
                  const PassListener& listener, std::uint64_t total, Pace pace) {
-        const unsigned niceness = pace == Pace::gentle ? options_.niceness : 0;
+        const unsigned niceness = pace == Pace::prompt ? 0 : options_.niceness;
+        context_.new_block_size = pace == Pace::steady ? std::min(steady_block, options_.block_size)
+                                                       : options_.block_size;
         Readers readers(options_.threads, niceness, options_.block_size);
         const std::uint64_t read_before = context_.read_bytes;
         const auto report = [&] {

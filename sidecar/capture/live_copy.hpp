@@ -106,6 +106,7 @@ struct PassProgress {
 using PassListener = std::function<void(const PassProgress& progress)>;
 
 enum class Pace {
+    steady,  // gentle, and what is new is stored in small blocks, which the caller can space out
     gentle,  // the node's own work comes first
     prompt,  // as ordinary work: where the node has much to do and few files are left, or the
              // gentle pace does not gain on it

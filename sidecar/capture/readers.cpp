@@ -1,10 +1,9 @@
 #include "sidecar/capture/readers.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/priority.hpp"
 
 #include <sys/eventfd.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 #include <algorithm>
 #include <cerrno>
@@ -14,17 +13,6 @@ namespace {
 
 // Enough that no thread waits while the one that conducts takes note of reports.
 constexpr std::size_t max_jobs = 64;
-
-// The node goes first. Where this is not allowed the copy is made all the same.
-void lower_priority(unsigned niceness) {
-    constexpr int of_a_thread = 1;                   // IOPRIO_WHO_PROCESS
-    constexpr int lowest_best_effort = 2 << 13 | 7;  // IOPRIO_CLASS_BE
-    ::syscall(SYS_ioprio_set, of_a_thread, 0, lowest_best_effort);
-    if (niceness > 0) {
-        ::setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)),
-                      static_cast<int>(niceness));
-    }
-}
 
 }  // namespace
 

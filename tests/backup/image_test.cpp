@@ -2,6 +2,7 @@
 // up. The files are real, the plugin is a double.
 #include "sidecar/backup/backup.hpp"
 #include "sidecar/backup/node_files.hpp"
+#include "sidecar/backup/pacer.hpp"
 
 #include "sidecar/repository/file_reader.hpp"
 #include "tests/backup/plugin_double.hpp"
@@ -96,6 +97,47 @@ TEST_CASE("what is written up to the stop is in the image") {
     CHECK(content_of(files, result.id, "data/quorum/n/1.wal") == "begin end");
     CHECK(content_of(files, result.id, "data/new") == "file");
     CHECK(result.summary.cut->files == 2);
+}
+
+TEST_CASE("pacing spreads a pass over half of the time left, unless it is small, large or late") {
+    using namespace std::chrono_literals;
+    constexpr std::uint64_t mebibyte = 1 << 20;
+    const auto begin = Pacer::Clock::now();
+    const Pacer pacer(begin + 4s);
+    CHECK(pacer.rate_for(200 * mebibyte, begin) == 100 * mebibyte);
+    CHECK(pacer.rate_for(200 * mebibyte, begin + 2s) == 200 * mebibyte);
+    CHECK(pacer.rate_for(8 * mebibyte, begin) == 32 * mebibyte);
+    CHECK_FALSE(pacer.rate_for(mebibyte, begin));
+    CHECK_FALSE(pacer.rate_for(1000 * mebibyte, begin));
+    CHECK_FALSE(pacer.rate_for(8 * mebibyte, begin + 4s));
+
+    // Before its deadline this would take days.
+    Pacer expired(begin);
+    expired.begin_pass(1);
+    expired.wait(mebibyte);
+}
+
+TEST_CASE("a paced backup takes its time, and leaves nothing more to the pause") {
+    using namespace std::chrono_literals;
+    harness::TempDir node;
+    std::string content;
+    for (int line = 0; content.size() < (std::size_t{9} << 20); ++line) {
+        content += std::to_string(line) + std::string(100, ' ');
+    }
+    std::filesystem::create_directories(node / "quorum/n");
+    harness::write_file(node / "quorum/n/1.wal", content);
+    auto behaviour = well_behaved();
+    behaviour.data_dir = node.path();
+    behaviour.pacing = 3'600'000;
+    MemoryFileSystem files;
+    const auto begin = Pacer::Clock::now();
+    const auto result = back_up_with(behaviour, files, std::make_shared<Record>());
+    CHECK(Pacer::Clock::now() - begin >= 250ms);
+    CHECK(result.summary.cut->passes == 2);
+    CHECK(result.summary.cut->tail_bytes == 0);
+    CHECK((content_of(files, result.id, "data/quorum/n/1.wal") == content));
+    const auto repository = Repository::open(files, directory);
+    CHECK(repository.find_file(result.id, "data/quorum/n/1.wal").extents.size() == 10);
 }
 
 TEST_CASE("entries of file systems and file servers are not in the image") {

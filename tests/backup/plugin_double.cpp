@@ -238,6 +238,7 @@ void PluginDouble::answer(const Term& id, const std::string& operation,
         result = map({{"job", integer(7)},
                       {"max_pause", integer(250)},
                       {"rate_limit", integer(0)},
+                      {"pacing", integer(behaviour_.pacing)},
                       {"published", list(std::move(published))}});
     } else if (operation == "describe") {
         result = description(behaviour_);

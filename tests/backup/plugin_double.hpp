@@ -47,6 +47,7 @@ struct Behaviour {
     std::optional<std::string> store_at_hello;
     std::optional<std::string> cluster_at_hello;
     bool disc_node = true;
+    std::uint64_t pacing = 0;                        // milliseconds
     std::string repository_id;                       // that the node remembers; empty: none
     std::vector<hot_backup::KnownBackup> published;  // of the node, since the plugin was started
     std::string rabbitmq_version = "3.10.8";

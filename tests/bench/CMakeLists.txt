@@ -15,6 +15,7 @@ add_executable(bench
     encryption.cpp
     increments.cpp
     indexes.cpp
+    latency.cpp
     metadata.cpp
     minutes.cpp
     pause.cpp

@@ -18,6 +18,7 @@ namespace copy_bench { Command command; }
 namespace encryption_bench { Command command; }
 namespace increments_bench { Command command; }
 namespace indexes_bench { Command command; }
+namespace latency_bench { Command command; }
 namespace metadata_bench { Command command; }
 namespace minutes_bench { Command command; }
 namespace pause_bench { Command command; }
@@ -30,23 +31,15 @@ namespace transfer_bench { Command command; }
 
 int main(int argc, char** argv) {
     const std::map<std::string_view, Command*> commands{
-        {"backups", backups_bench::command},
-        {"changes", changes_bench::command},
-        {"cluster", cluster_bench::command},
-        {"compression", compression_bench::command},
-        {"copies", copies_bench::command},
-        {"copy", copy_bench::command},
-        {"encryption", encryption_bench::command},
-        {"increments", increments_bench::command},
-        {"indexes", indexes_bench::command},
-        {"metadata", metadata_bench::command},
-        {"minutes", minutes_bench::command},
-        {"pause", pause_bench::command},
-        {"plan", plan_bench::command},
-        {"readers", readers_bench::command},
-        {"restore", restore_bench::command},
-        {"store", store_bench::command},
-        {"transfer", transfer_bench::command},
+        {"backups", backups_bench::command},       {"changes", changes_bench::command},
+        {"cluster", cluster_bench::command},       {"compression", compression_bench::command},
+        {"copies", copies_bench::command},         {"copy", copy_bench::command},
+        {"encryption", encryption_bench::command}, {"increments", increments_bench::command},
+        {"indexes", indexes_bench::command},       {"latency", latency_bench::command},
+        {"metadata", metadata_bench::command},     {"minutes", minutes_bench::command},
+        {"pause", pause_bench::command},           {"plan", plan_bench::command},
+        {"readers", readers_bench::command},       {"restore", restore_bench::command},
+        {"store", store_bench::command},           {"transfer", transfer_bench::command},
     };
     const auto found = commands.find(argc > 1 ? argv[1] : "");
     if (found == commands.end()) {

@@ -1,4 +1,5 @@
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/priority.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/verify_stored.hpp"
@@ -123,6 +124,10 @@ ExitCode verify_command(const Arguments& arguments, Output& output) {
         name_source(repository, ids.back(), output);
     }
     const auto count = ids.size();
+    if (arguments.only_new) {
+        // It follows each backup, beside the broker.
+        lower_priority(10);
+    }
     WholeExtents just_read;
     auto trusted =
         arguments.only_new ? trust_for_new(repository, arguments.reread_period) : TrustedExtents();
