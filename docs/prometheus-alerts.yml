@@ -100,7 +100,7 @@ groups:
           description: "Run `rabbitmq-hot-backup list` as the user that RabbitMQ runs as."
 
       - alert: RabbitMQBackupTakesTooLong
-        expr: min_over_time(rabbitmq_hot_backup_running{kind="backup"}[6h]) == 1
+        expr: min_over_time(rabbitmq_hot_backup_running{kind="backup"}[6h]) == 1 unless increase(rabbitmq_hot_backup_completed_total{kind="backup"}[6h]) > 0
         labels:
           severity: warning
         annotations:

@@ -171,6 +171,7 @@ function id_of(button) {
 // An error is shown; the answer says whether there was one.
 function send(method, path, body) {
     return request(method, path, body).then(function(answer) {
+        expire_timeline();
         if (answer.ok) {
             hide_popup_warn();
         } else {

@@ -98,7 +98,7 @@ function fmt_time(iso) {
 // When something is due: with the day of the week, by which people plan.
 function fmt_run(iso) {
     var days = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
-    return days[new Date(iso).getDay()] + ' ' + fmt_time(iso).slice(0, -3);
+    return days[new Date(iso).getDay()] + ' ' + fmt_time(iso).replace(/:00$/, '');
 }
 
 function seconds_since(iso) {

@@ -124,6 +124,7 @@ function load_list(list) {
         load_backups(list)
     ]).then(function(answers) {
         var status = answers[0].status;
+        if (items_of(answers[0].jobs).some(is_news_to(list.timeline))) expire_timeline();
         if (list.timeline.backups.length > 0) load_deleted_queues(list);
         return with_status(status, {
             jobs: items_of(answers[0].jobs),
@@ -240,7 +241,10 @@ function load_part(listing) {
 function with_status(answer, view) {
     view.status = answer;
     view.running = answer.ok && answer.body.running || [];
-    view.busy = view.running.length > 0;
+    // A frequent schedule nearly always has a job running: only one that lasts is followed closely.
+    view.busy = view.running.some(function(job) {
+        return job.user !== 'schedule' || seconds_since(job.requested) > 10;
+    });
     view.unreachable = answer.status === 0;
     return view;
 }

@@ -8,14 +8,36 @@ var fewest_grouped = 60;
 var fewest_in_hours = 12;
 // Older ones are shown when somebody wants them.
 var days_at_first = 31;
+// A timeline of so many backups is loaded again only after so many milliseconds, or after a user
+// has done something: a schedule may change it every few seconds.
+var long_timeline = 2000;
+var long_timeline_age = 60000;
+// The broker's largest page.
+var most_rows = 500;
+
+function expire_timeline() {
+    if (page && page.timeline) page.timeline.good_until = 0;
+}
+
+// Whether a job of a user has ended that the timeline may not show.
+function is_news_to(timeline) {
+    return function(job) {
+        if (job.user === 'schedule' || !is_over(job) || job.id in timeline.seen) return false;
+        timeline.seen[job.id] = true;
+        return true;
+    };
+}
 
 // Keeps it in `list.timeline`: {ok, error, backups}, the newest first.
 function load_timeline(list) {
-    var known = list.timeline || {stamp: '', backups: [], days: []};
+    var known = list.timeline || {stamp: '', backups: [], days: [], seen: {}};
+    if (Date.now() < known.good_until) return Promise.resolve(known);
     return request('GET', '/timeline?unless=' + encodeURIComponent(known.stamp)).then(function(answer) {
         if (answer.ok && answer.body.changed) {
             known = {stamp: answer.body.stamp, backups: answer.body.backups,
-                     days: days_of(answer.body.backups)};
+                     days: days_of(answer.body.backups), seen: known.seen,
+                     good_until: answer.body.backups.length < long_timeline ? 0 :
+                         Date.now() + long_timeline_age};
             list.rows = {};
         }
         list.timeline = known;
@@ -103,14 +125,17 @@ function load_group(list, group, open, newest) {
 function load_rows(list, group) {
     if (list.rows[group.key]) return Promise.resolve(list.rows[group.key]);
     var rows = list.rows;
-    return request('GET', '/backups?page=1&page_size=500&from=' + group.from + '&to=' + group.to)
-        .then(function(answer) {
-            var items = items_of(answer).filter(function(backup) {
-                return backup.unreadable || fmt_time(backup.instant).indexOf(group.key) === 0;
-            });
-            if (answer.ok) rows[group.key] = items;
-            return items;
+    var pages = Array.from({length: Math.ceil(group.backups.length / most_rows)}, function(_, index) {
+        return request('GET', '/backups?page=' + (index + 1) + '&page_size=' + most_rows +
+                              '&from=' + group.from + '&to=' + group.to);
+    });
+    return Promise.all(pages).then(function(answers) {
+        var items = answers.flatMap(items_of).filter(function(backup) {
+            return backup.unreadable || fmt_time(backup.instant).indexOf(group.key) === 0;
         });
+        if (answers.every(function(answer) { return answer.ok; })) rows[group.key] = items;
+        return items;
+    });
 }
 
 function group_text(group) {

@@ -52,6 +52,15 @@ next_test_() ->
              {"@Weekly", "2026-11-22 17:45:54", "2026-11-29 00:00:00"},
              {"@monthly", "2026-11-22 17:45:54", "2026-12-01 00:00:00"},
              {"@yearly", "2026-11-22 17:45:54", "2027-01-01 00:00:00"},
+             {"@every 10s", "2026-11-22 17:45:54", "2026-11-22 17:46:00"},
+             {"@every 10s", "2026-11-22 17:46:00", "2026-11-22 17:46:10"},
+             {"@every 1s", "2026-11-22 17:46:00", "2026-11-22 17:46:01"},
+             {" @Every\t90S ", "2026-11-22 00:00:00", "2026-11-22 00:01:30"},
+             {"@every 1m30s", "2026-11-22 00:01:30", "2026-11-22 00:03:00"},
+             {"@every 5m", "2026-11-22 17:45:54", "2026-11-22 17:50:00"},
+             {"@every 5min", "2026-11-22 17:45:54", "2026-11-22 17:50:00"},
+             {"@every 1h", "2026-11-22 17:45:54", "2026-11-22 18:00:00"},
+             {"@every 1d", "2026-11-22 17:45:54", "2026-11-23 00:00:00"},
              {"@annually", "2026-11-22 17:45:54", "2027-01-01 00:00:00"}]].
 
 refused_test_() ->
@@ -65,6 +74,15 @@ refused_test_() ->
              {"daily", fields(1)},
              {"@reboot", names()},
              {"@dayly", names()},
+             {"@every10s", names()},
+             {"@every", interval()},
+             {"@every 0s", interval()},
+             {"@every 10", interval()},
+             {"@every 500ms", interval()},
+             {"@every 1.5s", interval()},
+             {"@every -5s", interval()},
+             {"@every 10 s", interval()},
+             {"@every 10s 5s", interval()},
              {"60 * * * *", "\"60\" is not a minute, which is a number from 0 to 59"},
              {"-1 * * * *", "\"\" is not a minute, which is a number from 0 to 59"},
              {"1.5 * * * *", "\"1.5\" is not a minute, which is a number from 0 to 59"},
@@ -95,7 +113,11 @@ fields(Count) ->
                   "day of the week", [Count]).
 
 names() ->
-    "there are @hourly, @daily, @midnight, @weekly, @monthly, @yearly and @annually".
+    "there are @hourly, @daily, @midnight, @weekly, @monthly, @yearly, @annually and "
+        "@every 10s (or another interval)".
+
+interval() ->
+    "@every needs an interval of at least 1s, in whole numbers with units: 10s, 5m, 1h30m or 1d".
 
 %% ------------------------------------------------------------------
 %% Clocks that are put forward and back

@@ -21,7 +21,8 @@ jobs_test_() ->
       fun subscribers_are_told/0,
       fun what_was_published_is_remembered/0,
       fun history_is_bounded/0,
-      fun what_the_schedule_did_well_goes_first/0]}.
+      fun what_the_schedule_did_well_goes_first/0,
+      fun a_failing_schedule_does_not_push_out_other_jobs/0]}.
 
 a_job_from_begin_to_end() ->
     ?assertEqual(none, rabbit_hot_backup_jobs:current()),
@@ -193,6 +194,17 @@ what_the_schedule_did_well_goes_first() ->
     [Do(backup(), done) || _ <- lists:seq(1, 48)],
     ?assertEqual(50, length([Job || #{actor := _, state := done} = Job
                                         <- rabbit_hot_backup_jobs:history()])).
+
+a_failing_schedule_does_not_push_out_other_jobs() ->
+    Do = fun(Order) ->
+                 {ok, Id} = rabbit_hot_backup_jobs:begin_job(self(), Order),
+                 ok = rabbit_hot_backup_jobs:end_job(self(), Id, failed, #{}),
+                 Id
+         end,
+    Wanted = Do(backup()),
+    Failures = [Do((backup())#{actor => rabbit_hot_backup_jobs:scheduler()}) || _ <- lists:seq(1, 120)],
+    ?assertEqual(lists:sublist(lists:reverse(Failures), 99) ++ [Wanted],
+                 [Id || #{id := Id} <- rabbit_hot_backup_jobs:history()]).
 
 backup() ->
     #{kind => backup, repository => <<"/r">>}.

@@ -12,6 +12,8 @@
                 "2h", "2H", "59s", "60s", "90m", "1.5h", "3650d", "3651d", "521w", "1d12h", "2 h", "00",
                 "90min", "90MIN", "1h30min", "6mo", "6MO", "122mo", "0mo", "-1y", "1y", "11y", "1.5y",
                 "30 2 * * *", "30  2 * * mon-fri", "*/5 * 1,15 jan-mar 7", "@daily", "@DAILY",
+                "@every 10s", "@EVERY  1h30min", "@every 1m0s", "@every 0s", "@every", "@every 10",
+                "@every 500ms", "@every 5s1m", "@every 100000s",
                 "@reboot", "61 2 * * *", "30 2 * *", "none", "None", "1000000000000000"]).
 
 %% What the schema's pattern cannot see of a schedule, and the plugin does.

@@ -13,7 +13,24 @@ settings_test_() ->
       fun a_key_is_never_forgotten/0,
       fun defaults_are_those_of_the_application/0,
       fun an_ambiguous_period_deletes_nothing/0,
-      fun retention_becomes_options/0]}.
+      fun retention_becomes_options/0,
+      fun a_frequent_schedule_has_other_defaults/0]}.
+
+a_frequent_schedule_has_other_defaults() ->
+    Look = fun(Schedule, Retention) ->
+                   set([{schedule, Schedule}, {retention, Retention}]),
+                   {rabbit_hot_backup_settings:retention(), rabbit_hot_backup_settings:pacing(),
+                    rabbit_hot_backup_settings:verify_new_options(<<"/r">>),
+                    [rabbit_hot_backup_upkeep:rest(Worked) || Worked <- [20, 5000]]}
+           end,
+    ?assertEqual({[{keep_daily, 7}], 30000, ["--new"], [0, 0]}, Look("@daily", [{keep_daily, 7}])),
+    ?assertEqual({[{keep_daily, 7}], 30000, ["--new"], [0, 0]}, Look("@every 1m", [{keep_daily, 7}])),
+    ?assertEqual({[{keep_within, 600000}, {keep_daily, 7}], 5000, ["--new", "--period=1d"], [1000, 60000]},
+                 Look("@every 10s", [{keep_daily, 7}])),
+    ?assertMatch({[{keep_last, 3}], _, _, _}, Look("@every 10s", [{keep_last, 3}])),
+    ?assertMatch({[], _, _, _}, Look("@every 10s", [])),
+    ?assertEqual(["--new"], rabbit_hot_backup_settings:verify_new_options(<<"s3://bucket">>)),
+    ?assertEqual({[], 0, ["--new"], [0, 0]}, Look(none, [])).
 
 nothing_is_required() ->
     ok = rabbit_hot_backup_settings:warn(),

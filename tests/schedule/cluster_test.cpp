@@ -150,6 +150,18 @@ TEST_CASE("a member that lacks space applies its retention, although the backup 
     set(follows, "retention", "[{keep_last,1}]");
     CHECK(run_now(conducts) == "failed");
     CHECK(ids(follows) == std::vector{newest});
+
+    // With space again, a schedule below a minute makes backups of both, and both prune.
+    set(follows, "min_free_space", "0");
+    set(conducts, "retention", "[{keep_last,1}]");
+    conducts.rabbitmqctl({"set_hot_backup", "schedule", "@every 2s"});
+    for (const Broker* node : {&conducts, &follows}) {
+        wait_for("the retention at " + node->node(), 180s, [&] {
+            const auto listed = backups(node->repository());
+            return !listed.empty() && listed.front()["backup"] > newest &&
+                   listed.front()["kind"] == "cluster" && is_verified(listed.front());
+        });
+    }
 }
 
 }  // namespace cluster_cases

@@ -7,6 +7,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <ctime>
 
 namespace runs_cases {
@@ -178,6 +179,52 @@ TEST_CASE("a backup that somebody asks for is verified, and nothing goes for it"
         REQUIRE(listed.size() == static_cast<std::size_t>(i) + 1);
         CHECK(listed.back().at("verified").at("outcome") == "intact");
     }
+}
+
+TEST_CASE("a schedule below a minute waits for slow backups, and not for other checks") {
+    const TempDir files;
+    write_hook(files / "slow", "sleep 1.5");
+    BrokerOptions options;
+    options.configuration =
+        "hot_backup.schedule = @every 1s\nhot_backup.hook.before = " + (files / "slow").string() +
+        "\n";
+    const Broker broker(std::move(options));
+    const auto wait_for_more = [&](std::size_t more) {
+        const auto wanted = backups(broker.repository()).size() + more;
+        wait_for("more backups", 120s,
+                 [&] { return backups(broker.repository()).size() >= wanted; });
+    };
+    wait_for_more(1);
+
+    // A job in the slot of checks, as a drill would be.
+    broker.eval(
+        "register(drill, spawn(fun Take() -> "
+        "case rabbit_hot_backup_jobs:begin_job(self(), #{kind => drill, repository => <<>>, "
+        "backup => <<>>}) of "
+        "{ok, Id} -> receive stop -> rabbit_hot_backup_jobs:end_job(self(), Id, done, #{}) end; "
+        "_ -> timer:sleep(10), Take() end end)).");
+    wait_for("the drill", 60s, [&] {
+        return broker
+            .eval("[K || #{kind := drill = K} <- rabbit_hot_backup_jobs:running()] =/= [].")
+            .is_atom("true");
+    });
+    wait_for_more(2);
+    const auto waiting = backups(broker.repository());
+    CHECK_FALSE(waiting.back()["verified"].is_object());
+    broker.eval("drill ! stop.");
+    wait_for("the backlog to be verified", 120s, [&] {
+        auto listed = backups(broker.repository());
+        listed.resize(waiting.size());
+        return std::ranges::all_of(listed, [](auto& one) { return one["verified"].is_object(); });
+    });
+
+    set(broker, "retention", "[{keep_last,2}]");
+    wait_for("the retention", 120s, [&] {
+        const auto listed = backups(broker.repository());
+        return !listed.empty() && listed.front()["backup"] != waiting.front()["backup"];
+    });
+    expect_last_failure(broker, "none");
+    CHECK_THAT(broker.log(), !Catch::Contains("was left out"));
 }
 
 TEST_CASE("a backup that was missed while the node was down is made at its next start") {

@@ -132,9 +132,9 @@ start_cluster_backup(Given) ->
 %% Compares every byte of a backup with its checksum. The schedule, which may ask each minute, has what
 %% backups share read only once in a period.
 start_verification(Backup, Actor) ->
+    New = rabbit_hot_backup_settings:verify_new_options(rabbit_hot_backup_settings:repository()),
     start_task(verify, Backup, Actor,
-               ["verify", Backup | [Option || Actor =:= rabbit_hot_backup_jobs:scheduler(),
-                                              Option <- rabbit_hot_backup_settings:verify_new_options()]]).
+               ["verify", Backup | [Option || Actor =:= rabbit_hot_backup_jobs:scheduler(), Option <- New]]).
 
 -spec start_drill(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.

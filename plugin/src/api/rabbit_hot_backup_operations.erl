@@ -62,6 +62,18 @@ wishes(Id, Part) ->
         _ -> maps:with([max_pause, rate_limit, compression, secrets], Part)
     end.
 
+-spec with_pacing(rabbit_hot_backup_jobs:id(), Settings) -> Settings
+              when Settings :: rabbit_hot_backup_protocol:details().
+%% Only scheduled backups are paced, and only if no rate limit sets their speed.
+with_pacing(Id, Settings) ->
+    Scheduler = rabbit_hot_backup_jobs:scheduler(),
+    case {rabbit_hot_backup_jobs:find(Id), Settings} of
+        {{ok, #{actor := Scheduler}}, #{rate_limit := 0}} ->
+            Settings#{pacing => rabbit_hot_backup_settings:pacing()};
+        _ ->
+            Settings
+    end.
+
 -spec plan(atom() | {unknown, binary()}, rabbit_hot_backup_protocol:details(), context()) ->
           plan().
 plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{session := Session})
@@ -75,7 +87,7 @@ plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{sessi
                          compression => rabbit_hot_backup_settings:compression(),
                          secrets => rabbit_hot_backup_settings:secrets(),
                          published => rabbit_hot_backup_jobs:published()},
-            {now, {ok, maps:merge(Settings#{job => Id}, wishes(Id, Part)),
+            {now, {ok, with_pacing(Id, maps:merge(Settings#{job => Id}, wishes(Id, Part))),
                    #{job => Id, part => maps:get(cluster_backup, Part, undefined)}}};
         {error, Error} -> {now, {error, Error}}
     end;

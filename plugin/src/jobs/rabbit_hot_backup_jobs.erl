@@ -92,6 +92,8 @@
 %% What the schedule did well goes first as long as there is more of it than this: a failure is not
 %% lost among a backup each minute.
 -define(ROUTINE, 50).
+%% Then its failures: a schedule that fails every few seconds does not push out what users did.
+-define(SCHEDULED_FAILURES, 25).
 
 %% So many backups the node remembers. The next one builds upon the newest in its repository, and
 %% several repositories may take turns.
@@ -416,10 +418,13 @@ kept(Jobs) when length(Jobs) =< ?HISTORY ->
     Jobs;
 kept(Jobs) ->
     Routine = [Id || #{id := Id} = Job <- Jobs, is_routine(Job)],
-    case length(Routine) > ?ROUTINE of
-        true -> [Job || #{id := Id} = Job <- Jobs, Id =/= lists:last(Routine)];
-        false -> lists:sublist(Jobs, ?HISTORY)
-    end.
+    Failures = [Id || #{id := Id, state := failed, actor := Actor} <- Jobs, Actor =:= scheduler()],
+    Dropped = if
+                  length(Routine) > ?ROUTINE -> lists:last(Routine);
+                  length(Failures) > ?SCHEDULED_FAILURES -> lists:last(Failures);
+                  true -> map_get(id, lists:last(Jobs))
+              end,
+    [Job || #{id := Id} = Job <- Jobs, Id =/= Dropped].
 
 -spec is_routine(job()) -> boolean().
 is_routine(#{state := done, actor := Actor}) -> Actor =:= scheduler();

@@ -75,7 +75,7 @@
 %% Object storage that was listed less than so many seconds ago is not listed again for that.
 -define(RECENT, 90).
 %% A backup that went into another repository is never found in the list.
--define(UNMEASURED, 10).
+-define(UNMEASURED, 100).
 %% The bounds of the pauses, in seconds.
 -define(BOUNDS, [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, infinity]).
 
@@ -189,8 +189,14 @@ handle_info({job_ended, Job}, Metrics) ->
                 #{started := _} -> with_running(Job, -1, Metrics);
                 #{} -> Metrics
             end,
-    Looked = with_repository(with_outcome(Job, Known)),
-    {noreply, publish(Looked)};
+    Counted = with_outcome(Job, Known),
+    %% A frequent schedule says by round_ended/0 when a look is affordable.
+    case maps:get(actor, Job, none) =:= rabbit_hot_backup_jobs:scheduler()
+        andalso lists:member(map_get(kind, Job), [backup, verify])
+        andalso rabbit_hot_backup_settings:is_frequent() of
+        true -> {noreply, publish(Counted)};
+        false -> {noreply, publish(with_repository(Counted))}
+    end;
 handle_info({register, Collector}, Metrics) ->
     ok = Collector:register(),
     _ = erlang:send_after(?REGISTER, self(), {register, Collector}),

@@ -13,7 +13,8 @@
 -type stuck() :: rabbit_hot_backup_os_process:os_process() | none.
 %% A look at the directory that has not come back.
 
--record(state, {copying = none :: pid() | none,
+-record(state, {copying = none :: pid() | resting | none,
+                began = 0 :: integer(),  % in milliseconds of the monotonic clock
                 again = false :: boolean(),
                 stuck = none :: stuck()}).
 
@@ -56,13 +57,14 @@ handle_cast(copy, #state{copying = none, stuck = Stuck} = State) ->
             {noreply, State};
         Directory ->
             Copying = proc_lib:spawn_link(fun() -> exit({shutdown, run(Directory, Stuck)}) end),
-            {noreply, State#state{copying = Copying, again = false}}
+            {noreply, State#state{copying = Copying, again = false,
+                                  began = erlang:monotonic_time(millisecond)}}
     end;
 handle_cast(copy, State) ->
     {noreply, State#state{again = true}}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
-handle_info({'EXIT', Copying, Reason}, #state{copying = Copying, again = Again} = State) ->
+handle_info({'EXIT', Copying, Reason}, #state{copying = Copying, began = Began} = State) ->
     Stuck = case Reason of
                 {shutdown, Left} ->
                     Left;
@@ -71,8 +73,12 @@ handle_info({'EXIT', Copying, Reason}, #state{copying = Copying, again = Again} 
                                   failed, "the copy crashed: ~tp", [Reason]), none),
                     none
             end,
+    Rest = rabbit_hot_backup_upkeep:rest(erlang:monotonic_time(millisecond) - Began),
+    _ = erlang:send_after(Rest, self(), rested),
+    {noreply, State#state{copying = resting, stuck = Stuck}};
+handle_info(rested, #state{copying = resting, again = Again} = State) ->
     _ = [copy() || Again],
-    {noreply, State#state{copying = none, again = false, stuck = Stuck}};
+    {noreply, State#state{copying = none, again = false}};
 handle_info(_, State) ->
     {noreply, State}.
 
@@ -178,7 +184,8 @@ remember(Directory, Id, _) ->
 %% As in the repository, nothing is removed unless the new copies are intact. The verification is no
 %% job, because a scheduled backup would wait for that.
 verify_and_prune(Directory, [Backup | Others]) ->
-    Arguments = ["verify", Backup, "--repository", Directory | rabbit_hot_backup_settings:verify_new_options()],
+    Arguments = ["verify", Backup, "--repository", Directory
+                 | rabbit_hot_backup_settings:verify_new_options(Directory)],
     case rabbit_hot_backup_program:run(Arguments, ?VERIFY) of
         {ok, _} ->
             ok = rabbit_hot_backup_monitor:copy_checked(true),

@@ -7,9 +7,12 @@
 %%
 %% In a cluster one node does all of this for the backup of all (rabbit_hot_backup_election). The
 %% others verify the parts in their repositories and apply their retention.
+%%
+%% With a frequent schedule a run does not wait for other checks, and leaves out the retention and
+%% the listing while these rest (rabbit_hot_backup_upkeep).
 -module(rabbit_hot_backup_run).
 
--export([start_link/1]).
+-export([start_link/2]).
 
 %% For the node that makes the backup of a cluster.
 -export([make_room/0]).
@@ -29,8 +32,13 @@
 
 -type run() :: #{schedule => pid(), backup => binary(), manifest => binary(), verified_later => true,
                  of_node => true, failed_job => rabbit_hot_backup_jobs:id(), removed => non_neg_integer(),
-                 noted => {Text :: iodata(), UnixMilliseconds :: integer()}}.
+                 noted => {Text :: iodata(), UnixMilliseconds :: integer()},
+                 backlog => [binary()], sharing => {node(), boolean()} | unknown, upkeep => boolean(),
+                 awaited => later | damaged}.
 %% `of_node`: the backup has no parts. `noted`: what is to be said in the backup's log when there is one.
+%% `backlog`: earlier backups that are verified first. `sharing`: what is_shared_with/2 said last.
+%% `upkeep`: whether it is the turn of the retention and the listing. `awaited`: what another node said of
+%% its part, if that stopped the retention.
 
 -type result() :: {ok, run()} | {failed, rabbit_hot_backup_monitor:step(), rabbit_hot_backup_protocol:error(), run()}.
 
@@ -47,43 +55,51 @@
 -define(LOOKS, 10).
 %% How long a backup waits for its verification while something else is checked.
 -define(CHECK_PATIENCE, 600000).
+%% How long the retention of a frequent schedule waits for the verifications of other nodes.
+-define(BRIEF_PATIENCE, 10000).
 
--spec start_link(order()) -> pid().
-%% The caller hears `{unverified, Backup}` when the run could not wait for the verification.
-start_link(Order) ->
+-spec start_link(order(), run()) -> pid().
+%% The caller hears `{unverified, Backup}` when the run could not wait for the verification, or with
+%% a frequent schedule `{backlog, Backups}`. For later runs it hears `{sharing, Node, IsShared}`, and
+%% how long the upkeep took: `{upkeep, Milliseconds}`.
+start_link(Order, Run) ->
     Schedule = self(),
     proc_lib:spawn_link(fun() ->
                                 process_flag(trap_exit, true),
                                 ok = rabbit_hot_backup_jobs:subscribe(),
-                                exit({shutdown, run(Order, Schedule)})
+                                exit({shutdown, run(Order, Run#{schedule => Schedule})})
                         end).
 
--spec run(order(), Schedule :: pid()) -> outcome().
-run(backup, Schedule) ->
-    Result = steps([fun before_hook/1, fun back_up_making_room/1, fun verify/1, fun copy/1,
-                    fun prune/1], #{schedule => Schedule}),
-    ok = end_round(Result),
+-spec run(order(), run()) -> outcome().
+run(backup, Run) ->
+    Result = upkeep(steps([fun before_hook/1, fun back_up_making_room/1, fun verify/1, fun copy/1], Run),
+                    Run),
     After = after_hook(Result),
     outcome([report(Result), report(After)]);
-run(due, Schedule) ->
+run(due, Run) ->
     case rabbit_hot_backup_election:look() of
         ours ->
-            run(backup, Schedule);
+            run(backup, Run);
         {left_to, Node} ->
             ok = rabbit_hot_backup_jobs:repeated(
                    {left_to, Node}, "a scheduled backup of the cluster is due: ~ts makes it", [Node]),
             nothing
     end;
-run({part, Backup, Coordinator}, Schedule) ->
-    case is_shared_with(Coordinator, Backup) of
+run({part, _, Coordinator}, #{upkeep := false, sharing := {Coordinator, true}}) ->
+    ok = rabbit_hot_backup_catalogue:changed(),
+    nothing;
+run({part, Backup, Coordinator}, #{upkeep := false, sharing := {Coordinator, false}} = Run) ->
+    follow(Run#{backup => Backup});
+run({part, Backup, Coordinator}, #{schedule := Schedule} = Run) ->
+    Began = erlang:monotonic_time(millisecond),
+    IsShared = is_shared_with(Coordinator, Backup),
+    Schedule ! {sharing, Coordinator, IsShared},
+    case IsShared of
         true ->
-            ok = rabbit_hot_backup_monitor:round_ended(),
+            ok = end_upkeep(Began, Run),
             nothing;
         false ->
-            Result = steps([fun verify/1, fun copy/1, fun prune/1],
-                           #{schedule => Schedule, backup => Backup}),
-            ok = end_round(Result),
-            outcome([report(Result)])
+            follow(Run#{backup => Backup})
     end;
 run(drill, _) ->
     case rabbit_hot_backup_election:drill() of
@@ -94,22 +110,43 @@ run(drill, _) ->
               info, "a restore drill of the cluster is due: ~ts does it", [Node]),
             nothing
     end;
-run({missed, IsMissed}, Schedule) ->
+run({missed, IsMissed}, Run) ->
     case is_to_make_up(IsMissed, erlang:monotonic_time(millisecond) + ?COMPANY) of
         true ->
             rabbit_hot_backup_compat:log(info, "a scheduled backup was missed: it is made now", []),
-            run(backup, Schedule);
+            run(backup, Run);
         false ->
             nothing
     end.
 
--spec end_round(result()) -> ok.
+-spec follow(run()) -> done | failed.
+follow(Run) ->
+    report(upkeep(steps([fun verify/1, fun copy/1], Run), Run)).
+
+-spec upkeep(SoFar :: result(), run()) -> result().
 %% Object storage is listed once for the whole round.
-end_round({ok, #{removed := _}}) ->
-    %% The retention has told the catalogue.
-    rabbit_hot_backup_monitor:round_ended();
-end_round(_) ->
+upkeep(Result, #{upkeep := false}) ->
     ok = rabbit_hot_backup_catalogue:changed(),
+    Result;
+upkeep(SoFar, Run) ->
+    Began = erlang:monotonic_time(millisecond),
+    Result = case SoFar of
+                 {ok, Verified} -> prune(Verified);
+                 Failed -> Failed
+             end,
+    case Result of
+        %% The retention has told the catalogue.
+        {ok, #{removed := _}} -> ok;
+        _ -> ok = rabbit_hot_backup_catalogue:changed()
+    end,
+    ok = end_upkeep(Began, Run),
+    Result.
+
+-spec end_upkeep(Began :: integer(), run()) -> ok.
+end_upkeep(Began, #{schedule := Schedule}) ->
+    %% The monitor is about to ask for the list, and reading it counts as upkeep.
+    _ = [rabbit_hot_backup_catalogue:view(fun(_) -> ok end) || rabbit_hot_backup_settings:is_frequent()],
+    Schedule ! {upkeep, erlang:monotonic_time(millisecond) - Began},
     rabbit_hot_backup_monitor:round_ended().
 
 -spec fresh_list() -> rabbit_hot_backup_catalogue:listing().
@@ -386,18 +423,38 @@ note(Backup, Text, When) ->
     end.
 
 -spec verify(run()) -> result().
-verify(#{schedule := Schedule, backup := Backup} = Run) ->
+verify(#{backlog := Backlog, backup := Backup} = Run) ->
+    case rabbit_hot_backup_settings:verify_after_backup() of
+        true -> verify(Backlog ++ [Backup], Run);
+        false -> {ok, Run}
+    end.
+
+-spec verify(OldestFirst :: [binary()], run()) -> result().
+%% In order, because a verification skips only what the backup before it was found to have intact.
+verify([], Run) ->
+    {ok, Run};
+verify([Backup | Newer] = Backups, #{schedule := Schedule} = Run) ->
     Start = fun() -> rabbit_hot_backup:start_verification(Backup, rabbit_hot_backup_jobs:scheduler()) end,
-    Deadline = erlang:monotonic_time(millisecond) + ?CHECK_PATIENCE,
-    case rabbit_hot_backup_settings:verify_after_backup() andalso do_job(check, Start, Deadline) of
+    IsFrequent = rabbit_hot_backup_settings:is_frequent(),
+    Patience = case IsFrequent of
+                   true -> 0;
+                   false -> ?CHECK_PATIENCE
+               end,
+    case do_job(check, Start, erlang:monotonic_time(millisecond) + Patience) of
+        {ok, _} ->
+            verify(Newer, Run);
+        {error, #{code := not_found}, _} when Newer =/= [] ->
+            %% It was deleted while it waited.
+            verify(Newer, Run);
         {error, Error, Id} ->
             {failed, verify, Error, with_job(Id, Run)};
+        later when IsFrequent ->
+            Schedule ! {backlog, Backups},
+            {ok, Run#{verified_later => true}};
         later ->
             %% The next backup is not to wait for it.
-            Schedule ! {unverified, Backup},
-            {ok, Run#{verified_later => true}};
-        _ ->
-            {ok, Run}
+            _ = [Schedule ! {unverified, Waiting} || Waiting <- Backups],
+            {ok, Run#{verified_later => true}}
     end.
 
 -spec copy(run()) -> result().
@@ -410,7 +467,21 @@ copy(Run) ->
 prune(#{verified_later := true} = Run) ->
     {ok, Run};
 prune(Run) ->
-    prune(Run, ?CHECK_PATIENCE).
+    case rabbit_hot_backup_settings:is_frequent() of
+        true -> prune_or_postpone(Run);
+        false -> prune(Run, ?CHECK_PATIENCE)
+    end.
+
+-spec prune_or_postpone(run()) -> result().
+%% The next backup is not to wait for a node whose check is taken by a drill, for example.
+prune_or_postpone(Run) ->
+    case prune(Run, ?BRIEF_PATIENCE) of
+        {failed, prune, #{message := Message}, #{awaited := later}} ->
+            ok = rabbit_hot_backup_jobs:repeated(postponed, "the retention is postponed: ~ts", [Message]),
+            {ok, Run};
+        Result ->
+            Result
+    end.
 
 -spec prune(run(), Patience :: non_neg_integer()) -> result().
 %% Other nodes have so many milliseconds to verify their parts of the run's backup.
@@ -426,7 +497,7 @@ prune(Run, Patience) ->
             ok = rabbit_hot_backup_catalogue:changed(),
             case await_others(Backup, Deadline) of
                 ok -> remove(Options, Run);
-                {error, Error} -> {failed, prune, Error, Run}
+                {Verdict, Error} -> {failed, prune, Error, Run#{awaited => Verdict}}
             end;
         {_, #{}} ->
             remove(Options, Run)
@@ -443,7 +514,7 @@ remove(Options, Run) ->
     end.
 
 -spec await_others(Backup :: binary(), Deadline :: integer()) ->
-          ok | {error, rabbit_hot_backup_protocol:error()}.
+          ok | {later | damaged, rabbit_hot_backup_protocol:error()}.
 %% Each node verifies what is in its repository. A cluster's backup is not good before all have.
 await_others(Backup, Deadline) ->
     case rabbit_hot_backup_settings:verify_after_backup()
@@ -454,7 +525,7 @@ await_others(Backup, Deadline) ->
                     pause(?AGAIN),
                     await_others(Backup, Deadline);
                 false ->
-                    {error, rabbit_hot_backup_protocol:error(
+                    {What, rabbit_hot_backup_protocol:error(
                               failed, "nothing was removed: the part of ~ts in backup ~ts is not "
                               "known to be intact", [Node, Backup],
                               "Look at that node's log, and verify the backup there.")}

@@ -6,6 +6,9 @@
 %% still goes on is left out, and that counts as a failure. A backup that was missed while the node
 %% was down is made once, when the node has booted.
 %%
+%% A frequent schedule, one below a minute, differs: a backup that is due begins as soon as the one
+%% before it has ended, and only each whole minute of that wait counts as a failure.
+%%
 %% Nothing is remembered here over a restart: what was done is in the repository.
 -module(rabbit_hot_backup_schedule).
 
@@ -41,7 +44,15 @@
                 %% The newest that nothing has been done for yet; none or one.
                 parts = [] :: [{Backup :: binary(), Coordinator :: node()}],
                 %% Backups that are to be verified; the oldest first.
-                unverified = [] :: [{binary(), rabbit_hot_backup_jobs:actor()}]}).
+                unverified = [] :: [{binary(), rabbit_hot_backup_jobs:actor()}],
+                %% Those of a frequent schedule, which the next run verifies before its own.
+                backlog = [] :: [binary()],
+                %% The last coordinator, and whether it has its parts in this node's repository.
+                sharing = unknown :: {node(), boolean()} | unknown,
+                %% In milliseconds of the monotonic clock: when the upkeep has rested, and when the
+                %% backup that runs is reported as too slow.
+                upkeep_at = now_ms() :: integer(),
+                too_slow_at = now_ms() :: integer()}).
 
 -type schedule() :: {Text :: binary(), TimeZone :: local | utc}.
 
@@ -49,6 +60,10 @@
 %% booted.
 -define(LOOK, 5000).
 -define(BOOTING, 1000).
+%% The same while a backup is overdue, and how long it may be before that is a failure.
+-define(OVERDUE, 200).
+-define(TOO_SLOW, 60000).
+-define(LONGEST_BACKLOG, 1000).
 %% How long runs may take to end when the plugin is stopped, all of them together.
 -define(END, 10000).
 
@@ -90,7 +105,7 @@ handle_call(run_now, _, #state{runs = #{backup := _}} = State) ->
                       busy, "a scheduled backup is going on", [],
                       "Wait until it has finished.")}, State};
 handle_call(run_now, _, State) ->
-    {reply, ok, start(backup, backup, State)}.
+    {reply, ok, start(backup, backup, State#state{upkeep_at = now_ms()})}.
 
 -spec line(kind(), #state{}) -> line().
 line(Kind, #state{plans = Plans, runs = Runs, last = Last}) ->
@@ -116,13 +131,15 @@ handle_info({'EXIT', Pid, Reason}, #state{runs = Runs} = State) ->
 handle_info({unverified, Backup}, #state{unverified = Unverified} = State) ->
     Later = {Backup, #{user => <<"schedule (later)">>}},
     {noreply, verify(State#state{unverified = Unverified ++ [Later]})};
-handle_info({job_ended, Job}, #state{unverified = Unverified, parts = Parts} = State) ->
-    Newest = case to_follow(Job) of
-                 [] -> Parts;
-                 Part -> Part
-             end,
-    {noreply, follow(verify(State#state{unverified = Unverified ++ to_verify(Job),
-                                        parts = Newest}))};
+handle_info({backlog, Backups}, State) ->
+    {noreply, with_backlog(Backups, State)};
+handle_info({sharing, Coordinator, IsShared}, State) ->
+    {noreply, State#state{sharing = {Coordinator, IsShared}}};
+handle_info({upkeep, Milliseconds}, State) ->
+    {noreply, State#state{upkeep_at = now_ms() + rabbit_hot_backup_upkeep:rest(Milliseconds)}};
+handle_info({job_ended, Job}, #state{unverified = Unverified} = State) ->
+    Known = with_part(to_follow(Job), State),
+    {noreply, follow(verify(Known#state{unverified = Unverified ++ to_verify(Job)}))};
 handle_info(_, State) ->
     {noreply, State}.
 
@@ -188,14 +205,28 @@ look(Known) ->
 look(Kind, {Schedule, Plan}, Now, #state{plans = Plans, runs = Runs} = State) ->
     {What, Next} = rabbit_hot_backup_plan:look(Now, Plan),
     Planned = State#state{plans = Plans#{Kind := {Schedule, Next}}},
+    IsFrequent = Kind =:= backup andalso rabbit_hot_backup_settings:is_frequent(),
     case {What, Runs} of
         {wait, _} ->
             Planned;
+        {due, #{Kind := _}} when IsFrequent ->
+            overdue(State);
         {due, #{Kind := _}} ->
             ok = rabbit_hot_backup_monitor:failed({skipped, Kind}, skipped(Kind)),
             Planned;
         {due, _} ->
             start(Kind, case Kind of backup -> due; drill -> drill end, Planned)
+    end.
+
+-spec overdue(#state{}) -> #state{}.
+%% The plan stays as it is, so the backup stays due.
+overdue(#state{too_slow_at = TooSlow} = State) ->
+    case now_ms() >= TooSlow of
+        true ->
+            ok = rabbit_hot_backup_monitor:failed({skipped, backup}, skipped(backup)),
+            State#state{too_slow_at = now_ms() + ?TOO_SLOW};
+        false ->
+            State
     end.
 
 -spec skipped(kind()) -> rabbit_hot_backup_protocol:error().
@@ -214,13 +245,25 @@ catch_up(#state{runs = #{backup := _}} = State) ->
     State;
 catch_up(#state{plans = #{backup := {_, Plan}}} = State) ->
     IsMissed = fun(Newest) -> rabbit_hot_backup_plan:is_missed(Newest, now_s(), Plan) end,
-    start(backup, {missed, IsMissed}, State);
+    case rabbit_hot_backup_settings:is_frequent() of
+        true -> State;
+        false -> start(backup, {missed, IsMissed}, State)
+    end;
 catch_up(State) ->
     State.
 
 -spec start(run(), rabbit_hot_backup_run:order(), #state{}) -> #state{}.
-start(Kind, Order, #state{runs = Runs} = State) ->
-    State#state{runs = Runs#{Kind => rabbit_hot_backup_run:start_link(Order)}}.
+start(drill, Order, #state{runs = Runs} = State) ->
+    State#state{runs = Runs#{drill => rabbit_hot_backup_run:start_link(Order, #{})}};
+start(Kind, Order, #state{runs = Runs, backlog = Backlog, sharing = Sharing} = State) ->
+    Upkeep = now_ms() >= State#state.upkeep_at orelse not rabbit_hot_backup_settings:is_frequent(),
+    Run = rabbit_hot_backup_run:start_link(
+            Order, #{backlog => Backlog, sharing => Sharing, upkeep => Upkeep}),
+    Started = State#state{runs = Runs#{Kind => Run}, backlog = []},
+    case Kind of
+        backup -> Started#state{too_slow_at = now_ms() + ?TOO_SLOW};
+        part -> Started
+    end.
 
 -spec ended(run(), Reason :: term(), #state{}) -> #state{}.
 ended(Kind, Reason, #state{runs = Runs, last = Last} = State) ->
@@ -244,8 +287,8 @@ step(Kind) -> Kind.
 pause(#state{booted = false}) ->
     ?BOOTING;
 pause(#state{plans = Plans}) ->
-    Now = now_s(),
-    lists:min([?LOOK | [max(1, rabbit_hot_backup_plan:next(Plan) - Now) * 1000
+    Now = os:system_time(millisecond),
+    lists:min([?LOOK | [max(?OVERDUE, rabbit_hot_backup_plan:next(Plan) * 1000 - Now)
                         || {_, Plan} <- maps:values(Plans)]]).
 
 -spec tell(#state{}) -> ok.
@@ -257,6 +300,10 @@ tell(#state{plans = Plans}) ->
 now_s() ->
     os:system_time(second).
 
+-spec now_ms() -> integer().
+now_ms() ->
+    erlang:monotonic_time(millisecond).
+
 %% ------------------------------------------------------------------
 %% Backups that were not made by this node's schedule
 
@@ -267,6 +314,19 @@ to_follow(#{kind := backup, state := done, backup := Backup, actor := Actor,
     [{Backup, Coordinator} || Actor =:= rabbit_hot_backup_jobs:scheduler()];
 to_follow(_) ->
     [].
+
+-spec with_part([{Backup :: binary(), Coordinator :: node()}], #state{}) -> #state{}.
+with_part([], State) ->
+    State;
+with_part(Part, #state{parts = Passed} = State) ->
+    with_backlog([Backup || {Backup, _} <- Passed, rabbit_hot_backup_settings:is_frequent()],
+                 State#state{parts = Part}).
+
+-spec with_backlog([Backup :: binary()], #state{}) -> #state{}.
+%% IDs sort by age.
+with_backlog(Backups, #state{backlog = Backlog} = State) ->
+    All = lists:usort(Backups ++ Backlog),
+    State#state{backlog = lists:nthtail(max(0, length(All) - ?LONGEST_BACKLOG), All)}.
 
 -spec follow(#state{}) -> #state{}.
 %% One after the other.

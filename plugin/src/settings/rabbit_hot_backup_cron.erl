@@ -8,10 +8,12 @@
 %% due at its first occurrence. A schedule that covers every hour continues hourly instead: it is
 %% due whenever the clock shows a matching minute.
 %%
+%% `@every 10s` is due whenever Unix time is a multiple of the interval, so all nodes agree on it.
+%%
 %% Reads no clock: the caller supplies its calendar's offsets from UTC and when they apply.
 -module(rabbit_hot_backup_cron).
 
--export([parse/1, next/3]).
+-export([parse/1, next/3, is_frequent/1]).
 -export([offset/1]).
 
 -export_type([schedule/0, offset/0, seconds/0]).
@@ -29,7 +31,7 @@
                    weekdays :: [1..7],  % as calendar:day_of_the_week/1 counts
                    days_rule :: both | either}).
 
--opaque schedule() :: #schedule{}.
+-opaque schedule() :: #schedule{} | {every, Seconds :: pos_integer()}.
 
 -type field() :: {Name :: string(), First :: integer(), Last :: integer(), Names :: [string()]}.
 
@@ -41,7 +43,10 @@
 parse(Text) ->
     Written = string:trim(unicode:characters_to_list(Text)),
     try
-        {ok, check_days(fields(string:lexemes(expand(string:lowercase(Written)), " \t")))}
+        case string:lexemes(expand(string:lowercase(Written)), " \t") of
+            ["@every" | Interval] -> {ok, {every, interval(Interval)}};
+            Fields -> {ok, check_days(fields(Fields))}
+        end
     catch
         throw:{not_understood, Reason} ->
             {error, unicode:characters_to_binary(
@@ -49,7 +54,22 @@ parse(Text) ->
                                     [Written, Reason]))}
     end.
 
+-spec interval(Words :: [string()]) -> Seconds :: pos_integer().
+interval(Words) ->
+    Pattern = "^(?:([0-9]{1,5})d)?(?:([0-9]{1,5})h)?(?:([0-9]{1,5})m(?:in)?)?(?:([0-9]{1,5})s)?$",
+    Counts = case re:run(lists:join(" ", Words), Pattern, [unicode, {capture, [1, 2, 3, 4], list}]) of
+                 {match, Numbers} -> [list_to_integer("0" ++ Number) || Number <- Numbers];
+                 nomatch -> [0, 0, 0, 0]
+             end,
+    case lists:sum([Count * Unit || {Count, Unit} <- lists:zip(Counts, [?DAY, 3600, 60, 1])]) of
+        0 -> not_understood("@every needs an interval of at least 1s, in whole numbers with units: "
+                            "10s, 5m, 1h30m or 1d", []);
+        Seconds -> Seconds
+    end.
+
 -spec expand(string()) -> string().
+expand("@every" ++ Rest = Text) when Rest =:= ""; hd(Rest) =:= $\s; hd(Rest) =:= $\t ->
+    Text;
 expand("@" ++ _ = Name) ->
     Known = #{"@hourly" => "0 * * * *",
               "@daily" => "0 0 * * *",
@@ -60,8 +80,8 @@ expand("@" ++ _ = Name) ->
               "@annually" => "0 0 1 1 *"},
     case Known of
         #{Name := Fields} -> Fields;
-        #{} -> not_understood("there are @hourly, @daily, @midnight, @weekly, @monthly, @yearly "
-                              "and @annually", [])
+        #{} -> not_understood("there are @hourly, @daily, @midnight, @weekly, @monthly, @yearly, "
+                              "@annually and @every 10s (or another interval)", [])
     end;
 expand(Text) ->
     Text.
@@ -176,8 +196,15 @@ offset(local) ->
             calendar:datetime_to_gregorian_seconds(Local) - ?EPOCH - Time
     end.
 
+-spec is_frequent(schedule()) -> boolean().
+%% Whether it is due more often than once a minute.
+is_frequent({every, Seconds}) -> Seconds < 60;
+is_frequent(#schedule{}) -> false.
+
 -spec next(schedule(), After :: seconds(), offset()) -> seconds().
 %% The first time after the given one at which it is due.
+next({every, Seconds}, After, _) ->
+    (After div Seconds + 1) * Seconds;
 next(#schedule{hours = Hours} = Schedule, After, Offset) when length(Hours) =:= 24 ->
     next_shown((After div 60 + 1) * 60, Schedule, Offset);
 next(Schedule, After, Offset) ->

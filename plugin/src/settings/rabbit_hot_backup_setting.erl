@@ -330,7 +330,7 @@ must(#{type := count}) -> "a number of backups to keep, from 0 to 100000";
 must(#{type := schedule}) ->
     "five fields as in crontab (minute, hour, day of the month, month, day of the week; "
         "30 2 * * * is every night at half past two) or one of @hourly, @daily, @midnight, @weekly, "
-        "@monthly, @yearly, @annually, or none";
+        "@monthly, @yearly, @annually, or an interval from 1s on, as @every 10s, or none";
 must(#{type := {one_of, Values}}) -> lists:join(" or ", [atom_to_list(Value) || Value <- Values]).
 
 %% ------------------------------------------------------------------

@@ -17,8 +17,8 @@
 
 %% When, and what else happens then.
 -export([schedule/1, schedule_scope/0, schedules_cluster/0, schedule_allow_missing/0, time_zone/0]).
--export([is_drilled_together/0]).
--export([verify_after_backup/0, verify_new_options/0, min_free_space/0, min_free_bytes/1]).
+-export([is_frequent/0, pacing/0, is_drilled_together/0]).
+-export([verify_after_backup/0, verify_new_options/1, min_free_space/0, min_free_bytes/1]).
 -export([hook/1, hook_timeout/0]).
 
 %% What stays.
@@ -41,6 +41,9 @@
 
 -define(STALL_TIMEOUT, 60000).
 -define(RUNS, 5).
+%% In milliseconds: the longest pacing, and the default of keep_within with a frequent schedule.
+-define(LONGEST_PACING, 30000).
+-define(RECENT, 600000).
 
 -spec warn() -> ok.
 %% Says in the log which values are not taken, and what is probably not meant.
@@ -210,6 +213,22 @@ schedule(Job, Parameter) ->
             {ok, unicode:characters_to_binary(Text), Schedule}
     end.
 
+-spec is_frequent() -> boolean().
+%% Whether backups are scheduled more often than once a minute.
+is_frequent() ->
+    case schedule(backup) of
+        {ok, _, Schedule} -> rabbit_hot_backup_cron:is_frequent(Schedule);
+        none -> false
+    end.
+
+-spec pacing() -> Milliseconds :: non_neg_integer().
+%% Over how long a scheduled backup may spread its work: half of the time between two of them.
+pacing() ->
+    case next_runs(backup, rabbit_hot_backup_parameter:read()) of
+        [Next, After | _] -> min(?LONGEST_PACING, (After - Next) * 1000 div 2);
+        [] -> 0
+    end.
+
 -spec schedule_scope() -> cluster | node.
 %% Whether the schedule of a cluster's member backs up the whole cluster, or only that node.
 schedule_scope() ->
@@ -241,10 +260,15 @@ time_zone() ->
 verify_after_backup() ->
     holds(verify_after_backup).
 
--spec verify_new_options() -> [iodata()].
-%% The program's options for the verification of a scheduled backup or copy.
-verify_new_options() ->
-    ["--new" | [["--period=", Days] || Days <- [holds(verify_period)], Days =/= none]].
+-spec verify_new_options(Repository :: binary()) -> [iodata()].
+%% The program's options for the verification of a scheduled backup or copy. Without a period it
+%% reads all of a directory once an hour, which would hold up the backups of a frequent schedule.
+verify_new_options(Repository) ->
+    case {holds(verify_period), is_frequent() andalso filename:pathtype(Repository)} of
+        {none, absolute} -> ["--new", "--period=1d"];
+        {none, _} -> ["--new"];
+        {Days, _} -> ["--new", ["--period=", Days]]
+    end.
 
 -spec min_free_space() -> Bytes :: non_neg_integer() | {percent, 0..99}.
 %% What must be free on the repository's file system when a scheduled backup begins.
@@ -281,8 +305,13 @@ hook_timeout() ->
 -spec retention() -> [{rule(), pos_integer()}].
 %% What is kept by the rules that are set. None: everything. `keep_within` has milliseconds, all
 %% others a number of backups.
+%%
+%% Calendar rules alone would delete a backup of a frequent schedule seconds after it was made, while
+%% a standby reads it.
 retention() ->
-    retention(retention).
+    Rules = retention(retention),
+    Recent = [Rule || {Rule, _} <- Rules, Rule =:= keep_within orelse Rule =:= keep_last],
+    [{keep_within, ?RECENT} || Rules =/= [], Recent =:= [], is_frequent()] ++ Rules.
 
 -spec retention(retention | copy_retention) -> [{rule(), pos_integer()}].
 %% Without a period that cannot be read, the other rules would delete what it was meant to keep.
