@@ -35,6 +35,7 @@ public:
     std::optional<Message> read(std::uint64_t position);
     // `position` is below counts().messages.
     MessageLocation locate(std::uint64_t position) { return contents_->locate(position); }
+    std::uint64_t key(std::uint64_t position) const { return contents_->key(position); }
 
     std::optional<Message> next() override { return read(position_++); }
     std::uint64_t skip(std::uint64_t count) override;

@@ -55,18 +55,20 @@ void read_v2_segment(DataDirectory& data, const DataFile& index, const ConsumeIn
         if (!is_unacknowledged || !is_persistent) {
             continue;
         }
+        ClassicIndexEntry entry;
         if (slot[3] == 1) {
-            consume(shared_store_entry(slot.substr(4)));
+            entry = shared_store_entry(slot.substr(4));
         } else if (slot[3] == 2 && store) {
-            consume({.store = ClassicIndexEntry::Store::queue,
+            entry = {.store = ClassicIndexEntry::Store::queue,
                      .file = &*store,
                      .offset = load_big_endian<8>(&slot[4]),
-                     .size = static_cast<std::uint32_t>(load_big_endian<4>(&slot[12]))});
-        } else if (slot[3] == 0 || slot[3] == 2) {
-            consume({});
-        } else {
+                     .size = static_cast<std::uint32_t>(load_big_endian<4>(&slot[12]))};
+        } else if (slot[3] != 0 && slot[3] != 2) {
             throw UnsupportedQueue(index.path + " names an unknown message store");
         }
+        // The header has the sequence number of the first slot.
+        entry.sequence = load_big_endian<8>(&content[5]) + (at - header_size) / slot_size;
+        consume(entry);
     }
 }
 
@@ -158,6 +160,7 @@ void read_v1_index(DataDirectory& data, const std::string& vhost_directory,
         for (auto next = sequences.begin(); next != sequences.end() && next->first < end;
              next = sequences.erase(next)) {
             if (next->second.publication && next->second.marks < V1Sequence::acknowledged) {
+                next->second.publication->sequence = next->first;
                 consume(*next->second.publication);
             }
         }

@@ -22,6 +22,7 @@ struct ClassicIndexEntry {
     std::uint64_t offset = 0;
     std::uint32_t size = 0;  // without the header of a record
     ClassicMessageId id = {};
+    std::uint64_t sequence = 0;
 };
 
 // Calls `consume`, which may read from `data`, in the order of the sequence numbers. Throws

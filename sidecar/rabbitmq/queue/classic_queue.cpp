@@ -90,11 +90,13 @@ public:
                  const std::vector<std::string>& directories)
         : data_(data) {
         std::deque<SharedMessage> shared;
+        std::uint64_t lane = 0;
         for (const std::string& directory : directories) {
             const std::size_t first = locations_.size();
             read_classic_index(data_, vhost_directory, directory,
-                               [&](const ClassicIndexEntry& entry) { add(entry, shared); });
+                               [&](const ClassicIndexEntry& entry) { add(entry, lane, shared); });
             check_newest_records(first);
+            ++lane;
         }
         in_shared_store_ = shared.size();
         locate_shared(shared, vhost_directory + shared_store_name);
@@ -129,6 +131,8 @@ public:
                 location.size + (is_queue_store ? queue_store_header : 0)};
     }
 
+    std::uint64_t key(std::uint64_t position) const override { return locations_.at(position).key; }
+
 private:
     static constexpr std::uint32_t absent = std::numeric_limits<std::uint32_t>::max();
 
@@ -140,6 +144,7 @@ private:
         std::uint64_t offset = 0;
         std::uint32_t size = 0;
         std::uint32_t file = absent;  // in files_
+        std::uint64_t key = 0;
     };
     struct SharedMessage {
         ClassicMessageId id;
@@ -153,9 +158,10 @@ private:
         return static_cast<std::uint32_t>(files_.size() - 1);
     }
 
-    void add(const ClassicIndexEntry& entry, std::deque<SharedMessage>& shared) {
+    void add(const ClassicIndexEntry& entry, std::uint64_t lane,
+             std::deque<SharedMessage>& shared) {
         using Store = ClassicIndexEntry::Store;
-        Location location{entry.offset, entry.size};
+        Location location{entry.offset, entry.size, absent, lane << 56U | entry.sequence};
         if (entry.store == Store::shared) {
             shared.push_back({entry.id, locations_.size()});
         } else if (entry.store == Store::index) {

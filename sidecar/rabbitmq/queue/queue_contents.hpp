@@ -76,6 +76,10 @@ public:
     virtual StoredMessage read(std::uint64_t position) = 0;
     // Reads at most an index.
     virtual MessageLocation locate(std::uint64_t position) = 0;
+    // Of a classic or quorum queue: stays the same while the message is in the queue, and ascends
+    // in the order of arrival. The top byte tells the priorities of a classic queue apart. A key
+    // may be used again after a restart or a change of leader. Reads nothing.
+    virtual std::uint64_t key(std::uint64_t position) const { return position; }
     // Of a stream: at least the entries that were stored at `from_offset` or later. Reads its
     // newest segment from there on. Error damaged: names the file.
     virtual StreamTracking tracking(std::uint64_t /*from_offset*/ = 0) { return {}; }

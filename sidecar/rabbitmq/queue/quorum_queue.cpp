@@ -143,6 +143,8 @@ public:
         return annotations_.contains(index) ? MessageLocation() : log_.locate(index);
     }
 
+    std::uint64_t key(std::uint64_t position) const override { return indexes_.at(position); }
+
 private:
     void add(const fifo::Entry& entry) {
         if (!log_.has(entry.index)) {
