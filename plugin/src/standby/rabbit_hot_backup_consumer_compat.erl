@@ -16,6 +16,9 @@
 
 -type receipt() :: {ConsumerTag :: binary(), MessageId :: term()}.
 
+%% Not 0: a quorum queue may rank a message without a priority above that.
+-define(NO_PRIORITY, 256).
+
 -type message() :: {receipt(), Priority :: non_neg_integer(), Received :: non_neg_integer()}.
 
 -define(USER, <<"rmq-internal">>).
@@ -117,13 +120,14 @@ event(_, Consumer) ->
 %% Messages are containers from 3.13.
 message(Tag, {_, _, Id, _, Message}) when element(1, Message) =:= basic_message ->
     Properties = element(3, rabbit_binary_parser:ensure_content_decoded(element(4, Message))),
-    {{Tag, Id}, number(element(6, Properties)), 0};
+    {{Tag, Id}, number(element(6, Properties), ?NO_PRIORITY), 0};
 message(Tag, {_, _, Id, _, Container}) ->
-    {{Tag, Id}, number(mc:priority(Container)), number(mc:get_annotation(rts, Container))}.
+    {{Tag, Id}, number(mc:priority(Container), ?NO_PRIORITY),
+     number(mc:get_annotation(rts, Container), 0)}.
 
--spec number(non_neg_integer() | undefined) -> non_neg_integer().
-number(undefined) -> 0;
-number(Number) -> Number.
+-spec number(non_neg_integer() | undefined, Default :: non_neg_integer()) -> non_neg_integer().
+number(undefined, Default) -> Default;
+number(Number, _) -> Number.
 
 -spec settle([receipt()], consumer()) -> consumer().
 %% Asynchronous. A classic queue is fastest with the receipts in delivery order.
