@@ -57,7 +57,7 @@ add_layer(drill drill)
 
 add_executable(rabbitmq-hot-backup)
 add_folders(rabbitmq-hot-backup
-    cli/output cli cli/create cli/inspect cli/restore cli/transfer cli/maintenance)
+    cli/output cli cli/create cli/inspect cli/restore cli/transfer cli/standby cli/maintenance)
 target_link_libraries(rabbitmq-hot-backup PRIVATE ${top_layer} CLI11::CLI11)
 
 configure_file(base/version.hpp.in ${PROJECT_BINARY_DIR}/generated/sidecar/base/version.hpp @ONLY)

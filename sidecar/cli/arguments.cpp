@@ -49,6 +49,7 @@ void add_commands(Parser& parser) {
     add_messages(parser);
     add_search(parser);
     add_import(parser);
+    add_standby(parser);
     add_archive(parser);
     add_copy(parser);
     add_annotations(parser);

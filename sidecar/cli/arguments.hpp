@@ -3,6 +3,7 @@
 
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/history_arguments.hpp"
+#include "sidecar/cli/standby_arguments.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/maintenance/retention.hpp"
 #include "sidecar/transfer/amqp/amqp_endpoint.hpp"
@@ -160,6 +161,7 @@ struct Arguments {
         import,
         fingerprint,
         search,
+        standby,
         port,
     };
     Command command = Command::list;
@@ -229,6 +231,7 @@ struct Arguments {
         period;  // also search, which has its text in `messages`, its queues in `transfer`
     TransferArguments transfer;
     MessagesArguments messages;  // import: the node is transfer.into
+    StandbyArguments standby;    // the node is `node`
 };
 
 // Reads the command line. Throws Error(usage). Returns nothing when --help or --version was asked

@@ -25,6 +25,7 @@ ExitCode restore_into_command(const Arguments& arguments, Output& output);
 ExitCode messages_command(const Arguments& arguments, Output& output);
 ExitCode import_command(const Arguments& arguments, Output& output);
 ExitCode search_command(const Arguments& arguments, Output& output);
+ExitCode standby_command(const Arguments& arguments, Output& output);
 // For the plugin: the messages that a live queue of this machine holds.
 ExitCode fingerprint_command(Output& output);
 ExitCode archive_command(const Arguments& arguments, Output& output);

@@ -17,7 +17,7 @@ struct Examples {
 };
 
 // clang-format off
-constexpr std::array<Examples, 20> all_examples{{
+constexpr std::array<Examples, 21> all_examples{{
     {"", "  sudo rabbitmq-hot-backup create\n"
          "  sudo rabbitmq-hot-backup list\n"
          "  sudo rabbitmq-hot-backup verify latest\n"},
@@ -48,6 +48,9 @@ constexpr std::array<Examples, 20> all_examples{{
     {"search", "  sudo rabbitmq-hot-backup search 4711\n"
                "  sudo rabbitmq-hot-backup search 4711 --queue //orders --since \"2 hours ago\"\n"},
     {"import", "  sudo rabbitmq-hot-backup import --queue //orders messages.jsonl\n"},
+    {"standby", "  sudo rabbitmq-hot-backup standby --into rabbit@HOST --repository /mnt/backups\n"
+                "  sudo rabbitmq-hot-backup standby status\n"
+                "  sudo rabbitmq-hot-backup standby promote --at 14:05\n"},
     {"delete", "  sudo rabbitmq-hot-backup delete 20261122T073241.512Z\n"},
     {"protect", "  sudo rabbitmq-hot-backup protect latest --reason \"before the upgrade\"\n"},
     {"unprotect", "  sudo rabbitmq-hot-backup unprotect 20261122T073241.512Z\n"},

@@ -50,6 +50,8 @@ ExitCode run(const Arguments& arguments, Output& output) {
             return import_command(arguments, output);
         case Arguments::Command::search:
             return search_command(arguments, output);
+        case Arguments::Command::standby:
+            return standby_command(arguments, output);
         case Arguments::Command::remove:
             return delete_command(arguments, output);
         case Arguments::Command::protect:
@@ -121,7 +123,9 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
         !is_same_location(arguments.copy.to, arguments.repository)) {
         propose_copy_destination(arguments.copy.to);
     }
-    if (command == Arguments::Command::key && arguments.key.action == "generate") {
+    // A standby remembers its repository, which is not that of its own backups.
+    if (command == Arguments::Command::standby ||
+        (command == Arguments::Command::key && arguments.key.action == "generate")) {
         return run(arguments, output);
     }
     if (uses_object_cache(arguments)) {

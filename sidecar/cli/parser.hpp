@@ -51,6 +51,7 @@ void add_messages(Parser& parser);
 void add_restore_period(Parser& parser, CLI::App& restore);
 void add_search(Parser& parser);
 void add_import(Parser& parser);
+void add_standby(Parser& parser);
 // Of restore and import, for --into with a URL.
 void add_amqp_options(CLI::App& command);
 // After parsing. Error usage: the URL is malformed, or does not go with another option.

@@ -41,6 +41,7 @@ StandbyState read_standby_state(const Json& json) {
     StandbyState state{
         .phase = phase_of(json.at("state")),
         .reason = json.at("reason"),
+        .used_by_clients = json.at("used_by_clients"),
         .source = json.at("source"),
         .source_name = json.at("source_name"),
         .repository = json.at("repository"),
@@ -79,6 +80,7 @@ std::string to_text(const StandbyState& state) {
     const OrderedJson json{{"version", standby_state_version},
                            {"state", name_of(state.phase)},
                            {"reason", state.reason},
+                           {"used_by_clients", state.used_by_clients},
                            {"source", state.source},
                            {"source_name", state.source_name},
                            {"repository", state.repository},

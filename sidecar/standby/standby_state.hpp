@@ -25,8 +25,9 @@ struct StandbyState {
     enum class Phase { following, stopped, promoted };
 
     Phase phase = Phase::following;
-    std::string reason = {};  // why it stopped
-    std::string source = {};  // the identity of the data that it follows
+    std::string reason = {};       // why it stopped
+    bool used_by_clients = false;  // it has changes that following would discard
+    std::string source = {};       // the identity of the data that it follows
     std::string source_name = {};
     std::string repository = {};
     bool quorum = false;  // classic queues become quorum queues

@@ -1,0 +1,104 @@
+// Queue difference: how a classic or quorum queue of the standby becomes that of a backup, by
+// removing messages near its head and appending others. Pure functions.
+//
+// The standby has a queue's messages in the order of their keys (QueueContents::key), which is that
+// of their arrival. The order in which the primary would have redelivered them does not count.
+#pragma once
+
+#include "sidecar/transfer/fingerprint.hpp"
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace hot_backup {
+
+// The priority of a message that has none.
+inline constexpr unsigned no_priority = 256;
+
+struct KeyedPosition {
+    std::uint64_t key = 0;
+    std::uint64_t position = 0;  // in the backup's queue
+    auto operator<=>(const KeyedPosition&) const = default;
+};
+using KeyOrder = std::vector<KeyedPosition>;  // ascending
+
+struct KeyDifference {
+    std::vector<bool> removed;            // for each of the old messages
+    std::vector<std::uint64_t> appended;  // positions in the new backup
+    // Positions in the old and the new backup of the first and last kept message of each lane. Only
+    // if these are equal messages do the keys mean the same in both.
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> samples;
+};
+// Nothing if a new message belongs before one that is kept.
+std::optional<KeyDifference> compare_keys(const KeyOrder& before, const KeyOrder& after);
+
+// Finds a backup's messages, in the order of their keys, among those that the standby has.
+class ContentMatcher {
+public:
+    // `live` is in the order of delivery.
+    explicit ContentMatcher(std::deque<Fingerprint> live);
+
+    enum class Match {
+        present,
+        to_append,
+        out_of_order,  // it is there, but belongs behind one that is missing
+    };
+    // Only messages of the same `priority` have an order.
+    Match find(const Fingerprint& wanted, unsigned priority);
+
+    const std::deque<Fingerprint>& live() const noexcept { return live_; }
+    // For each of live(): whether no call has found it.
+    const std::vector<bool>& surplus() const noexcept { return surplus_; }
+
+private:
+    struct Lane {
+        std::uint64_t next = 0;  // behind the last message that was found
+        bool has_missing = false;
+    };
+    std::optional<std::uint64_t> search(const Fingerprint& wanted, std::uint64_t from);
+
+    std::deque<Fingerprint> live_;
+    std::vector<bool> surplus_;
+    std::map<unsigned, Lane> lanes_;
+    // Positions, sorted by content, then without or with the time of arrival. Made on demand.
+    std::vector<std::uint32_t> by_content_;
+    std::vector<std::uint32_t> by_arrival_;
+};
+
+// A message that the plugin holds unacknowledged.
+struct TakenMessage {
+    std::uint64_t id = 0;
+    unsigned priority = no_priority;
+    std::uint64_t received = 0;  // 0: not recorded
+};
+
+// Decides which of the messages that come from the head of a queue are acknowledged.
+class HeadRemoval {
+public:
+    // `by_priority`: the queue delivers in order only within each priority.
+    explicit HeadRemoval(bool by_priority) : by_priority_(by_priority) {}
+
+    // The queue's messages in order, up to the last one that is to be removed.
+    void expect(unsigned priority, std::uint64_t received, bool remove);
+
+    enum class Verdict { remove, keep, unexpected };
+    // In the order of delivery.
+    Verdict judge(const TakenMessage& message);
+    std::uint64_t left_to_remove() const noexcept { return left_to_remove_; }
+    std::uint64_t left_to_take() const noexcept { return left_to_take_; }
+
+private:
+    struct Expected {
+        std::uint64_t received = 0;
+        bool remove = false;
+    };
+
+    bool by_priority_;
+    std::map<unsigned, std::deque<Expected>> lanes_;
+    std::uint64_t left_to_remove_ = 0;
+    std::uint64_t left_to_take_ = 0;
+};
+
+}  // namespace hot_backup

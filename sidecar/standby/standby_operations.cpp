@@ -1,0 +1,96 @@
+#include "sidecar/standby/standby_operations.hpp"
+
+#include "sidecar/broker/fields.hpp"
+
+namespace hot_backup {
+namespace {
+
+constexpr std::chrono::minutes standby_answer_time{3};
+
+erlang::Map call_on_queue(Broker& standby, const std::string& operation, const QueueName& queue,
+                          Broker::Pairs arguments) {
+    arguments.emplace_back("vhost", erlang::binary(queue.vhost));
+    arguments.emplace_back("queue", erlang::binary(queue.name));
+    return standby.call(operation, make_map(std::move(arguments)), standby_answer_time);
+}
+
+erlang::Term boolean_term(bool value) {
+    return erlang::atom(value ? "true" : "false");
+}
+
+}  // namespace
+
+StandbyView look_at_standby(Broker& standby) {
+    const auto result = standby.call("standby_look", make_map({}), standby_answer_time);
+    const MapFields fields("answer to standby_look", result);
+    const auto state = fields.text("state");
+    return {state.empty() ? std::nullopt : std::optional(standby_state_of(state)),
+            fields.text("identity"), fields.atom("locked") == "true", fields.text("activity"),
+            fields.text("boots")};
+}
+
+void lock_standby(Broker& standby, bool preempt) {
+    standby.call("standby_lock", make_map({{"preempt", boolean_term(preempt)}}),
+                 standby_answer_time);
+}
+
+void write_standby_state(Broker& standby, const StandbyState& state, bool reset_activity) {
+    standby.call("standby_write",
+                 make_map({{"state", erlang::binary(to_text(state))},
+                           {"reset_activity", boolean_term(reset_activity)}}),
+                 standby_answer_time);
+}
+
+std::vector<std::optional<std::uint64_t>> count_standby_queues(
+    Broker& standby, const std::vector<QueueName>& queues) {
+    constexpr std::size_t at_once = 500;
+    std::vector<std::optional<std::uint64_t>> counts;
+    for (std::size_t begin = 0; begin < queues.size(); begin += at_once) {
+        std::vector<erlang::Term> names;
+        for (auto n = begin; n < std::min(begin + at_once, queues.size()); ++n) {
+            names.push_back(
+                erlang::tuple({erlang::binary(queues[n].vhost), erlang::binary(queues[n].name)}));
+        }
+        const auto result =
+            standby.call("standby_count", make_map({{"queues", erlang::list(std::move(names))}}),
+                         standby_answer_time);
+        const MapFields fields("answer to standby_count", result);
+        for (const auto& count : fields.list("counts")) {
+            counts.push_back(count.as_unsigned());
+        }
+    }
+    return counts;
+}
+
+std::vector<TakenMessage> take_messages(Broker& standby, const QueueName& queue,
+                                        std::uint64_t count, std::uint64_t held) {
+    const auto result =
+        call_on_queue(standby, "standby_take", queue,
+                      {{"count", erlang::integer(count)}, {"held", erlang::integer(held)}});
+    const MapFields fields("answer to standby_take", result);
+    std::vector<TakenMessage> taken;
+    for (const auto& message : fields.list("messages")) {
+        const auto number = [&](std::size_t element) {
+            const auto* term = message.element(element);
+            if (term == nullptr || !term->as_unsigned()) {
+                MapFields::throw_unexpected("answer to standby_take", "messages");
+            }
+            return *term->as_unsigned();
+        };
+        taken.push_back({number(0), static_cast<unsigned>(number(1)), number(2)});
+    }
+    return taken;
+}
+
+void acknowledge_messages(Broker& standby, const QueueName& queue,
+                          const std::vector<std::uint64_t>& ids) {
+    std::vector<erlang::Term> terms;
+    std::ranges::transform(ids, std::back_inserter(terms), erlang::integer);
+    call_on_queue(standby, "standby_settle", queue, {{"ids", erlang::list(std::move(terms))}});
+}
+
+void purge_standby_queue(Broker& standby, const QueueName& queue) {
+    call_on_queue(standby, "standby_purge", queue, {});
+}
+
+}  // namespace hot_backup

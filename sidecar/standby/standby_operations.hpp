@@ -1,0 +1,37 @@
+// Standby operations: the plugin's operations of docs/protocol.md, "Standby", with types.
+#pragma once
+
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/standby/queue_difference.hpp"
+#include "sidecar/standby/standby_state.hpp"
+
+namespace hot_backup {
+
+struct StandbyView {
+    std::optional<StandbyState> state;  // none: the broker is no standby
+    std::string identity;               // of its own data
+    bool locked = false;                // a follower is attached
+    std::string activity;               // what clients have done; empty: nothing
+    std::string boots;                  // changes when one of its nodes restarts
+};
+StandbyView look_at_standby(Broker& standby);
+
+// Until the session ends. Error locked: another session has it, and `preempt` is false.
+void lock_standby(Broker& standby, bool preempt);
+
+// The others need the lock.
+
+// `reset_activity`: what clients have done so far no longer counts.
+void write_standby_state(Broker& standby, const StandbyState& state, bool reset_activity = false);
+// Ready and unacknowledged messages, in the order of the queues; none where a queue does not
+// answer.
+std::vector<std::optional<std::uint64_t>> count_standby_queues(
+    Broker& standby, const std::vector<QueueName>& queues);
+// Consumes without acknowledging. `held` is how many of its messages the session holds already.
+std::vector<TakenMessage> take_messages(Broker& standby, const QueueName& queue,
+                                        std::uint64_t count, std::uint64_t held);
+void acknowledge_messages(Broker& standby, const QueueName& queue,
+                          const std::vector<std::uint64_t>& ids);
+void purge_standby_queue(Broker& standby, const QueueName& queue);
+
+}  // namespace hot_backup
