@@ -46,6 +46,7 @@ tests_of() {
         sidecar/restore/*) echo restore ;;
         sidecar/sandbox/* | sidecar/drill/*) echo 'sandbox[.](parts|drill)' ;;
         sidecar/transfer/*) echo 'transfer[.](parts|messages)' ;;
+        sidecar/standby/* | sidecar/cli/standby/* | plugin/src/standby/*) echo standby ;;
         sidecar/debian/* | docs/man/*) echo 'install[.](layout|package)' ;;
         sidecar/*) echo cli 'integration[.]backup' ;;
         plugin/src/schedule/* | plugin/src/monitoring/*) echo plugin 'schedule[.](runs|copies|settings|metrics)' ;;

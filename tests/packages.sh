@@ -90,6 +90,8 @@ case ${1:-} in
             # Debian 12's has no `serve s3` yet.
             from_conda_forge rclone rclone || echo "packages.sh: rclone was not installed" >&2
             install_rabbitmq "$default_rabbitmq" || echo "packages.sh: RabbitMQ $default_rabbitmq was not installed" >&2
+            # The primary in the test of a migration.
+            install_rabbitmq 3.13.7 || echo "packages.sh: RabbitMQ 3.13.7 was not installed" >&2
         fi
         if [ "$only_print" = no ] && [ -z "${SUDO_USER:-}" ] && command -v npm > /dev/null; then
             install_azurite || echo "packages.sh: Azurite was not installed" >&2

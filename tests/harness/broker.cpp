@@ -56,7 +56,8 @@ void drop_foreign_variables(Environment& environment) {
 
 Broker::Broker(BrokerOptions options)
     : options_(std::move(options)),
-      home_(rabbitmq_home(options_.launcher)),
+      home_(options_.release.empty() ? rabbitmq_home(options_.launcher)
+                                     : find_release(options_.release).home),
       version_(rabbitmq_version(home_, options_.launcher)),
       data_(options_.data.empty() ? files_ / "data" : options_.data),
       epmd_(options_.epmd           ? options_.epmd
@@ -67,7 +68,9 @@ Broker::Broker(BrokerOptions options)
                                   : options_.node),
       cookie_(options_.cookie.empty() ? random_cookie() : options_.cookie) {
     // Behind a launcher of the test's own there may be another Erlang.
-    if (options_.launcher.empty()) {
+    if (!options_.release.empty()) {
+        options_.environment["PATH"] = find_release(options_.release).path;
+    } else if (options_.launcher.empty()) {
         boot_quickly(home_, files_.path(), options_);
     }
     if (options_.host != nullptr) {

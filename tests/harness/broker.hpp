@@ -48,6 +48,8 @@ struct BrokerOptions {
     // Of another system (ProcessOptions), whose RabbitMQ this is then. It sees the temporary
     // directory and the project's.
     std::vector<std::string> launcher = {};
+    // In place of the release under test: one that rabbitmq_of_mirrored_queues() names.
+    std::string release = {};
     // Of Erlang's VM.
     std::string erlang_arguments = {};
     // Where it runs in place of this machine, with long names; it outlives the broker. Not together

@@ -71,8 +71,19 @@ std::string selected_release() {
 
 std::filesystem::path select_rabbitmq() {
     const std::string release = selected_release();
+    const auto [home, path] = find_release(release);
+    if (release != "debian") {
+        ::setenv("PATH", path.c_str(), 1);
+    }
+    return home;
+}
+
+}  // namespace
+
+Release find_release(const std::string& release) {
+    const auto path = hot_backup::environment_value("PATH").value_or("");
     if (release == "debian") {
-        return packaged_home({});
+        return {packaged_home({}), "/usr/bin:" + path};
     }
     const std::filesystem::path home =
         release.starts_with('/') ? std::filesystem::path(release) : conda_home(release);
@@ -82,14 +93,16 @@ std::filesystem::path select_rabbitmq() {
     }
     // conda-forge installs Erlang next to RabbitMQ. Its `bin` directory stays out of PATH: that
     // also has an OpenSSL and a Perl.
-    const std::string path = (home / "sbin").string() + ':' +
-                             (home.parent_path() / "erlang/bin").string() + ':' +
-                             hot_backup::environment_value("PATH").value_or("");
-    ::setenv("PATH", path.c_str(), 1);
-    return home;
+    return {home, (home / "sbin").string() + ':' + (home.parent_path() / "erlang/bin").string() +
+                      ':' + path};
 }
 
-}  // namespace
+std::string rabbitmq_of_mirrored_queues() {
+    if (std::filesystem::exists(conda_home("3.13.7"))) {
+        return "3.13.7";
+    }
+    return rabbitmq_version(packaged_home({})) < RabbitmqVersion{4, 0, 0} ? "debian" : "";
+}
 
 const std::filesystem::path& rabbitmq_home() {
     static const std::filesystem::path home = select_rabbitmq();

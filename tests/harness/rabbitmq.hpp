@@ -20,6 +20,15 @@ const std::filesystem::path& rabbitmq_home();
 // The same for the package of the system behind a launcher (ProcessOptions), if there is one.
 std::filesystem::path rabbitmq_home(const std::vector<std::string>& launcher);
 
+// Another release, for a test with brokers of two: "debian", or a version from conda-forge.
+struct Release {
+    std::filesystem::path home;
+    std::string path;  // a PATH that finds its Erlang first
+};
+Release find_release(const std::string& release);
+// The newest release with mirrored queues that is installed here; empty if there is none.
+std::string rabbitmq_of_mirrored_queues();
+
 hot_backup::RabbitmqVersion rabbitmq_version(const std::filesystem::path& home,
                                              const std::vector<std::string>& launcher = {});
 hot_backup::RabbitmqVersion tested_version();

@@ -1,3 +1,24 @@
+# The warm standby: its planning by itself, and followers between real brokers.
+add_library(standby_support STATIC support.cpp)
+target_link_libraries(standby_support PUBLIC integration_support)
+
+add_hot_backup_test(standby.difference LABEL unit
+    SOURCES queue_difference_test.cpp
+    LIBRARIES hot_backup_standby)
+add_hot_backup_test(standby.node LABEL integration TIMEOUT 1200
+    SOURCES follow_test.cpp
+    LIBRARIES standby_support)
+add_hot_backup_test(standby.recipes LABEL integration TIMEOUT 1200
+    SOURCES recipes_test.cpp
+    LIBRARIES standby_support)
+add_hot_backup_test(standby.exactness LABEL integration TIMEOUT 3600
+    SOURCES oracle_test.cpp
+    LIBRARIES standby_support exactness_support)
+# Like the suites in tests/exactness, its clients publish as fast as the brokers take it.
+include(ProcessorCount)
+ProcessorCount(processors)
+math(EXPR places "5 * ${processors} / 2")
+set_tests_properties(standby.exactness PROPERTIES PROCESSORS ${places} COST ${cost_of_exactness})
 add_hot_backup_test(standby.plan LABEL unit
     SOURCES definition_plan_test.cpp
     LIBRARIES hot_backup_standby snapshot_builder)

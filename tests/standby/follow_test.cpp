@@ -1,0 +1,218 @@
+// `standby` between two real brokers: differences, drift, guards and promotion.
+#include "tests/harness/administration.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/standby/support.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <csignal>
+#include <list>
+
+namespace follow_cases {
+
+using namespace harness;
+using namespace standby_test;
+using namespace std::chrono_literals;
+using Catch::Contains;
+
+namespace {
+
+// Holds the first messages of a queue, and acknowledges them in any order.
+class Worker {
+public:
+    Worker(const Broker& broker, const std::string& queue, std::uint16_t count)
+        : client_(broker.amqp_port()), queue_(queue) {
+        client_.consume(queue, count);
+        while (tags_.size() < count) {
+            const auto delivery = client_.next_delivery(2min).value();
+            tags_[delivery.body] = delivery.tag;
+        }
+        client_.cancel();
+    }
+
+    void acknowledge(int number) { client_.acknowledge(tags_.at(std::to_string(number))); }
+    // A confirmed message follows the acknowledgements through the same channel and to the disk.
+    void publish(int number) { client_.publish("", queue_, std::to_string(number)); }
+
+private:
+    AmqpClient client_;
+    std::string queue_;
+    std::map<std::string, std::uint64_t> tags_;
+};
+
+void purge_behind_our_back(const Broker& standby, const std::string& queue) {
+    standby.eval("{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"" + queue +
+                 "\">>)), rabbit_amqqueue:purge(Q).");
+}
+
+std::uint64_t backed_up_messages(const Broker& primary, const std::string& backup) {
+    const auto shown = run_cli({"show", backup, "--json", "--exact", "-r", primary.repository()});
+    std::uint64_t count = 0;
+    for (const auto& vhost : shown.line("summary").at("vhosts")) {
+        for (const auto& queue : vhost.at("queues")) {
+            count += queue.at("ready").get<std::uint64_t>() +
+                     queue.at("unacknowledged").get<std::uint64_t>();
+        }
+    }
+    return count;
+}
+
+// RabbitMQ writes acknowledgements a little later than it gets them.
+std::string back_up_with(const Broker& primary, std::uint64_t messages) {
+    std::string backup;
+    wait_for("a backup with " + std::to_string(messages) + " messages", 3min, [&] {
+        backup = back_up(primary).at("backup");
+        return backed_up_messages(primary, backup) == messages;
+    });
+    return backup;
+}
+
+}  // namespace
+
+TEST_CASE("a follower applies only the difference, also when consumers skip messages") {
+    skip_without_standby();
+    const Broker primary;
+    const Broker standby;
+    AmqpClient client(primary.amqp_port());
+    const std::vector<std::string> queues{"classic", "priority", "quorum"};
+    declare(client, "classic", "classic");
+    declare(client, "priority", "classic", {{"x-max-priority", {std::int32_t{3}}}});
+    // The first message stays for more rounds than it may be returned.
+    declare(client, "quorum", "quorum", {{"x-delivery-limit", {std::int32_t{1}}}});
+    std::list<Worker> workers;
+    for (const auto& queue : queues) {
+        publish_numbers(client, queue, 1, 20);
+        workers.emplace_back(primary, queue, 6);
+    }
+    const auto first = back_up_with(primary, 60);
+    Following follower(standby, primary.repository());
+    CHECK(follower.await(first).at("appended") == 60);
+
+    for (int round = 0; round < 4; ++round) {
+        for (auto& worker : workers) {
+            worker.acknowledge(5 - round);
+            worker.publish(21 + round);
+        }
+        follower.await(back_up_with(primary, 60));
+    }
+    std::uint64_t appended = 0;
+    std::uint64_t removed = 0;
+    for (const auto& round : follower.rounds()) {
+        INFO(round);
+        CHECK(round.at("rebuilt").empty());
+        CHECK(round.at("problems").empty());
+        appended += round.at("appended").get<std::uint64_t>();
+        removed += round.at("removed").get<std::uint64_t>();
+    }
+    CHECK(appended == 72);
+    CHECK(removed == 12);
+    const auto status = expect_standby(standby, {"status"});
+    CHECK(status.at("follower") == true);
+    CHECK(status.at("messages") == 60);
+    CHECK(status.at("lag_seconds") > 0);
+    CHECK(run_standby(standby, {"--once"}).exit_code == 11);
+
+    CHECK(expect_standby(standby, {"promote"}).at("state") == "promoted");
+    CHECK(follower.process().wait(2min).exit_code == 0);
+    auto expected = numbers(6, 24);
+    expected.insert(expected.begin(), "1");
+    for (const auto& queue : queues) {
+        CAPTURE(queue);
+        CHECK(drain(standby, queue) == expected);
+    }
+    CHECK_THAT(standby_error(standby, {"--once"}, 2), Contains("was promoted"));
+}
+
+TEST_CASE("drift is repaired, a restart is survived, and a promotion can go back in time") {
+    skip_without_standby();
+    Broker primary;
+    Broker standby;
+    {
+        AmqpClient client(primary.amqp_port());
+        for (const std::string type : {"classic", "quorum"}) {
+            declare(client, type, type);
+            publish_numbers(client, type, 1, 10);
+        }
+    }
+    const auto before_accident = back_up(primary);
+    const auto delayed =
+        expect_standby(standby, {"--once", "--delay", "1h", "-r", primary.repository()});
+    CHECK(delayed.at("backup").is_null());
+    CHECK(expect_standby(standby, {"--once"}).at("backup").is_null());
+
+    Following follower(standby, primary.repository(), {"--delay", "0", "--check-interval", "2s"});
+    follower.await(before_accident.at("backup"));
+    const auto appended = [&] {
+        std::uint64_t sum = 0;
+        for (const auto& round : follower.rounds()) {
+            sum += round.at("appended").get<std::uint64_t>();
+        }
+        return sum;
+    };
+    purge_behind_our_back(standby, "classic");
+    wait_for("the repair", 3min, [&] { return appended() == 30; });
+
+    sync_metadata(standby);
+    standby.kill9();
+    standby.start();
+    {
+        AmqpClient client(primary.amqp_port());
+        client.purge_queue("quorum");
+        client.delete_queue("classic");
+        publish_numbers(client, "quorum", 11, 11);
+    }
+    follower.await(back_up_with(primary, 1));
+    primary.kill9();
+    follower.process().signal(SIGKILL);
+
+    const auto promoted =
+        expect_standby(standby, {"promote", "--at", before_accident.at("finished")});
+    CHECK(promoted.at("backup") == before_accident.at("backup"));
+    CHECK(promoted.at("instant") == before_accident.at("instant"));
+    CHECK(drain(standby, "classic") == numbers(1, 10));
+    CHECK(drain(standby, "quorum") == numbers(1, 10));
+}
+
+TEST_CASE("a standby deletes nothing that is not the primary's") {
+    skip_without_standby();
+    Broker primary;
+    const Broker standby;
+    const std::vector<std::string> follow{"--once", "-r", primary.repository()};
+    back_up(primary);
+    CHECK_THAT(standby_error(primary, follow, 2), Contains("is the source"));
+    CHECK_THAT(standby_error(standby, {"promote"}, 2), Contains("is not a standby"));
+    AmqpClient(standby.amqp_port()).declare_queue("precious");
+    CHECK_THAT(standby_error(standby, follow, 2), Contains("precious"));
+    AmqpClient(standby.amqp_port()).delete_queue("precious");
+    {
+        AmqpClient client(primary.amqp_port());
+        declare(client, "orders", "quorum");
+        publish_numbers(client, "orders", 1, 3);
+    }
+    back_up(primary);
+    CHECK(expect_standby(standby, follow).at("messages") == 3);
+
+    INFO("a client publishes, then one consumes");
+    AmqpClient(standby.amqp_port()).publish("", "orders", "foreign");
+    CHECK_THAT(standby_error(standby, follow, 1),
+               Contains("stopped following") && Contains("published"));
+    CHECK_THAT(standby_error(standby, {"status"}, 1), Contains("standby resume"));
+    CHECK_THAT(standby_error(standby, {"promote"}, 2), Contains("--as-is"));
+    expect_standby(standby, {"resume"});
+    CHECK(expect_standby(standby, follow).at("round").at("removed") > 0);
+    CHECK(AmqpClient(standby.amqp_port()).get("orders") == "1");
+    CHECK_THAT(standby_error(standby, follow, 1), Contains("stopped following"));
+    expect_standby(standby, {"resume"});
+    expect_standby(standby, follow);
+
+    INFO("the primary comes back empty");
+    primary.kill9();
+    std::filesystem::remove_all(primary.data_base());
+    primary.start();
+    CHECK(back_up(primary, {"--new-repository"}).at("counts").at("queues") == 0);
+    CHECK_THAT(standby_error(standby, follow, 1), Contains("identity") && Contains("--new-source"));
+    expect_standby(standby, {"promote"});
+    CHECK(drain(standby, "orders") == numbers(1, 3));
+}
+
+}  // namespace follow_cases

@@ -1,0 +1,103 @@
+// The two recipes of docs/standby.md, step by step.
+#include "tests/harness/administration.hpp"
+#include "tests/harness/cluster.hpp"
+#include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/skip.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/standby/support.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace recipes_cases {
+
+using namespace harness;
+using namespace standby_test;
+using namespace std::chrono_literals;
+
+namespace {
+
+void wait_for_messages(const Broker& standby, std::uint64_t messages) {
+    wait_for("the standby to have " + std::to_string(messages) + " messages", 5min, [&] {
+        const auto status = run_standby(standby, {"status"}).line("summary");
+        return !status.is_null() && status.at("messages") == messages &&
+               !status.at("backup").is_null();
+    });
+}
+
+}  // namespace
+
+TEST_CASE("disaster recovery to a second site, with failback") {
+    skip_without_standby();
+    const TempDir sites;
+    const std::string key = sites / "key";
+    REQUIRE(run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
+    const auto configuration = [&](const std::string& own, const std::string& followed) {
+        return "hot_backup.repository = " + (sites / own).string() +
+               "\nhot_backup.schedule = @every 10s\nhot_backup.encryption.key_file = " + key +
+               "\n" +
+               (followed.empty()
+                    ? ""
+                    : "hot_backup.standby.repository = " + (sites / followed).string() + "\n");
+    };
+    std::optional<Broker> first(std::in_place,
+                                BrokerOptions{.configuration = configuration("a", "")});
+    const Broker second({.configuration = configuration("b", "a")});
+    {
+        AmqpClient client(first->amqp_port());
+        declare(client, "orders", "quorum");
+        publish_numbers(client, "orders", 1, 10);
+    }
+    wait_for_messages(second, 10);
+    CHECK_FALSE(std::filesystem::exists(sites / "b/repository.json"));
+
+    INFO("the first site is lost");
+    first->kill9();
+    expect_standby(second, {"promote", "--key-file", key});
+    {
+        AmqpClient client(second.amqp_port());
+        CHECK(client.get("orders") == "1");
+        publish_numbers(client, "orders", 11, 12);
+    }
+
+    INFO("the first site comes back empty, as the standby of the second");
+    first.emplace(BrokerOptions{.configuration = configuration("a2", "b")});
+    wait_for_messages(*first, 11);
+    AmqpClient(second.amqp_port()).publish("", "orders", "13");
+    second.rabbitmqctl({"hot_backup"});
+    expect_standby(*first, {"promote", "--key-file", key});
+    CHECK(drain(*first, "orders") == numbers(2, 13));
+}
+
+TEST_CASE("migration from mirrored queues to quorum queues of a later release") {
+    skip_without_standby();
+    const auto release = rabbitmq_of_mirrored_queues();
+    if (release.empty() || tested_version() < hot_backup::RabbitmqVersion{4, 0, 0}) {
+        skip("it needs RabbitMQ 3 with mirrored queues, and 4 under test");
+    }
+    const Cluster old_cluster(2, {.release = release});
+    const auto& primary = old_cluster.at(0);
+    const Broker standby;
+    set_policy(primary, {.name = "ha",
+                         .pattern = "^orders$",
+                         .definition = R"({"ha-mode":"all","max-length":1000})"});
+    AmqpClient client(primary.amqp_port());
+    client.declare_queue("orders");
+    client.declare_exchange("shop", "topic");
+    client.bind_queue("orders", "shop", "order.#");
+    publish_numbers(client, "orders", 1, 50);
+    const std::string first = back_up(primary, {"--cluster"}).at("backup");
+    Following follower(standby, primary.repository(), {"--queue-type", "quorum"});
+    CHECK(follower.await(first).at("appended") == 50);
+
+    INFO("the publishers stop after these");
+    publish_numbers(client, "orders", 51, 53);
+    back_up(primary, {"--cluster"});
+    const auto promoted = expect_standby(standby, {"promote"});
+    CHECK(promoted.at("messages") == 53);
+    CHECK(standby.eval("[Q] = rabbit_amqqueue:list(), amqqueue:get_type(Q).")
+              .is_atom("rabbit_quorum_queue"));
+    AmqpClient(standby.amqp_port()).publish("shop", "order.new", "54");
+    CHECK(drain(standby, "orders") == numbers(1, 54));
+}
+
+}  // namespace recipes_cases
