@@ -57,6 +57,12 @@ public:
         return parts;
     }
 
+    std::string atom_name() {
+        std::string name;
+        quoted(&name);
+        return name;
+    }
+
 private:
     // And comments.
     void skip_space() {
@@ -178,6 +184,10 @@ private:
 
 std::vector<ErlangPart> parts_of_erlang_text(std::string_view text) {
     return Scanner(text).scan();
+}
+
+std::string name_of_quoted_atom(std::string_view text) {
+    return Scanner(text).atom_name();
 }
 
 std::string in_ascii(std::string_view text) {

@@ -80,15 +80,11 @@ std::string retained_store_name(std::string_view vhost) {
 // The header is followed by pointers to parts, each with 512 pointers to segments, each with 256
 // slots of `Size:32 Pointer:32`. A slot leads to `Size:32 Status:32` and its objects, each after a
 // size that includes itself.
-std::vector<RetainedMessage> read_retained_dets(std::string_view file) {
+std::vector<std::string_view> objects_of_dets_set(std::string_view file) {
     constexpr std::uint64_t header_size = 312;
     constexpr std::uint64_t segment_slots = 256;
     constexpr std::uint64_t part_segments = 512;
-    std::vector<RetainedMessage> messages;
-    // A table in memory has not been written yet.
-    if (file.empty()) {
-        return messages;
-    }
+    std::vector<std::string_view> found;
     const auto slots = store_word(file, 24);
     if (store_word(file, 4) != 0x0abcdef || store_word(file, 16) != 9 || slots > file.size() / 8) {
         refuse_retained("it is no Dets file of version 9");
@@ -107,10 +103,21 @@ std::vector<RetainedMessage> read_retained_dets(std::string_view file) {
         for (std::uint64_t at = 8; at < objects.size();) {
             const auto size = store_word(objects, at);
             // A size below 4 wraps around, and is refused.
-            const auto object = store_bytes(objects, at + 4, size - 4);
-            messages.push_back(retained_message_of(erlang::decode_message(object)));
+            found.push_back(store_bytes(objects, at + 4, size - 4));
             at += size;
         }
+    }
+    return found;
+}
+
+std::vector<RetainedMessage> read_retained_dets(std::string_view file) {
+    std::vector<RetainedMessage> messages;
+    // A table in memory has not been written yet.
+    if (file.empty()) {
+        return messages;
+    }
+    for (const auto object : objects_of_dets_set(file)) {
+        messages.push_back(retained_message_of(erlang::decode_message(object)));
     }
     if (messages.size() != store_word(file, 32)) {
         refuse_retained("it has " + std::to_string(messages.size()) +

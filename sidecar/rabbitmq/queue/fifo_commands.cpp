@@ -533,6 +533,17 @@ void upgrade(State& state, std::int64_t version) {
 
 }  // namespace
 
+State initial_state(TermView config) {
+    State state;
+    state.version = optional_integer(config.find("initial_machine_version")).value_or(0);
+    // Whichever version made the queue wrote only settings that it knew.
+    state.settings = decode_settings((*config.find("machine"))[2], newest_version);
+    if (state.version > newest_version) {
+        throw UnsupportedQueue("it has machine version " + std::to_string(state.version));
+    }
+    return state;
+}
+
 // An entry is `{'$usr', #{ts := Time}, Command, ReplyMode}`, `{noop, #{ts := Time}, Version}`, or a
 // change of the members.
 void apply_entry(State& state, std::uint64_t index, TermView entry) {
@@ -556,6 +567,33 @@ void apply_entry(State& state, std::uint64_t index, TermView entry) {
 TermView message_in(TermView entry) {
     const auto command = entry[2];
     return command[command.is_record("e") ? 2 : command.is_record("enqueue") ? 3 : 5];
+}
+
+Backlog take_backlog(State& state) {
+    Backlog backlog;
+    auto& indexes = backlog.indexes;
+    for (const auto& [key, consumer] : state.consumers) {
+        for (const auto& [id, delivery] : consumer.deliveries) {
+            indexes.push_back(delivery.entry.index);
+        }
+    }
+    std::ranges::sort(indexes);
+    backlog.ready_begin = indexes.size();
+    for (auto left = ready_count(state); left > 0; --left) {
+        indexes.push_back(take_ready(state).index);
+    }
+    backlog.delayed_begin = indexes.size();
+    for (const auto& [key, entry] : state.delayed) {
+        indexes.push_back(entry.index);
+    }
+    backlog.dead_letters_begin = indexes.size();
+    for (const auto& [id, entry] : state.dead_letters.forwarded) {
+        indexes.push_back(entry.index);
+    }
+    for (const auto& entry : state.dead_letters.waiting) {
+        indexes.push_back(entry.index);
+    }
+    return backlog;
 }
 
 }  // namespace hot_backup::fifo

@@ -5,11 +5,24 @@
 
 namespace hot_backup::fifo {
 
+// The state of a new queue with this Ra `config`. Errors as of apply_entry().
+State initial_state(TermView config);
+
 // Throws UnsupportedQueue for an unknown command or version, and where the log contradicts the
 // state; Error for a term of an unknown shape.
 void apply_entry(State& state, std::uint64_t index, TermView entry);
 
 // The stored message in an entry that enqueued one.
 TermView message_in(TermView entry);
+
+// The messages that a queue owes, in the order of delivery: first those that consumers hold.
+struct Backlog {
+    std::deque<std::uint64_t> indexes;
+    std::uint64_t ready_begin = 0;
+    std::uint64_t delayed_begin = 0;
+    std::uint64_t dead_letters_begin = 0;
+};
+// Removes the ready messages from the state.
+Backlog take_backlog(State& state);
 
 }  // namespace hot_backup::fifo

@@ -3,7 +3,6 @@
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
-#include "sidecar/rabbitmq/queue/fifo_dispatch.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 
 #include <algorithm>
@@ -30,17 +29,8 @@ fifo::State first_state(const RaLog& log) {
                                       snapshot->machine_version, snapshot->index);
         });
     }
-    return decode_or_decline([&] {
-        const auto config = erlang::TermView::of_message(log.config());
-        fifo::State state;
-        state.version = fifo::optional_integer(config.find("initial_machine_version")).value_or(0);
-        // Whichever version made the queue wrote only settings that it knew.
-        state.settings = fifo::decode_settings((*config.find("machine"))[2], fifo::newest_version);
-        if (state.version > fifo::newest_version) {
-            throw UnsupportedQueue("it has machine version " + std::to_string(state.version));
-        }
-        return state;
-    });
+    return decode_or_decline(
+        [&] { return fifo::initial_state(erlang::TermView::of_message(log.config())); });
 }
 
 // The state at the end of the log in an earlier backup.
@@ -90,40 +80,25 @@ class QuorumContents final : public QueueContents {
 public:
     explicit QuorumContents(RaLog log) : log_(std::move(log)) {
         auto state = replay_log(log_);
-        for (const auto& [key, consumer] : state.consumers) {
-            for (const auto& [id, delivery] : consumer.deliveries) {
-                add(delivery.entry);
+        backlog_ = fifo::take_backlog(state);
+        for (const auto index : backlog_.indexes) {
+            if (!log_.has(index)) {
+                throw UnsupportedQueue("its log lacks message " + std::to_string(index));
             }
-        }
-        std::ranges::sort(indexes_);
-        ready_begin_ = indexes_.size();
-        for (auto left = fifo::ready_count(state); left > 0; --left) {
-            add(fifo::take_ready(state));
-        }
-        delayed_begin_ = indexes_.size();
-        for (const auto& [key, entry] : state.delayed) {
-            add(entry);
-        }
-        dead_letters_begin_ = indexes_.size();
-        for (const auto& [id, entry] : state.dead_letters.forwarded) {
-            add(entry);
-        }
-        for (const auto& entry : state.dead_letters.waiting) {
-            add(entry);
         }
         annotations_ = std::move(state.annotations);
     }
 
     QueueCounts counts() const override {
-        return {.messages = indexes_.size(),
-                .dead_letters = indexes_.size() - dead_letters_begin_,
-                .unacknowledged = ready_begin_};
+        return {.messages = backlog_.indexes.size(),
+                .dead_letters = backlog_.indexes.size() - backlog_.dead_letters_begin,
+                .unacknowledged = backlog_.ready_begin};
     }
 
     std::uint64_t index_size() const override { return log_.size(); }
 
     StoredMessage read(std::uint64_t position) override {
-        const auto index = indexes_.at(position);
+        const auto index = backlog_.indexes.at(position);
         const auto message = fifo::message_in(erlang::TermView::of_message(log_.read(index)));
         term_.assign(1, erlang::version_byte);
         if (const auto added = annotations_.find(index);
@@ -132,30 +107,20 @@ public:
         } else {
             term_ += message.bytes();
         }
-        return {term_, position < ready_begin_          ? MessageState::unacknowledged
-                       : position < delayed_begin_      ? MessageState::ready
-                       : position < dead_letters_begin_ ? MessageState::delayed
-                                                        : MessageState::dead_letter};
+        return {term_, position < backlog_.ready_begin          ? MessageState::unacknowledged
+                       : position < backlog_.delayed_begin      ? MessageState::ready
+                       : position < backlog_.dead_letters_begin ? MessageState::delayed
+                                                                : MessageState::dead_letter};
     }
 
     MessageLocation locate(std::uint64_t position) override {
-        const auto index = indexes_.at(position);
+        const auto index = backlog_.indexes.at(position);
         return annotations_.contains(index) ? MessageLocation() : log_.locate(index);
     }
 
 private:
-    void add(const fifo::Entry& entry) {
-        if (!log_.has(entry.index)) {
-            throw UnsupportedQueue("its log lacks message " + std::to_string(entry.index));
-        }
-        indexes_.push_back(entry.index);
-    }
-
     RaLog log_;
-    std::deque<std::uint64_t> indexes_;  // in the order of delivery
-    std::uint64_t ready_begin_ = 0;
-    std::uint64_t delayed_begin_ = 0;
-    std::uint64_t dead_letters_begin_ = 0;
+    fifo::Backlog backlog_;
     std::map<std::uint64_t, fifo::Annotations> annotations_;
     std::string term_;
 };

@@ -59,8 +59,8 @@ private:
         if (part.text.front() >= '0' && part.text.front() <= '9') {
             return number(part);
         }
-        // No atom that is looked at needs quotes.
-        return erlang::atom(part.text.front() == '\'' ? "quoted" : part.text);
+        return erlang::atom(part.text.front() == '\'' ? name_of_quoted_atom(part.text)
+                                                      : std::string(part.text));
     }
 
     std::vector<erlang::Term> elements(std::string_view end, unsigned depth) {

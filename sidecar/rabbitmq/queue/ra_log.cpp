@@ -19,20 +19,8 @@ std::uint64_t ra_number(std::string_view bytes, std::size_t offset, std::size_t 
     return from_big_endian(bytes.substr(offset, size));
 }
 
-RaEntry ra_entry(std::uint64_t index, std::size_t file, std::uint64_t offset, std::uint64_t size,
-                 std::uint64_t checksum) {
-    return {index, offset & 0xFF'FFFF'FFFF, file & 0xFF'FFFF, static_cast<std::uint32_t>(size),
-            static_cast<std::uint32_t>(checksum)};
-}
-
 [[noreturn]] void unknown_ra_format(const DataFile& file) {
     throw UnsupportedQueue(file.path + " has an unknown format");
-}
-
-bool is_whole_snapshot(std::string_view content) {
-    return content.size() > ra_snapshot_header &&
-           ra_number(content, 5, 4) == crc32_of(content.substr(9)) &&
-           ra_number(content, 9, 4) < content.size() - ra_snapshot_header;
 }
 
 struct WriteAheadScan {
@@ -48,6 +36,64 @@ struct WriteAheadScan {
 };
 
 }  // namespace
+
+RaEntry ra_entry(std::uint64_t index, std::size_t file, std::uint64_t offset, std::uint64_t size,
+                 std::uint64_t checksum) {
+    return {index, offset & 0xFF'FFFF'FFFF, file & 0xFF'FFFF, static_cast<std::uint32_t>(size),
+            static_cast<std::uint32_t>(checksum)};
+}
+
+// Their directories are named TERM_INDEX, with 16 hexadecimal digits each.
+std::vector<DataFile> ra_snapshot_files(const DataDirectory& data, const std::string& directory) {
+    auto files = data.list(directory);
+    std::erase_if(files,
+                  [](const DataFile& file) { return !file.path.ends_with("/snapshot.dat"); });
+    std::ranges::sort(files, std::greater(), [](const DataFile& file) {
+        return std::string_view(file.path).substr(file.path.rfind('_') + 1);
+    });
+    return files;
+}
+
+std::optional<RaSnapshot> parse_ra_snapshot(const DataFile& file, std::string_view content) {
+    if (content.size() <= ra_snapshot_header ||
+        ra_number(content, 5, 4) != crc32_of(content.substr(9)) ||
+        ra_number(content, 9, 4) >= content.size() - ra_snapshot_header) {
+        return std::nullopt;
+    }
+    if (!content.starts_with("RASN\1")) {
+        unknown_ra_format(file);
+    }
+    const auto metadata = erlang::TermView::of_message(content.substr(ra_snapshot_header));
+    const auto field = [&](const char* key) {
+        const auto value = metadata.find(key);
+        return value ? value->integer() : 0;
+    };
+    return RaSnapshot{static_cast<std::uint64_t>(field("index")),
+                      static_cast<std::uint64_t>(field("term")), field("machine_version"), file};
+}
+
+std::string_view state_in_ra_snapshot(std::string_view content) {
+    return content.substr(ra_snapshot_header + ra_number(content, 9, 4));
+}
+
+RaSlot parse_ra_slot(std::string_view bytes) {
+    const auto offset_size = bytes.size() - 24;
+    return {ra_number(bytes, 0, 8), ra_number(bytes, 8, 8), ra_number(bytes, 16, offset_size),
+            ra_number(bytes, 16 + offset_size, 4), ra_number(bytes, 20 + offset_size, 4)};
+}
+
+std::vector<DataFile> ra_write_ahead_logs(const DataDirectory& data, const std::string& directory) {
+    // A node may keep them on a disk of their own.
+    const auto slash = directory.find('/');
+    const auto apart = directory.substr(0, slash) + "_wal";
+    std::vector<DataFile> files;
+    for (const auto& place : {directory, apart, apart + directory.substr(slash)}) {
+        for (const auto& log : numbered_files(data, place, ".wal")) {
+            files.push_back(log.file);
+        }
+    }
+    return files;
+}
 
 // An index that comes again with the same term is a copy, from a log that was being moved into
 // segments or from a compaction. With another term, a new leader has replaced all from there on.
@@ -99,8 +145,7 @@ std::pair<std::uint64_t, std::uint64_t> RaLog::last() const {
 }
 
 std::string_view RaLog::read_snapshot() const {
-    const auto content = data_->read(snapshot_->file, 0, snapshot_->file.size);
-    return content.substr(ra_snapshot_header + ra_number(content, 9, 4));
+    return state_in_ra_snapshot(data_->read(snapshot_->file, 0, snapshot_->file.size));
 }
 
 std::string_view RaLog::read(std::uint64_t index) const {
@@ -123,56 +168,34 @@ MessageLocation RaLog::locate(std::uint64_t index) const {
 
 // An entry that is not whole was being written: the write-ahead log still has it.
 void RaLog::add_segment(const DataFile& file) {
-    constexpr std::uint64_t header_size = 8;
-    const auto header = data_->read(file, 0, header_size);
-    if (header.size() < header_size) {
+    const auto header = data_->read(file, 0, ra_segment_header);
+    if (header.size() < ra_segment_header) {
         return;
     }
     const auto version = ra_number(header, 4, 2);
     if (!header.starts_with("RASG") || version < 1 || version > 2) {
         unknown_ra_format(file);
     }
-    const std::size_t offset_size = version == 1 ? 4 : 8;
-    const std::size_t slot_size = 24 + offset_size;
-    auto slots = data_->read(file, header_size, ra_number(header, 6, 2) * slot_size);
+    const auto slot_size = ra_slot_size(version);
+    auto slots = data_->read(file, ra_segment_header, ra_number(header, 6, 2) * slot_size);
     for (; slots.size() >= slot_size; slots.remove_prefix(slot_size)) {
-        const auto offset = ra_number(slots, 16, offset_size);
-        const auto size = ra_number(slots, 16 + offset_size, 4);
-        if (offset == 0 || offset > file.size || size > file.size - offset) {
+        const auto slot = parse_ra_slot(slots.substr(0, slot_size));
+        if (slot.offset == 0 || slot.offset > file.size || slot.size > file.size - slot.offset) {
             break;
         }
-        entries_.add(ra_entry(ra_number(slots, 0, 8), files_.size(), offset, size,
-                              ra_number(slots, 20 + offset_size, 4)),
-                     ra_number(slots, 8, 8));
+        entries_.add(ra_entry(slot.index, files_.size(), slot.offset, slot.size, slot.crc32),
+                     slot.term);
     }
     files_.push_back(file);
 }
 
-// Their directories are named TERM_INDEX, with 16 hexadecimal digits each. One that is not whole
-// was being written, and the log before it is still there.
+// One that is not whole was being written, and the log before it is still there.
 void RaLog::find_snapshot(const std::string& directory) {
-    constexpr std::string_view name = "/snapshot.dat";
-    auto files = data_->list(directory);
-    std::erase_if(files, [&](const DataFile& file) { return !file.path.ends_with(name); });
-    std::ranges::sort(files, std::greater(), [](const DataFile& file) {
-        return std::string_view(file.path).substr(file.path.rfind('_') + 1);
-    });
-    for (const auto& file : files) {
-        const auto content = data_->read(file, 0, file.size);
-        if (!is_whole_snapshot(content)) {
-            continue;
+    for (const auto& file : ra_snapshot_files(*data_, directory)) {
+        snapshot_ = parse_ra_snapshot(file, data_->read(file, 0, file.size));
+        if (snapshot_) {
+            return;
         }
-        if (!content.starts_with("RASN\1")) {
-            unknown_ra_format(file);
-        }
-        const auto metadata = erlang::TermView::of_message(content.substr(ra_snapshot_header));
-        const auto field = [&](const char* key) {
-            const auto value = metadata.find(key);
-            return value ? value->integer() : 0;
-        };
-        snapshot_ = {static_cast<std::uint64_t>(field("index")),
-                     static_cast<std::uint64_t>(field("term")), field("machine_version"), file};
-        return;
     }
 }
 
@@ -273,15 +296,10 @@ void RaSystem::find_members() {
 }
 
 void RaSystem::scan_write_ahead_logs() {
-    write_ahead_logs_.clear();
+    write_ahead_logs_ = ra_write_ahead_logs(data_, directory_);
     written_ahead_.clear();
-    // A node may keep them on a disk of their own.
-    const std::string apart = "quorum_wal" + directory_.substr(directory_.find('/'));
-    for (const auto& directory : {directory_, std::string("quorum_wal"), apart}) {
-        for (const auto& log : numbered_files(data_, directory, ".wal")) {
-            write_ahead_logs_.push_back(log.file);
-            scan_write_ahead_log(write_ahead_logs_.size() - 1);
-        }
+    for (std::size_t number = 0; number < write_ahead_logs_.size(); ++number) {
+        scan_write_ahead_log(number);
     }
     scanned_ = true;
 }

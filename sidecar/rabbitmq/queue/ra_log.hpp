@@ -27,6 +27,9 @@ struct RaEntry {
     std::uint32_t crc32 = 0;  // 0: none
 };
 
+RaEntry ra_entry(std::uint64_t index, std::size_t file, std::uint64_t offset, std::uint64_t size,
+                 std::uint64_t checksum);
+
 // Entries by ascending index, as they remain after overwrites by later leaders.
 class RaEntries {
 public:
@@ -49,6 +52,31 @@ struct RaSnapshot {
     std::int64_t machine_version = 0;
     DataFile file;
 };
+
+// The snapshots and checkpoints below a server's directory, the highest index first.
+std::vector<DataFile> ra_snapshot_files(const DataDirectory& data, const std::string& directory);
+// Nothing if `content` does not match its checksum. Error: it has an unknown format.
+std::optional<RaSnapshot> parse_ra_snapshot(const DataFile& file, std::string_view content);
+// The external term of the state, in content that parse_ra_snapshot() has accepted.
+std::string_view state_in_ra_snapshot(std::string_view content);
+
+inline constexpr std::uint64_t ra_segment_header = 8;
+
+struct RaSlot {
+    std::uint64_t index = 0;
+    std::uint64_t term = 0;
+    std::uint64_t offset = 0;  // 0: the slot is unused
+    std::uint64_t size = 0;
+    std::uint64_t crc32 = 0;
+};
+constexpr std::size_t ra_slot_size(std::uint64_t segment_version) {
+    return segment_version == 1 ? 28 : 32;
+}
+// `bytes` are exactly one slot.
+RaSlot parse_ra_slot(std::string_view bytes);
+
+// Of the Ra system in `directory`, such as "quorum/NODE", in the order in which they were written.
+std::vector<DataFile> ra_write_ahead_logs(const DataDirectory& data, const std::string& directory);
 
 // The log of one member of a queue.
 class RaLog {
