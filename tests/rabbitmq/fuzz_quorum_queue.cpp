@@ -1,4 +1,6 @@
-// libFuzzer: whatever the files of a quorum queue hold, it is read or refused with an Error.
+// libFuzzer: whatever the files of a quorum queue hold, it is read or refused with an Error, and
+// their check never fails.
+#include "sidecar/rabbitmq/salvage/raft_check.hpp"
 #include "tests/rabbitmq/ra_file_builders.hpp"
 
 using namespace ra_files;
@@ -21,6 +23,12 @@ std::string snapshot_file(std::int64_t version, const std::string& state) {
     return "RASN\1" + to_big_endian(hot_backup::crc32_of(checked), 4) + checked;
 }
 
+void check_and_repair(hot_backup::DataDirectory& directory) noexcept {
+    hot_backup::RepairedDirectory repaired(directory);
+    hot_backup::NodeCheck check{repaired, "rabbit@a", {}};
+    hot_backup::check_raft_systems(check);
+}
+
 // Terms get valid checksums. In the files of the log, a checksum of 0 is not compared.
 void read_queue(Input input, std::int64_t version, std::string_view content) {
     Member member(version, input == Input::settings ? std::string(content) : "");
@@ -36,6 +44,7 @@ void read_queue(Input input, std::int64_t version, std::string_view content) {
     while (input >= Input::snapshot_and_entries && !content.empty()) {
         member.append(take_term(content));
     }
+    check_and_repair(member.directory);
     const auto queue = member.open();
     for (std::uint64_t position = 0; position < queue->counts().messages; ++position) {
         queue->read(position);

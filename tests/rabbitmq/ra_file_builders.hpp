@@ -40,8 +40,10 @@ struct Member {
     // `settings` are pairs of an Erlang map as text, each after a comma.
     explicit Member(std::int64_t version, const std::string& settings = {}) {
         directory.files["quorum/rabbit@a/UID/config"] =
-            "#{id => {'%2F_q',rabbit@a}, uid => <<\"UID\">>,\n machine => {module,rabbit_fifo,\n"
-            "#{queue_resource => {resource,<<\"/\">>,queue,<<\"gr\xF6\xDF\x65\"/utf8>>}" +
+            "#{id => {'%2F_q',rabbit@a}, uid => <<\"UID\">>, cluster_name => '%2F_q',\n"
+            "initial_members => [{'%2F_q',rabbit@a}], log_init_args => #{uid => <<\"UID\">>},\n"
+            "machine => {module,rabbit_fifo, #{name => '%2F_q',\n"
+            "queue_resource => {resource,<<\"/\">>,queue,<<\"gr\xF6\xDF\x65\"/utf8>>}" +
             settings + "}}}.";
         directory.files[wal_path] = "RAWA\1";
         append(external(tuple({atom("noop"), erlang::map({{"ts", now}}), version})));

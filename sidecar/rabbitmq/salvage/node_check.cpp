@@ -2,6 +2,7 @@
 
 #include "sidecar/rabbitmq/salvage/mnesia_check.hpp"
 #include "sidecar/rabbitmq/salvage/queue_names.hpp"
+#include "sidecar/rabbitmq/salvage/raft_check.hpp"
 #include "sidecar/rabbitmq/salvage/stream_check.hpp"
 
 #include <algorithm>
@@ -13,6 +14,7 @@ Findings check_node(RepairedDirectory& data, const std::string& node) {
     NodeCheck check{data, node, queue_names_in_metadata(data)};
     check_streams(check);
     check_mnesia(check);
+    check_raft_systems(check);
     std::ranges::stable_sort(check.findings.damage, {}, [](const FileDamage& damage) {
         return std::tie(damage.path, damage.offset);
     });
