@@ -1,17 +1,5 @@
-// Version 2 (RabbitMQ 3.10 and later), with widths in bits:
-//
-//   N.qi         "RCQI" 2:8, up to 64 bytes; then 32 bytes for each sequence number:
-//                Status:8 Flags:8 0:8 Store:8 Where:128 BodySize:32 Expiry:64
-//   Where        Id:128 (store 1, shared)  |  Offset:64 Size:32 0:32 (store 2, N.qs)
-//
-// Version 1 (up to RabbitMQ 3.13):
-//
-//   N.idx        1:1 Persistent:1 Sequence:14 Publication  |  01:2 Sequence:14
-//   journal.jif  Kind:2 Sequence:62, and a Publication after kinds 0 (persistent) and 1
-//   Publication  Id:128 Expiry:64 BodySize:32 Size:32 Term     (size 0: in the shared store)
 #include "sidecar/rabbitmq/queue/classic_index.hpp"
 
-#include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
 
 #include <algorithm>
@@ -24,21 +12,13 @@ namespace {
 
 using ConsumeIndexEntry = std::function<void(const ClassicIndexEntry&)>;
 
-bool is_all_zeros(std::string_view bytes) {
-    return bytes.find_first_not_of('\0') == std::string_view::npos;
-}
-
-ClassicIndexEntry shared_store_entry(std::string_view id) {
-    ClassicIndexEntry entry{.store = ClassicIndexEntry::Store::shared};
-    id.copy(entry.id.data(), entry.id.size());
-    return entry;
+ClassicIndexEntry shared_store_entry(const DataFile& index, const ClassicMessageId& id) {
+    return {.store = ClassicIndexEntry::Store::shared, .file = &index, .id = id};
 }
 
 void read_v2_segment(DataDirectory& data, const DataFile& index, const ConsumeIndexEntry& consume) {
-    constexpr std::size_t header_size = 64;
-    constexpr std::size_t slot_size = 32;
     const std::string content(data.read(index, 0, index.size));
-    if (content.size() <= header_size || is_all_zeros(content)) {
+    if (content.size() <= v2_header_size || is_all_zeros(content)) {
         return;
     }
     if (!content.starts_with("RCQI")) {
@@ -48,21 +28,16 @@ void read_v2_segment(DataDirectory& data, const DataFile& index, const ConsumeIn
         throw UnsupportedQueue(index.path + " has an unknown format version");
     }
     const auto store = data.find(index.path.substr(0, index.path.size() - 2) + "qs");
-    for (std::size_t at = header_size; at + slot_size <= content.size(); at += slot_size) {
-        const std::string_view slot = std::string_view(content).substr(at, slot_size);
-        const bool is_unacknowledged = slot[0] == 1;
-        const bool is_persistent = (slot[1] & 1) != 0;
-        if (!is_unacknowledged || !is_persistent) {
+    for (auto at = v2_header_size; at + V2Slot::width <= content.size(); at += V2Slot::width) {
+        const V2Slot slot(std::string_view(content).substr(at, V2Slot::width));
+        if (!slot.is_unacknowledged || !slot.is_persistent) {
             continue;
         }
-        if (slot[3] == 1) {
-            consume(shared_store_entry(slot.substr(4)));
-        } else if (slot[3] == 2 && store) {
-            consume({.store = ClassicIndexEntry::Store::queue,
-                     .file = &*store,
-                     .offset = load_big_endian<8>(&slot[4]),
-                     .size = static_cast<std::uint32_t>(load_big_endian<4>(&slot[12]))});
-        } else if (slot[3] == 0 || slot[3] == 2) {
+        if (slot.store == V2Slot::in_shared_store) {
+            consume(shared_store_entry(index, slot.id));
+        } else if (slot.store == V2Slot::in_queue_store && store) {
+            consume({ClassicIndexEntry::Store::queue, &*store, slot.offset, slot.size});
+        } else if (slot.store == V2Slot::in_memory || slot.store == V2Slot::in_queue_store) {
             consume({});
         } else {
             throw UnsupportedQueue(index.path + " names an unknown message store");
@@ -80,60 +55,37 @@ struct V1Sequence {
 };
 using V1Sequences = std::map<std::uint64_t, V1Sequence>;
 
-// Returns the offset after the publication, which is beyond the file if it is not whole.
-std::uint64_t read_v1_publication(DataDirectory& data, const DataFile& file, std::uint64_t at,
-                                  bool is_persistent, V1Sequence& sequence) {
-    constexpr std::size_t header_size = 32;
-    const std::string_view header = data.read(file, at, header_size);
-    if (header.size() < header_size) {
-        return at + header_size;
-    }
-    const auto size = static_cast<std::uint32_t>(load_big_endian<4>(&header[28]));
-    const std::uint64_t end = at + header_size + size;
-    if (is_persistent && end <= file.size && !is_all_zeros(header.substr(0, 16))) {
-        sequence.publication = size == 0 ? shared_store_entry(header)
-                                         : ClassicIndexEntry{ClassicIndexEntry::Store::index, &file,
-                                                             at + header_size, size};
-    }
-    return end;
-}
-
-void read_v1_journal(DataDirectory& data, const DataFile& journal, V1Sequences& sequences) {
-    for (std::uint64_t at = 0; at + 8 <= journal.size;) {
-        const std::uint64_t head = from_big_endian(data.read(journal, at, 8));
-        const std::uint64_t kind = head >> 62U;
-        V1Sequence& sequence = sequences[head & ((std::uint64_t{1} << 62U) - 1)];
-        at += 8;
-        if (kind < 2) {
-            at = read_v1_publication(data, journal, at, kind == 0, sequence);
-        } else if (kind == 3) {
-            sequence.marks = V1Sequence::acknowledged;
-        }
-    }
-}
-
-void read_v1_segment(DataDirectory& data, const DataFile& segment, std::uint64_t first,
-                     V1Sequences& sequences) {
-    for (std::uint64_t at = 0; at + 2 <= segment.size;) {
-        const std::uint64_t head = from_big_endian(data.read(segment, at, 2));
-        if (head == 0) {
+// `first` is the sequence number at which a segment begins; none for the journal.
+void read_v1_file(DataDirectory& data, const DataFile& file, std::optional<std::uint64_t> first,
+                  V1Sequences& sequences) {
+    using Kind = V1Entry::Kind;
+    for (std::uint64_t at = 0; at < file.size;) {
+        const auto entry = v1_entry_at(data.read(file, at, V1Entry::longest_header), !first);
+        if (!entry || entry->size() > file.size - at ||
+            (entry->kind == Kind::invalid && entry->sequence == 0)) {
             return;
         }
-        if (head >> 14U == 0) {
-            throw corrupt_file(segment, at, "this is no entry of a queue index");
+        if (entry->kind == Kind::invalid) {
+            throw corrupt_file(file, at, "this is no entry of a queue index");
         }
-        V1Sequence& sequence = sequences[first + (head & 0x3FFFU)];
-        at += 2;
-        if ((head & 0x8000U) != 0) {
-            at = read_v1_publication(data, segment, at, (head & 0x4000U) != 0, sequence);
-        } else {
+        V1Sequence& sequence = sequences[first.value_or(0) + entry->sequence];
+        if (entry->kind == Kind::mark) {
             ++sequence.marks;
+        } else if (entry->kind == Kind::acknowledgement) {
+            sequence.marks = V1Sequence::acknowledged;
+        } else if (entry->is_persistent && entry->id != ClassicMessageId{}) {
+            sequence.publication =
+                entry->term_size == 0
+                    ? shared_store_entry(file, entry->id)
+                    : ClassicIndexEntry{ClassicIndexEntry::Store::index, &file,
+                                        at + entry->header_size, entry->term_size};
         }
+        at += entry->size();
     }
 }
 
 std::uint64_t v1_segment_entry_count(DataDirectory& data, const std::string& vhost_directory) {
-    constexpr std::uint64_t largest = 16384;
+    constexpr std::uint64_t largest = v1_legacy_segment_entries;
     constexpr std::string_view key = "segment_entry_count";
     const auto config = data.find(vhost_directory + "/.config");
     const std::string_view text = config ? data.read(*config, 0, config->size) : "";
@@ -164,14 +116,14 @@ void read_v1_index(DataDirectory& data, const std::string& vhost_directory,
     };
     const auto journal = data.find(queue_directory + "/journal.jif");
     if (journal) {
-        read_v1_journal(data, *journal, sequences);
+        read_v1_file(data, *journal, std::nullopt, sequences);
     }
     const auto segments = numbered_files(data, queue_directory, ".idx");
     const std::uint64_t count =
         segments.empty() ? 0 : v1_segment_entry_count(data, vhost_directory);
     for (const auto& [number, segment] : segments) {
         consume_below(number * count);
-        read_v1_segment(data, segment, number * count, sequences);
+        read_v1_file(data, segment, number * count, sequences);
     }
     consume_below(std::numeric_limits<std::uint64_t>::max());
 }

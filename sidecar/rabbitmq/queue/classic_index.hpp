@@ -1,21 +1,19 @@
 // Classic queue index: lists the persistent, unacknowledged entries of one queue directory.
 #pragma once
 
+#include "sidecar/rabbitmq/queue/classic_format.hpp"
 #include "sidecar/rabbitmq/queue/data_directory.hpp"
 
-#include <array>
 #include <functional>
 
 namespace hot_backup {
-
-using ClassicMessageId = std::array<char, 16>;
 
 struct ClassicIndexEntry {
     enum class Store {
         none,    // the message was only in memory, or its .qs file is absent
         index,   // version 1: a term within `file`
         queue,   // version 2: a record of the .qs `file`
-        shared,  // the message `id` of the vhost's store
+        shared,  // the message `id` of the vhost's store, which the index `file` names
     };
     Store store = Store::none;
     const DataFile* file = nullptr;  // valid during the callback

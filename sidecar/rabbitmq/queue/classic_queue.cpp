@@ -1,12 +1,9 @@
 #include "sidecar/rabbitmq/queue/classic_queue.hpp"
 
 #include "erlang_port/term_view.hpp"
-#include "sidecar/base/big_endian.hpp"
-#include "sidecar/base/crypto.hpp"
 #include "sidecar/rabbitmq/queue/classic_index.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 #include "sidecar/rabbitmq/stored_messages.hpp"
-#include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -15,35 +12,7 @@
 namespace hot_backup {
 namespace {
 
-// RabbitMQ names the directories of vhosts and queues by an MD5 digest in base 36.
-std::string hashed_directory_name(std::string_view text) {
-    std::string number = md5(text);
-    std::string digits;
-    while (number.find_first_not_of('\0') != std::string::npos) {
-        unsigned remainder = 0;
-        for (char& byte : number) {
-            remainder = remainder * 256 + static_cast<unsigned char>(byte);
-            byte = static_cast<char>(remainder / 36);
-            remainder %= 36;
-        }
-        digits.insert(0, 1, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"[remainder]);
-    }
-    return digits;
-}
-
 constexpr const char* shared_store_name = "/msg_store_persistent";
-
-// A record of a .qs file is `Size:32 Flags:8 Crc:16 0:8 Term`, possibly with zeros after the term.
-constexpr std::uint64_t queue_store_header = 8;
-
-bool is_queue_store_record(std::string_view record, std::uint32_t size) {
-    if (record.size() != queue_store_header + size || load_big_endian<4>(record.data()) != size) {
-        return false;
-    }
-    const bool has_checksum = (record[4] & 1) != 0;
-    return !has_checksum || load_big_endian<2>(&record[5]) ==
-                                (crc32_of(record.substr(queue_store_header)) & 0xFFFFU);
-}
 
 // The records of a .qs file that were found valid.
 struct QueueStoreScan {
@@ -222,11 +191,14 @@ private:
     void locate_shared(std::deque<SharedMessage>& shared, const std::string& store) {
         std::ranges::sort(shared, {}, &SharedMessage::id);
         std::size_t missing = shared.size();
-        for (const auto& numbered : numbered_files(data_, store, ".rdq")) {
-            if (missing == 0) {
-                return;
+        // An .rdt file has the messages that RabbitMQ 3.x was moving when it stopped.
+        for (const char* suffix : {".rdq", ".rdt"}) {
+            for (const auto& numbered : numbered_files(data_, store, suffix)) {
+                if (missing == 0) {
+                    return;
+                }
+                missing -= locate_in(numbered.file, shared);
             }
-            missing -= locate_in(numbered.file, shared);
         }
     }
 
