@@ -9,7 +9,8 @@ file(GLOB salvage_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} s
 add_hot_backup_test(rabbitmq.salvage LABEL unit SOURCES ${salvage_tests} LIBRARIES hot_backup_salvage)
 
 set(readers sidecar/rabbitmq/queue)
-add_fuzzer(fuzz_classic_queue ${readers}/classic_index.cpp ${readers}/classic_queue.cpp ${readers}/data_directory.cpp
+file(GLOB classic_sources RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/sidecar/rabbitmq/*/classic_*.cpp)
+add_fuzzer(fuzz_classic_queue ${classic_sources} ${readers}/data_directory.cpp sidecar/rabbitmq/salvage/repaired_directory.cpp
     sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stored_messages.cpp)
 add_fuzzer(fuzz_stream_queue ${readers}/batch_codecs.cpp ${readers}/stream_chunk.cpp ${readers}/stream_queue.cpp
     ${readers}/data_directory.cpp sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stream_files.cpp
@@ -23,7 +24,7 @@ add_fuzzer(fuzz_quorum_queue ${raft_check_sources} sidecar/rabbitmq/message/reta
     sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/erlang_text.cpp)
 if(HOT_BACKUP_FUZZ)
     target_link_libraries(fuzz_quorum_queue PRIVATE erlang_port hot_backup_base ${ZLIB_LIBRARY})
-    target_link_libraries(fuzz_classic_queue PRIVATE erlang_port hot_backup_base ${ZLIB_LIBRARY})
+    target_link_libraries(fuzz_classic_queue PRIVATE hot_backup_rabbitmq ${ZLIB_LIBRARY})
     target_link_libraries(fuzz_stream_queue PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
 endif()
 

@@ -1,4 +1,6 @@
-// libFuzzer: whatever the files of a classic queue hold, it is read or refused with an Error.
+// libFuzzer: whatever the files of a classic queue hold, it is read or refused with an Error, and
+// the salvage check repairs them so that no message fails to be read.
+#include "sidecar/rabbitmq/salvage/classic_check.hpp"
 #include "tests/rabbitmq/queue_file_builders.hpp"
 
 using namespace queue_files;
@@ -15,6 +17,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         const std::string_view content = rest.substr(0, rest.find(separator));
         directory.files[path] += content;
         rest.remove_prefix(std::min(rest.size(), content.size() + separator.size()));
+    }
+    hot_backup::RepairedDirectory repaired(directory);
+    hot_backup::NodeCheck check{repaired, "rabbit@host", {{"/", "q"}}};
+    hot_backup::check_classic_queues(check);
+    try {
+        read_all(*hot_backup::open_classic_queue(repaired, "/", "q", std::nullopt));
+    } catch (const hot_backup::UnsupportedQueue&) {
+        return 0;
     }
     try {
         read_all(*open_queue_q(directory));

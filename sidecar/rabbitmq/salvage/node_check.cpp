@@ -1,5 +1,6 @@
 #include "sidecar/rabbitmq/salvage/node_check.hpp"
 
+#include "sidecar/rabbitmq/salvage/classic_check.hpp"
 #include "sidecar/rabbitmq/salvage/mnesia_check.hpp"
 #include "sidecar/rabbitmq/salvage/queue_names.hpp"
 #include "sidecar/rabbitmq/salvage/raft_check.hpp"
@@ -15,6 +16,7 @@ Findings check_node(RepairedDirectory& data, const std::string& node) {
     check_streams(check);
     check_mnesia(check);
     check_raft_systems(check);
+    check_classic_queues(check);
     std::ranges::stable_sort(check.findings.damage, {}, [](const FileDamage& damage) {
         return std::tie(damage.path, damage.offset);
     });

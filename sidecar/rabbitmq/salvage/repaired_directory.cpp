@@ -41,6 +41,17 @@ void RepairedDirectory::remove(const std::string& path) {
     removed_.insert(path);
 }
 
+void RepairedDirectory::move_directory(const std::string& from, const std::string& to) {
+    for (const auto& file : list(from)) {
+        const auto found = replaced_.find(file.path);
+        replace(to + file.path.substr(from.size()),
+                found != replaced_.end()
+                    ? found->second.pieces
+                    : std::vector<FilePiece>{FileRange{file.path, 0, file.size}});
+    }
+    remove(from);
+}
+
 bool RepairedDirectory::is_unchanged(std::string_view path) const {
     for (auto end = path.find('/'); end != std::string_view::npos; end = path.find('/', end + 1)) {
         if (removed_.contains(path.substr(0, end))) {

@@ -30,6 +30,8 @@ public:
     void replace(const std::string& path, std::vector<FilePiece> pieces);
     // A file, or a directory with all that is in it now.
     void remove(const std::string& path);
+    // Moves the files below a directory, with their repairs.
+    void move_directory(const std::string& from, const std::string& to);
     // Whether the file or directory is still the original's.
     bool is_unchanged(std::string_view path) const;
     // The files that replace() wrote, ordered by path.

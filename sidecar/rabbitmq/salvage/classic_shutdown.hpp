@@ -1,0 +1,22 @@
+// Shutdown state: what the classic queues of a vhost wrote to recovery.dets at a clean shutdown.
+// It is evidence only. What is damaged in it is ignored.
+#pragma once
+
+#include "sidecar/rabbitmq/queue/data_directory.hpp"
+
+#include <map>
+
+namespace hot_backup::classic_salvage {
+
+struct ShutdownState {
+    std::uint64_t persistent_messages = 0;
+    // The unacknowledged entries of each index segment, including those of transient messages.
+    std::map<std::uint64_t, std::uint64_t> segments;
+    bool is_version_2 = false;
+};
+
+// By the name of the queue's directory. Empty unless the vhost was shut down cleanly.
+std::map<std::string, ShutdownState> read_shutdown_states(DataDirectory& data,
+                                                          const std::string& vhost_directory);
+
+}  // namespace hot_backup::classic_salvage
