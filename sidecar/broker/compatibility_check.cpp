@@ -76,6 +76,10 @@ bool is_among_tried(const std::string& rabbitmq_version) {
            *version < RabbitmqVersion{last.major, last.minor + 1, 0};
 }
 
+RabbitmqVersion newest_supported_series() {
+    return {tried_series.back().major, tried_series.back().minor, 0};
+}
+
 CompatibilityCheck::CompatibilityCheck(const NodeDescription& node)
     : rabbitmq_version_(node.identity.rabbitmq_version), tried_(is_tried(rabbitmq_version_)) {
     if (!tried_) {

@@ -5,6 +5,7 @@
 // the backup is created with a warning; otherwise it is refused, because it could not be trusted.
 #pragma once
 
+#include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/broker/broker.hpp"
 
 #include <string>
@@ -14,6 +15,8 @@ namespace hot_backup {
 
 // Whether the release is tested, or has tested ones before and after it.
 bool is_among_tried(const std::string& rabbitmq_version);
+// With patch level 0.
+RabbitmqVersion newest_supported_series();
 
 class CompatibilityCheck {
 public:

@@ -1,6 +1,7 @@
 #include "sidecar/restore/node_directory.hpp"
 
-#include "sidecar/rabbitmq/erlang_text.hpp"
+#include "sidecar/broker/compatibility_check.hpp"
+#include "sidecar/rabbitmq/feature_flags.hpp"
 #include "sidecar/restore/running_node.hpp"
 #include "sidecar/restore/target.hpp"
 #include "sidecar/storage/noatime_read.hpp"
@@ -25,24 +26,6 @@ constexpr std::array remains_of_a_node{"schema.DAT", "msg_stores", "quorum", "co
 // Where data directories are in a volume, by where it was mounted.
 constexpr std::array usual_places{"", "mnesia", "rabbitmq/mnesia", "lib/rabbitmq/mnesia",
                                   "var/lib/rabbitmq/mnesia"};
-
-// A flag that each release brought, the latest first.
-struct ReleaseFlag {
-    std::string_view name;
-    RabbitmqVersion series;
-};
-constexpr std::array release_flags{
-    ReleaseFlag{"rabbitmq_4.3.0", {4, 3, 0}},
-    ReleaseFlag{"rabbitmq_4.2.0", {4, 2, 0}},
-    ReleaseFlag{"rabbitmq_4.1.0", {4, 1, 0}},
-    ReleaseFlag{"rabbitmq_4.0.0", {4, 0, 0}},
-    ReleaseFlag{"message_containers", {3, 13, 0}},
-    ReleaseFlag{"restart_streams", {3, 12, 0}},
-    ReleaseFlag{"feature_flags_v2", {3, 11, 0}},
-    ReleaseFlag{"classic_mirrored_queue_version", {3, 10, 0}},
-    ReleaseFlag{"stream_queue", {3, 9, 0}},
-    ReleaseFlag{"quorum_queue", {3, 8, 0}},
-};
 
 bool is_node_directory(const Path& path) {
     return std::ranges::any_of(remains_of_a_node,
@@ -142,30 +125,29 @@ std::string name_of_node(const Path& directory, const std::optional<std::string>
                 "Add --node-name, such as --node-name rabbit@HOST: the name that the node had.");
 }
 
-std::optional<Path> feature_flags_of(const Path& directory) {
-    for (const Path& path : {Path(directory.string() + std::string(feature_flags_suffix)),
-                             directory / "feature_flags"}) {
+// A damaged file counts as lost.
+void read_feature_flags(NodeDirectory& directory) {
+    constexpr std::uintmax_t largest_file = 1U << 20U;
+    for (const Path& path : {Path(directory.path.string() + std::string(feature_flags_suffix)),
+                             directory.path / "feature_flags"}) {
         std::error_code error;
-        if (fs::is_regular_file(path, error) && fs::file_size(path, error) > 0) {
-            return path;
+        if (!fs::is_regular_file(path, error) || fs::file_size(path, error) > largest_file) {
+            continue;
+        }
+        if (const auto flags = parse_feature_flags(read_noatime(path))) {
+            directory.feature_flags = path;
+            directory.khepri = flags->khepri;
+            directory.series = flags->series;
+            return;
         }
     }
-    return std::nullopt;
-}
-
-// As atoms, without quotes.
-std::set<std::string> enabled_flags(const Path& file) {
-    std::set<std::string> names;
-    const std::string text = read_noatime(file);
-    for (const auto& part : parts_of_erlang_text(text)) {
-        std::string name(part.text);
-        std::erase(name, '\'');
-        names.insert(std::move(name));
-    }
-    return names;
 }
 
 }  // namespace
+
+bool NodeDirectory::is_newer_than_supported() const {
+    return series > newest_supported_series();
+}
 
 NodeDirectory find_node_directory(const Path& place, const std::optional<std::string>& node) {
     NodeDirectory found;
@@ -173,17 +155,7 @@ NodeDirectory find_node_directory(const Path& place, const std::optional<std::st
     throw_if_in_use(found);
     found.node = name_of_node(found.path, node);
     found.khepri = !is_there(found.path / "schema.DAT") && !is_there(found.path / "LATEST.LOG");
-    found.feature_flags = feature_flags_of(found.path);
-    if (found.feature_flags) {
-        const auto enabled = enabled_flags(*found.feature_flags);
-        found.khepri = enabled.contains("khepri_db");
-        const auto latest = std::ranges::find_if(release_flags, [&](const ReleaseFlag& flag) {
-            return enabled.contains(std::string(flag.name));
-        });
-        if (latest != release_flags.end()) {
-            found.series = latest->series;
-        }
-    }
+    read_feature_flags(found);
     walk_noatime(found.path, [&](const std::string&, const struct stat& status) {
         if (S_ISREG(status.st_mode)) {
             found.bytes += static_cast<std::uint64_t>(status.st_size);

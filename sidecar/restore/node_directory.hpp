@@ -17,12 +17,15 @@ struct NodeDirectory {
     Path path;  // without symbolic links
     std::string node;
     bool khepri = false;                // where its metadata is; false: in Mnesia
-    std::optional<Path> feature_flags;  // none: the file is lost
+    std::optional<Path> feature_flags;  // none: the file is lost or damaged
     // The release whose feature flags are enabled, such as 3.10.0: the node's or, where it was
     // upgraded and nobody enabled the later ones, one before it. None: nobody knows.
     std::optional<RabbitmqVersion> series;
     std::uint64_t bytes = 0;
     Timestamp last_write;
+
+    // Its files may then have formats that this program does not know.
+    bool is_newer_than_supported() const;
 };
 
 // `place` is the data directory, or one around it with no other in it. `node` is for where the

@@ -12,6 +12,7 @@ add_hot_backup_test(restore.restore
         cut_off_test.cpp
         message_store_holes_test.cpp
         message_store_repair_test.cpp
+        node_directory_test.cpp
         queue_index_repair_test.cpp
         relocation_test.cpp
         releases_test.cpp
