@@ -81,7 +81,13 @@ TEST_CASE("a node has all its messages under another name, and takes new ones") 
     }
     CHECK_THAT(restore_as("newhost", files, 2).output, Catch::Contains("no name of a node"));
     restore_as("../x@y", files, 2);
-    CHECK(restore_as(new_name, files, 0).line("summary").at("node") == new_name);
+    const auto restored = run_cli({"restore", "latest", "-r", files / "repository", "--as-node",
+                                   new_name, "--target-dir", files / new_name},
+                                  {}, 5min);
+    INFO(restored.output << restored.error_output);
+    REQUIRE(restored.exit_code == 0);
+    CHECK_THAT(restored.output, Catch::Contains(" of " + new_name + ", RabbitMQ") &&
+                                    !Catch::Contains("same name"));
     {
         const Broker renamed({.data = files.path(), .node = new_name});
         // A drill waits for all queues to serve; by then they do here.

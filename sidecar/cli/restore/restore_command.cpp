@@ -47,7 +47,8 @@ Restored restore(const Repository& repository, const std::string& id, const std:
             time.count(),
             std::move(start_here),
             absent_files(repository, id),
-            forecast_recovery(repository, id, cluster)};
+            forecast_recovery(repository, id, cluster),
+            options.renaming.has_value()};
 }
 
 std::vector<Neighbour> checked_neighbours(const Repository& repository, const std::string& cluster,

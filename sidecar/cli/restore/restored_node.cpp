@@ -108,7 +108,8 @@ void print(const Restored& restored, Output& output) {
             "the file system does not allow changing the owner of the restored files: make sure "
             "that RabbitMQ's user can read and write them");
     }
-    if (node.data_directory != node.original_data_directory || !node.moved_parts.empty()) {
+    if (!restored.renamed &&
+        (node.data_directory != node.original_data_directory || !node.moved_parts.empty())) {
         output.line("Make sure that the original node does not run: it has the same name.");
     }
     const auto& steps = restored.start;

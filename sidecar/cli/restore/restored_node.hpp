@@ -21,6 +21,7 @@ struct Restored {
     StartSteps start;
     std::vector<NamedFile> absent;  // files that its configuration names and no backup has
     std::optional<RecoveryForecast> recovery;
+    bool renamed = false;
 };
 
 void print(const Restored& restored, Output& output);
