@@ -1,11 +1,13 @@
 #include "sidecar/backup/backup.hpp"
 
+#include "sidecar/backup/backup_lock.hpp"
 #include "sidecar/backup/configuration_files.hpp"
 #include "sidecar/backup/creation_log.hpp"
 #include "sidecar/backup/image.hpp"
 #include "sidecar/backup/node_files.hpp"
 #include "sidecar/backup/parent_backup.hpp"
 #include "sidecar/backup/part.hpp"
+#include "sidecar/backup/queue_statistics_file.hpp"
 #include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
@@ -19,7 +21,6 @@
 
 #include <chrono>
 #include <future>
-#include <map>
 #include <memory>
 #include <optional>
 
@@ -53,29 +54,6 @@ private:
     std::string phase_;
     Clock::time_point last_;
 };
-
-// Nodes that share a repository write one after the other, but for parts of one cluster backup.
-// Tells the log once what is waited for, and the plugin all the while that it goes on.
-std::unique_ptr<Lock> take_lock(Broker& broker, const Repository& repository,
-                                const BackupRequest& request, ProgressMeter& progress,
-                                CreationLog& log) {
-    std::optional<Clock::time_point> begin;
-    auto lock = wait_for_lock(
-        repository.file_system(), repository.directory(), "create", request.lock_patience,
-        [&](std::chrono::milliseconds pause, const Error& locked) {
-            if (!begin) {
-                begin = Clock::now();
-                log.waiting(locked);
-            }
-            progress("waiting for the repository", 0);
-            broker.wait(pause);
-        },
-        request.part ? request.part->cluster_backup : std::string());
-    if (begin) {
-        log.waited(*begin);
-    }
-    return lock;
-}
 
 // What is backed up of the node, and how.
 struct Plan {
@@ -133,46 +111,6 @@ void index_payload(SnapshotIndex& index, std::string_view payload,
         throw Error(ErrorCode::failed,
                     std::string("the plugin sent metadata that cannot be read: ") + error.what(),
                     "Please report this with the broker's log; no backup was made.");
-    }
-}
-
-void add(MessageTotals& totals, const QueueStatistics& queue) {
-    totals.queues += queue.ready || queue.unacknowledged ? 1U : 0U;
-    totals.ready += queue.ready.value_or(0);
-    totals.unacknowledged += queue.unacknowledged.value_or(0);
-    totals.bytes += queue.bytes.value_or(0);
-}
-
-// What the node has counted of its queues.
-struct Counted {
-    std::string lines;  // docs/format.md, "statistics/queues"
-    MessageTotals totals;
-};
-
-Counted count_messages(Broker& broker) {
-    Counted counted;
-    counted.totals.counted = now();
-    // In the same order each time: then what has not changed is stored once.
-    std::multimap<std::pair<std::string, std::string>, std::string> lines;
-    broker.stream_statistics([&](const QueueStatistics& queue) {
-        lines.emplace(std::pair(queue.vhost, queue.name), to_line(queue));
-        add(counted.totals, queue);
-    });
-    for (const auto& [queue, line] : lines) {
-        counted.lines += line;
-    }
-    return counted;
-}
-
-// How many messages each queue has, for `show`, and all of them, for `list`.
-void write_statistics(BackupWriter& writer, const Counted& counted, Summary& summary) {
-    auto statistics = writer.add_file("statistics/queues", "statistics");
-    statistics.append(counted.lines);
-    statistics.close();
-    // Without queues there are no messages; with queues that the node knew nothing of, nobody
-    // knows.
-    if (counted.totals.queues > 0 || summary.counts.queues == 0) {
-        summary.messages = counted.totals;
     }
 }
 
@@ -262,15 +200,16 @@ void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
     work.space.check(all.memory_bytes + all.tail_bytes - all.known_bytes);
     // Before the instant: what a queue counts that was not used for a while is then exact, whatever
     // begins right after it.
-    Counted counted;
+    QueueStatisticsFile counted;
     ImageCalls calls;
     calls.listener = [&](const std::string& phase, std::uint64_t done, std::uint64_t total) {
         work.progress(phase, done, total);
         work.space.check();
     };
     calls.before_stop = [&] {
-        counted = count_messages(broker);
-        work.log.counted(counted.totals);
+        counted = {};
+        broker.stream_statistics([&](const QueueStatistics& queue) { counted.add(queue); });
+        work.log.counted(counted.totals());
     };
     if (work.part) {
         calls.ready = [&](const Remainder& left) { return work.part->ready(left); };
@@ -287,7 +226,7 @@ void write_instant(const Work& work, LiveCopy& copy, Summary& summary) {
         write_metadata(work, image.checkpoint, summary);
     }
     broker.end_checkpoint();
-    write_statistics(work.writer, counted, summary);
+    counted.write(work.writer, summary);
 
     for (auto& entry : entries.get()) {
         work.writer.add_entry(std::move(entry));
@@ -405,7 +344,10 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         ProgressMeter progress(broker, job.number, listener);
         CreationLog log;
         std::optional<HeldListing> listing(std::in_place, file_system);
-        const auto lock = take_lock(broker, repository, request, progress, log);
+        const auto lock = take_backup_lock(repository, request, log, [&](auto pause) {
+            progress("waiting for the repository", 0);
+            broker.wait(pause);
+        });
         if (log.has_waited()) {
             plan = make_plan(broker, request, job);
         }

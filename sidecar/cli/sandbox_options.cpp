@@ -1,6 +1,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 
 #include "sidecar/base/environment.hpp"
+#include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/sandbox/own_files.hpp"
 
 #include <set>
@@ -69,6 +70,7 @@ SandboxOptions sandbox_options(const Arguments& arguments, std::string_view rabb
 SandboxOptions sandbox_options(const Arguments& arguments, const BackupSet& backup) {
     std::set<std::string> nodes;
     for (const auto& node : backup.nodes) {
+        require_bootable(*node.repository, node.backup, node.summary);
         nodes.insert(node.summary.node);
     }
     return sandbox_options(arguments, backup.rabbitmq_version, std::move(nodes));

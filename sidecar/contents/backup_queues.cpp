@@ -200,7 +200,7 @@ BackupQueues::Node& BackupQueues::open_node(const BackedUpNode& node) {
 }
 
 std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queue,
-                                                           const Definition& definition) {
+                                                           const Definition& definition) try {
     const auto& [type, placement, max_priority] = definition;
     if (placement.leader.empty() && (type == "classic" || placement.members.empty())) {
         throw UnsupportedQueue("its definition does not name its node");
@@ -230,6 +230,15 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
     }
     return type == "quorum" ? open_quorum_queue(logs, queue.vhost, queue.name)
                             : open_stream(replicas, placement.directory);
+} catch (const UnsupportedQueue& unsupported) {
+    if (!backup_.with_metadata().summary.not_bootable) {
+        throw;
+    }
+    throw Error(ErrorCode::failed,
+                std::string(unsupported.what()) +
+                    "; only a booted broker could read it, and the backup is not bootable",
+                "Use another backup, or run `create --from-directory` on the node's directory "
+                "where its version of RabbitMQ is installed.");
 }
 
 }  // namespace hot_backup

@@ -56,7 +56,8 @@ public:
     Snapshot metadata() { return {stored_metadata_, metadata_index_}; }
 
     // Opening the last queue again costs nothing. Throws UnsupportedQueue: only a booted broker can
-    // read it. Error failed: too few of its nodes are in the backup. Error damaged: names the file.
+    // read it. Error failed: too few of its nodes are in the backup, or it is unsupported and the
+    // backup is not bootable. Error damaged: names the file.
     std::unique_ptr<BackupQueue> open(const QueueName& queue);
     // Opens a queue that will be read later, and keeps it for that open() while all kept queues
     // fit into about 32 MiB. Throws like open().

@@ -308,4 +308,13 @@ TEST_CASE("a year of backups, one each hour") {
     CHECK(kept < 24 + 7 + 5 + 12 + 2);
 }
 
+TEST_CASE("a backup that is not bootable never takes the place of one that is") {
+    auto backups = backups_at(
+        {"2026-11-22T01:00", "2026-11-22T02:00", "2026-11-22T03:00", "2026-11-22T04:00"});
+    backups[2].bootable = backups[3].bootable = false;
+    backups[3].intact = true;
+    CHECK(apply(backups, {.last = 1}) == "- last+newest_readable - last+newest_intact");
+    CHECK(apply(backups, {.within = std::chrono::hours(1)}) == "- newest_readable - newest_intact");
+}
+
 }  // namespace retention_cases

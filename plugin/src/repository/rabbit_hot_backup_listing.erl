@@ -35,6 +35,7 @@ has_identity(Own, Backup) ->
 %% repository.
 bootable(Backups) ->
     [Backup || Backup <- of_node(Backups),
+               maps:get(<<"bootable">>, Backup, true),
                lists:all(fun(#{<<"state">> := State}) -> State =:= <<"here">> end,
                          maps:get(<<"parts">>, Backup, []))].
 

@@ -41,6 +41,9 @@ void print_created(const BackupResult& result, const std::string& repository,
     if (summary.cut) {
         output.line("  pause " + describe_cut(*summary.cut));
     }
+    if (summary.not_bootable) {
+        output.line("  not bootable: " + printable(*summary.not_bootable));
+    }
     for (const auto& warning : result.warnings) {
         output.warning(warning);
     }

@@ -3,6 +3,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/output_file.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
+#include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/definitions/definitions.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
@@ -67,6 +68,7 @@ ExitCode definitions_command(const Arguments& arguments, Output& output) {
                        " strings have bytes that are not UTF-8, which JSON cannot hold; each such "
                        "byte became U+FFFD");
     }
+    warn_of_synthesized_metadata(id, summary, output);
     print_skipped(snapshot.skipped(), id, "It is left out", output);
     print_removed_settings(report.removed_settings, arguments.for_rabbitmq_4, output);
     if (report.has_backup_settings) {

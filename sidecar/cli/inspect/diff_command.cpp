@@ -4,6 +4,7 @@
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
+#include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/definitions/backup_diff.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
@@ -184,6 +185,11 @@ ExitCode diff_command(const Arguments& arguments, Output& output) {
     const auto from = side_of(repository, arguments.backups.at(0), output);
     const auto to = side_of(repository, arguments.backups.at(1), output);
     print_sides(from, to, output);
+    for (const auto& id : {from.id, to.id}) {
+        if (!repository.has_cluster(id)) {
+            warn_of_synthesized_metadata(id, repository.read_manifest(id).summary(), output);
+        }
+    }
 
     const auto definitions = diff_stored_definitions(repository, from, to, output);
     std::map<std::string, std::uint64_t> counts{{"added", 0}, {"removed", 0}, {"changed", 0}};

@@ -89,7 +89,8 @@ private:
             for_programs(entry, to_json(entry.id, summary), manifest.path(), summary.instant);
         } else {
             for_people(entry, summary, new_bytes(summary),
-                       summary.cut ? format_pause(summary.cut->pause_us) : "-", summary.node);
+                       summary.cut ? format_pause(summary.cut->pause_us) : "-",
+ summary.node + (summary.not_bootable ? " (not bootable)" : ""));
         }
     }
 

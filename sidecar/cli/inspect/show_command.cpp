@@ -31,12 +31,17 @@ void show_summary(const std::string& id, const Summary& summary, Output& output)
     output.line("size        " + format_bytes(summary.bytes) + " in " +
                 std::to_string(summary.files) + " files; " +
                 describe_stored(summary.bytes, summary.stored_bytes, new_bytes(summary)));
-    output.line("pause       " +
-                (summary.cut ? describe_cut(*summary.cut) : "none: the backup holds no messages"));
+    if (summary.not_bootable) {
+        output.line("boot        not bootable: " + printable(*summary.not_bootable));
+    } else {
+        output.line("pause       " + (summary.cut ? describe_cut(*summary.cut)
+                                                  : "none: the backup holds no messages"));
+    }
     if (!has_metadata(summary)) {
         output.line("metadata    in the part of another node");
     } else {
-        output.line("metadata    " + printable(summary.metadata.store) + ": " +
+        output.line("metadata    " + printable(summary.metadata.store) +
+                    (summary.not_bootable ? ", synthesized from the queues' files: " : ": ") +
                     describe_counts(summary.counts));
     }
     std::string tables;

@@ -21,6 +21,15 @@ std::string describe_cut(const CutSummary& cut) {
            plural(cut.passes, "pass", "passes");
 }
 
+void warn_of_synthesized_metadata(const std::string& backup_id, const Summary& summary,
+                                  Output& output) {
+    if (summary.not_bootable) {
+        output.warning("backup " + backup_id +
+                       " is not bootable, and has only the names, types and priorities of queues: "
+                       "no other queue arguments, users, policies, custom exchanges or bindings");
+    }
+}
+
 OrderedJson to_json(const std::string& backup_id, const Summary& summary) {
     OrderedJson json{
         {"backup", backup_id},
@@ -47,6 +56,10 @@ OrderedJson to_json(const std::string& backup_id, const Summary& summary) {
           {"bindings", summary.counts.bindings},
           {"policies", summary.counts.policies}}}};
     add_identity(json, summary.identity);
+    if (summary.not_bootable) {
+        json["bootable"] = false;
+        json["not_bootable_reason"] = *summary.not_bootable;
+    }
     if (const auto& messages = summary.messages) {
         json["messages"] = {{"queues", messages->queues},
                             {"ready", messages->ready},

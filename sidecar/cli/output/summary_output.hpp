@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/base/json.hpp"
+#include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/format/manifest.hpp"
 
 #include <string>
@@ -14,5 +15,9 @@ OrderedJson to_json(const std::string& backup_id, const Summary& summary);
 std::string describe_counts(const Counts& counts);
 // "6.1 ms (0.9 ms to stop everything, 5.2 ms held), 1 attempt, 3 passes".
 std::string describe_cut(const CutSummary& cut);
+
+// Warns if the backup is not bootable, and therefore lacks most definitions.
+void warn_of_synthesized_metadata(const std::string& backup_id, const Summary& summary,
+                                  Output& output);
 
 }  // namespace hot_backup

@@ -8,6 +8,7 @@
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/cli/restore/restored_node.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "sidecar/restore/start_steps.hpp"
@@ -91,9 +92,10 @@ void add_others(const Repository& repository, const std::string& cluster, const 
 ExitCode restore_one(const Repository& repository, const std::string& id,
                      const BackupOrigin& origin, const Arguments& arguments, Output& output) {
     const std::string cluster = origin.of_cluster ? origin.id : std::string();
-    const auto node = repository.read_manifest(id).summary().node;
+    const auto summary = repository.read_manifest(id).summary();
+    require_bootable(repository, id, summary);
     const auto neighbours = checked_neighbours(
-        repository, cluster, {{node, id, arguments.target_dir}}, arguments, output);
+        repository, cluster, {{summary.node, id, arguments.target_dir}}, arguments, output);
     if (!arguments.as_node.empty() && !neighbours.empty()) {
         throw no_renaming_in_cluster();
     }

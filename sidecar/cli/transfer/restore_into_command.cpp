@@ -3,6 +3,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/occupied_queues.hpp"
 #include "sidecar/cli/transfer/period_restore.hpp"
@@ -63,6 +64,7 @@ public:
             period_->print();
         }
         output_.line(printable(describe_origin(origin_)));
+        warn_of_synthesized_metadata(backup_.id, backup_.with_metadata().summary, output_);
         make_plan();
         check_choice();
         warn_about_vhost_with_queue();

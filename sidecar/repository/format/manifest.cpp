@@ -64,6 +64,9 @@ OrderedJson to_json(const Summary& summary) {
     if (summary.cut) {
         json["cut"] = to_json(*summary.cut);
     }
+    if (summary.not_bootable) {
+        json["not_bootable"] = *summary.not_bootable;
+    }
     json["files"] = summary.files;
     json["bytes"] = summary.bytes;
     json["stored_bytes"] = summary.stored_bytes;
@@ -169,6 +172,9 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
     }
     if (fields.has("cut")) {
         summary.cut = read_cut(fields.object("cut"));
+    }
+    if (fields.has("not_bootable")) {
+        summary.not_bootable = fields.text("not_bootable");
     }
     summary.files = fields.number("files");
     summary.bytes = fields.number("bytes");

@@ -109,7 +109,9 @@ struct Summary {
     MetadataSummary metadata;         // this and the counts only where has_metadata()
     Counts counts;
     std::optional<MessageTotals> messages;
-    std::optional<CutSummary> cut;  // a backup without one holds no messages
+    std::optional<CutSummary> cut;  // a bootable backup without one holds no messages
+    // Why it was made from a stopped node's files without a boot; its metadata is then synthesized.
+    std::optional<std::string> not_bootable = {};
     std::uint64_t files = 0;
     std::uint64_t bytes = 0;
     std::uint64_t stored_bytes = 0;

@@ -161,6 +161,7 @@ bool BackupOrigin::matches(std::string_view source) const {
 BackupOrigin origin_of(const std::string& backup_id, const Summary& summary) {
     BackupOrigin origin = common_origin(backup_id, summary);
     origin.name = summary.node;
+    origin.bootable = !summary.not_bootable;
     if (origin.identity.empty() && !has_metadata(summary)) {
         origin.basis = IdentityBasis::elsewhere;
     }

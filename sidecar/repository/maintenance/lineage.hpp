@@ -41,6 +41,7 @@ struct BackupOrigin {
     std::uint64_t queues = 0;
     std::optional<std::uint64_t> messages;
     std::size_t lineage = 0;  // set by assign_lineages(); counts from 0
+    bool bootable = true;
 
     // Whether this is the name of its node, of its cluster, or of a member.
     bool is_of(std::string_view node) const;

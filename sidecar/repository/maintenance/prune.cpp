@@ -14,6 +14,7 @@
 #include <map>
 #include <numeric>
 #include <set>
+#include <tuple>
 
 namespace hot_backup {
 namespace {
@@ -32,6 +33,7 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
         const Summary& summary = manifest.summary();
         backup.node = summary.node;
         backup.instant = summary.instant;
+        backup.bootable = !summary.not_bootable;
         candidate.pack_bytes = total_pack_bytes(summary.packs);
         candidate.manifests = {backup.id};
         return origin_of(backup.id, summary);
@@ -208,10 +210,10 @@ private:
                 changed |= file_system.bypass_cache(repository_.manifest_path(id));
             }
         };
-        std::map<std::pair<std::string_view, std::string_view>, const PruneDecision*> successors;
+        using Source = std::tuple<std::string_view, std::string_view, bool>;
+        std::map<Source, const PruneDecision*> successors;
         for (const PruneDecision& decision : plan_) {
-            const auto source = std::pair<std::string_view, std::string_view>(decision.backup.node,
-                                                                              decision.identity);
+            const Source source(decision.backup.node, decision.identity, decision.backup.bootable);
             if (!decision.kept()) {
                 bypass(decision);
                 successors.try_emplace(source);

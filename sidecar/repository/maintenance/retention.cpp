@@ -196,10 +196,10 @@ std::vector<RetentionReasons> apply_retention(const std::vector<RetentionBackup>
                                               const RetentionRules& rules, const UtcOffset& offset,
                                               Timestamp now) {
     std::vector<RetentionReasons> reasons(backups.size());
-    std::map<std::string_view, Group> nodes;
+    std::map<std::pair<std::string_view, bool>, Group> nodes;
     for (std::size_t i = 0; i < backups.size(); ++i) {
         if (backups[i].readable) {
-            nodes[backups[i].node].add(backups[i], reasons[i]);
+            nodes[{backups[i].node, backups[i].bootable}].add(backups[i], reasons[i]);
         } else {
             reasons[i].push_back(RetentionReason::unreadable);
         }

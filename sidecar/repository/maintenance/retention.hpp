@@ -5,6 +5,8 @@
 // seven days that have one, and so on. A backup is kept if any rule keeps it. "Newest" is by
 // creation order, which is ID order; the day is that of the backup's instant, in the caller's
 // calendar. The rule "within" keeps all backups newer than the given age.
+//
+// Backups that are not bootable are considered separately too: neither kind replaces the other.
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"
@@ -39,6 +41,7 @@ struct RetentionBackup {
     std::optional<bool> intact = {};  // what the last verification found; none: there was none
     // Its node has other data by now. "within" then counts back from the last such backup.
     bool superseded = false;
+    bool bootable = true;
 };
 
 enum class RetentionReason {

@@ -1,0 +1,17 @@
+// Backup lock: nodes that share a repository write one after the other, except for the parts of one
+// cluster backup.
+#pragma once
+
+#include "sidecar/backup/backup.hpp"
+#include "sidecar/backup/creation_log.hpp"
+
+#include <memory>
+
+namespace hot_backup {
+
+// `wait` spends each pause between two attempts. Error locked: the request's patience has run out.
+std::unique_ptr<Lock> take_backup_lock(const Repository& repository, const BackupRequest& request,
+                                       CreationLog& log,
+                                       const std::function<void(std::chrono::milliseconds)>& wait);
+
+}  // namespace hot_backup

@@ -1,0 +1,29 @@
+// Queue statistics file: collects how many messages each queue has, for `show`, and their totals,
+// for `list`. docs/format.md, "statistics/queues".
+#pragma once
+
+#include "sidecar/definitions/queue_statistics.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
+
+#include <map>
+#include <string>
+
+namespace hot_backup {
+
+class QueueStatisticsFile {
+public:
+    // The time of the count is that of the construction.
+    QueueStatisticsFile() { totals_.counted = now(); }
+
+    void add(const QueueStatistics& queue);
+    const MessageTotals& totals() const noexcept { return totals_; }
+    // Also sets `summary.messages`, for which `summary.counts` must be known.
+    void write(BackupWriter& writer, Summary& summary) const;
+
+private:
+    // In the same order each time, so that what has not changed is stored once.
+    std::multimap<std::pair<std::string, std::string>, std::string> lines_;
+    MessageTotals totals_;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,38 @@
+#include "sidecar/repository/maintenance/bootable.hpp"
+
+#include "sidecar/repository/maintenance/lineage.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// Of the same data as the given backup. Empty if there is none.
+std::string newest_bootable(const Repository& repository, const std::string& backup_id) {
+    const auto origins = read_origins(repository).readable;
+    const auto own = std::ranges::find(origins, backup_id, &BackupOrigin::id);
+    std::string newest;
+    for (const auto& origin : origins) {
+        if (own != origins.end() && origin.lineage == own->lineage && origin.bootable) {
+            newest = origin.id;
+        }
+    }
+    return newest;
+}
+
+}  // namespace
+
+void require_bootable(const Repository& repository, const std::string& backup_id,
+                      const Summary& summary) {
+    if (!summary.not_bootable) {
+        return;
+    }
+    const auto other = newest_bootable(repository, backup_id);
+    throw Error(ErrorCode::failed,
+                "backup " + backup_id + " is not bootable: " + *summary.not_bootable,
+                "Restore its queues into a running node with `restore " + backup_id +
+                    " --into NODE --all`; `messages` and `verify` work without --boot." +
+                    (other.empty() ? "" : " The node's newest bootable backup is " + other + "."));
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,15 @@
+// Bootable backups: the check before a backup is booted or restored as a node. A backup that was
+// made from a stopped node's files without a boot allows neither.
+#pragma once
+
+#include "sidecar/repository/repository.hpp"
+
+#include <string>
+
+namespace hot_backup {
+
+// Error failed: gives the reason, and names the node's newest bootable backup.
+void require_bootable(const Repository& repository, const std::string& backup_id,
+                      const Summary& summary);
+
+}  // namespace hot_backup
