@@ -20,8 +20,10 @@ bool is_digit(char c) {
     return c >= '0' && c <= '9';
 }
 
+// The letters of Latin-1 need no quotes either.
 bool is_atom_character(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) || c == '_' || c == '@';
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) || c == '_' ||
+           c == '@' || (c & 0x80) != 0;
 }
 
 // The characters of UTF-8; a byte that is none counts for itself.
@@ -186,8 +188,9 @@ std::vector<ErlangPart> parts_of_erlang_text(std::string_view text) {
     return Scanner(text).scan();
 }
 
-std::string name_of_quoted_atom(std::string_view text) {
-    return Scanner(text).atom_name();
+std::string name_of_atom(std::string_view text) {
+    return Scanner(text.starts_with('\'') ? std::string(text) : "'" + std::string(text) + "'")
+        .atom_name();
 }
 
 std::string in_ascii(std::string_view text) {

@@ -22,8 +22,8 @@ struct ErlangPart {
 // The parts view `text`, which outlives them. Error failed: it ends within quotes.
 std::vector<ErlangPart> parts_of_erlang_text(std::string_view text);
 
-// In UTF-8, of a part that begins with a single quote.
-std::string name_of_quoted_atom(std::string_view text);
+// In UTF-8, of a part that is an atom, with or without quotes.
+std::string name_of_atom(std::string_view text);
 
 // The same term without bytes beyond ASCII, whichever encoding its reader takes it to have. They
 // are in quotes, and of Latin-1.

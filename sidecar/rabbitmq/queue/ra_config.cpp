@@ -59,8 +59,7 @@ private:
         if (part.text.front() >= '0' && part.text.front() <= '9') {
             return number(part);
         }
-        return erlang::atom(part.text.front() == '\'' ? name_of_quoted_atom(part.text)
-                                                      : std::string(part.text));
+        return erlang::atom(name_of_atom(part.text));
     }
 
     std::vector<erlang::Term> elements(std::string_view end, unsigned depth) {

@@ -175,10 +175,10 @@ void RaRemains::read_directory(RaServerRemains& server, std::vector<UnreadableSl
         auto segment = scan_ra_segment(data_, file);
         server.unknown_format = server.unknown_format || segment.unknown_format;
         for (auto slot : segment.readable) {
-            // A copy of an entry has its checksum.
+            // A copy of an entry has its size. It may have the keys of a map in another order.
             const auto* known = server.entries.find(slot.index);
             if (known != nullptr && server.entries.term_of(slot.index) == slot.term &&
-                known->crc32 != 0 && slot.crc32 != 0 && known->crc32 != slot.crc32) {
+                known->size != slot.size) {
                 slot.index = server.entries.all().back().index + 1;
                 segment.damage.push_back(
                     {file.path, slot.offset, "an entry has a wrong index", {}});
@@ -314,7 +314,9 @@ bool RaRemains::was_deleted(const RaServerRemains& server) const {
     }
     if (names.usable && meta.usable && !names.rows.contains(server.uid) &&
         !meta.rows.contains(server.uid)) {
-        return has_begun || !server.config.is_intact;
+        const bool is_partly_removed =
+            has_begun && !server.snapshot && server.entries.find(1) == nullptr;
+        return is_partly_removed || !server.config.is_intact;
     }
     // Or it was being created.
     return !server.config.is_intact && !has_begun && !server.tail_in_doubt;

@@ -136,7 +136,8 @@ private:
             }
         }
         if (slots_.size() > 1 && readable_[1] && slots_[1].index > 0 &&
-            (slots_[0].term > slots_[1].term || slots_[0].index >> 44U != 0)) {
+            (slots_[0].index >> 44U != 0 ||
+             (slots_[0].term > slots_[1].term && slots_[0].index + 1 == slots_[1].index))) {
             correct(0, slots_[1].index - 1, slots_[1].term);
         }
         for (std::size_t n = 1; n < slots_.size(); ++n) {

@@ -32,7 +32,7 @@ bool is_likely_token(const ErlangPart& part, std::string_view server) {
     if (std::ranges::any_of(text, [](char c) { return (c & 0xE0) == 0 && c != '\n'; })) {
         return false;
     }
-    if (part.string || text.front() == '\'' || text == server || text == "=>") {
+    if (part.string || text.front() == '\'' || text == "=>" || name_of_atom(text) == server) {
         return true;
     }
     if (text.front() >= 'a' && text.front() <= 'z') {

@@ -220,6 +220,17 @@ TEST_CASE("what a crash leaves of a Ra system is no damage") {
     }
 }
 
+TEST_CASE("the name of a Ra server may have letters of Latin-1 without quotes") {
+    const std::string name = "prod_Gr\xF6\xDF";
+    const auto config = check_ra_server_config(
+        "#{id => {" + name + ",rabbit@a},cluster_name => " + name +
+            ",uid => <<\"U\">>,log_init_args => #{uid => <<\"U\">>},initial_members => [],"
+            "machine => {module,other,#{}}}.",
+        "U", node);
+    CHECK(config.is_intact);
+    CHECK(config.server == "prod_Größ");
+}
+
 TEST_CASE("a deleted quorum queue is neither damage nor a queue") {
     System system;
     with_two_queues(system);
