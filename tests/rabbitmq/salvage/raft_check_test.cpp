@@ -1,6 +1,7 @@
 // The check of the Ra systems: what it reports, and what the strict reader finds in its repairs.
 #include "sidecar/rabbitmq/salvage/raft_check.hpp"
 
+#include "erlang_port/term_view.hpp"
 #include "sidecar/rabbitmq/salvage/ra_remains.hpp"
 #include "tests/rabbitmq/ra_file_builders.hpp"
 
