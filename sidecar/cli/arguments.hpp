@@ -30,6 +30,7 @@ struct DirectoryArguments {
     std::optional<std::string> rabbitmq_version;  // none: what the directory says
     std::optional<std::string> node_name;         // none: the same
     bool salvage = false;
+    bool no_boot = false;
 };
 
 // Of `restore --into`.

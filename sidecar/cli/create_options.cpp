@@ -49,7 +49,14 @@ void add_from_directory(Parser& parser, CLI::App& create) {
         ->needs(from);
     create
         .add_flag("--salvage", directory.salvage,
-                  "Leave out what is damaged, and say what came of each queue.")
+                  "Recover what a damaged directory still has, and report the loss of each queue. "
+                  "If RabbitMQ cannot boot it, continue as with --no-boot.")
+        ->needs(from);
+    create
+        .add_flag(
+            "--no-boot", directory.no_boot,
+            "Do not start RabbitMQ. The backup has the queues and their messages but no other "
+            "definitions, and is not bootable.")
         ->needs(from);
     for (auto* option : parser.add_sandbox(create)) {
         option->needs(from);

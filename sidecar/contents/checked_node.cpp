@@ -4,6 +4,7 @@
 #include "sidecar/rabbitmq/queue/quorum_queue.hpp"
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
 #include "sidecar/rabbitmq/salvage/node_check.hpp"
+#include "sidecar/rabbitmq/salvage/raft_check.hpp"
 
 #include <array>
 
@@ -42,7 +43,25 @@ std::optional<QueueCounts> CheckedNode::counts(const FoundQueue& queue) {
 }
 
 void CheckedNode::rebuild_declined_queues() {
-    //REBUILD
+    std::vector<FoundQueue*> declined;
+    for (auto& queue : findings_.queues) {
+        if (queue.type == "quorum" && !counts(queue)) {
+            declined.push_back(&queue);
+        }
+    }
+    for (auto* queue : declined) {
+        try {
+            const auto loss = rebuild_quorum_queue(files_, node_, queue->name);
+            queue->loss.known += loss.known;
+            queue->loss.possible |= loss.possible;
+            queue->loss.duplicates |= loss.duplicates;
+        } catch (const UnsupportedQueue&) {
+            queue->loss.possible = true;
+        }
+    }
+    if (!declined.empty()) {
+        quorum_queues_.emplace(files_, node_);
+    }
 }
 
 }  // namespace hot_backup

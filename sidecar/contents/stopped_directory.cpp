@@ -13,13 +13,40 @@ constexpr std::uint64_t stopped_read_ahead = std::uint64_t{64} << 10U;
 
 StoppedDirectory::StoppedDirectory(std::filesystem::path root, std::function<void()> before_read)
     : root_(std::move(root)), before_read_(std::move(before_read)) {
-    walk_noatime(root_, [this](const std::string& path, const struct stat& status) {
+    std::vector<std::string> links;
+    walk_noatime(root_, [&](const std::string& path, const struct stat& status) {
         if (S_ISDIR(status.st_mode)) {
             directories_.insert(path);
         } else if (S_ISREG(status.st_mode)) {
             sizes_.emplace(path, static_cast<std::uint64_t>(status.st_size));
+        } else if (S_ISLNK(status.st_mode)) {
+            links.push_back(path);
         }
     });
+    std::ranges::for_each(links, [this](const std::string& link) { follow(link); });
+}
+
+// What is behind a link that leads out of the directory may be in use by another node.
+void StoppedDirectory::follow(const std::string& link) {
+    std::error_code error;
+    const auto place = std::filesystem::weakly_canonical(
+        (root_ / link).parent_path() / std::filesystem::read_symlink(root_ / link, error), error);
+    const std::string target = place.lexically_relative(std::filesystem::canonical(root_, error));
+    if (target.empty() || target == ".." || target.starts_with("../")) {
+        throw Error(ErrorCode::failed,
+                    (root_ / link).string() + " is a symbolic link out of the directory, to " +
+                        place.string(),
+                    "Copy the directory to another place with `cp -a`, replace the link with what "
+                    "it points to, and name the copy.");
+    }
+    if (const auto file = find(target)) {
+        sizes_.emplace(link, file->size);
+    }
+    for (const auto& file : list(target)) {
+        const auto path = link + file.path.substr(target.size());
+        sizes_.emplace(path, file.size);
+        directories_.insert(std::filesystem::path(path).parent_path());
+    }
 }
 
 std::vector<DataFile> StoppedDirectory::list(std::string_view directory) const {
@@ -71,7 +98,7 @@ StoppedDirectory::Window& StoppedDirectory::window_of(const std::string& path) {
     }
     auto& window = windows_.at(oldest_window_);
     oldest_window_ = (oldest_window_ + 1) % windows_.size();
-    window = {path, open_noatime(root_ / path), 0, {}};
+    window = {path, open_noatime(std::filesystem::weakly_canonical(root_ / path)), 0, {}};
     return window;
 }
 

@@ -16,7 +16,8 @@ namespace hot_backup {
 class StoppedDirectory final : public DataDirectory {
 public:
     // Lists all files. `before_read` is called before each read from the disk, and may throw.
-    // Error failed, here and from read(): the disk or the permissions do not allow it.
+    // Error failed, here and from read(): the disk or the permissions do not allow it, or a
+    // symbolic link leads out of the directory.
     explicit StoppedDirectory(std::filesystem::path root, std::function<void()> before_read = {});
 
     // The empty `directory` is the data directory itself.
@@ -33,6 +34,7 @@ private:
         std::string bytes;
     };
 
+    void follow(const std::string& link);
     Window& window_of(const std::string& path);
 
     std::filesystem::path root_;

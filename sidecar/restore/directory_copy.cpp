@@ -20,9 +20,11 @@ constexpr std::size_t copy_step = std::size_t{1} << 20U;
 
 class DirectoryCopy {
 public:
-    DirectoryCopy(const NodeDirectory& original, const std::string& rabbitmq_version,
-                  const Path& target, const RestoreCallbacks& callbacks)
+    DirectoryCopy(const NodeDirectory& original, RepairedDirectory& repaired,
+                  const std::string& rabbitmq_version, const Path& target,
+                  const RestoreCallbacks& callbacks)
         : original_(original),
+          repaired_(repaired),
           target_(target),
           callbacks_(callbacks),
           relocation_(relocation()),
@@ -35,9 +37,14 @@ public:
 
     RestoredNode run() {
         make_directory(target_);
+        for (const auto& file : repaired_.replaced_files()) {
+            write_repaired(file);
+        }
         walk_noatime(original_.path, [this](const std::string& path, const struct stat& status) {
             check_interrupt();
-            add(path, status);
+            if (repaired_.is_unchanged(path)) {
+                add(path, status);
+            }
         });
         copy_feature_flags();
         copy_identity();
@@ -62,7 +69,7 @@ private:
     void add(const std::string& path, const struct stat& status) {
         const Path place = target_ / path;
         if (S_ISDIR(status.st_mode)) {
-            make_directory(place);
+            make_directories(place);
         } else if (S_ISLNK(status.st_mode)) {
             copy_link(path);
         } else if (S_ISREG(status.st_mode)) {
@@ -86,6 +93,26 @@ private:
         }
         copy_file(original_.path / path, place);
         repairs_.note("data/" + path, place);
+        ++result_.files;
+    }
+
+    static void make_directories(const Path& place) {
+        if (!is_there(place)) {
+            make_directories(place.parent_path());
+            make_directory(place);
+        }
+    }
+
+    void write_repaired(const DataFile& file) {
+        const Path place = target_ / file.path;
+        make_directories(place.parent_path());
+        const Descriptor copy = open_target(place, O_WRONLY | O_CREAT);
+        for (std::uint64_t offset = 0; offset < file.size; offset += copy_step) {
+            check_interrupt();
+            write_at(copy, repaired_.read(file, offset, copy_step), offset, place);
+        }
+        repairs_.note("data/" + file.path, place);
+        result_.bytes += file.size;
         ++result_.files;
     }
 
@@ -164,6 +191,7 @@ private:
     }
 
     const NodeDirectory& original_;
+    RepairedDirectory& repaired_;
     const Path& target_;
     const RestoreCallbacks& callbacks_;
     const Relocation relocation_;
@@ -173,9 +201,10 @@ private:
 
 }  // namespace
 
-RestoredNode copy_node_directory(const NodeDirectory& original, const std::string& rabbitmq_version,
-                                 const Path& target, const RestoreCallbacks& callbacks) {
-    return DirectoryCopy(original, rabbitmq_version, target, callbacks).run();
+RestoredNode copy_node_directory(const NodeDirectory& original, RepairedDirectory& repaired,
+                                 const std::string& rabbitmq_version, const Path& target,
+                                 const RestoreCallbacks& callbacks) {
+    return DirectoryCopy(original, repaired, rabbitmq_version, target, callbacks).run();
 }
 
 }  // namespace hot_backup

@@ -6,6 +6,7 @@
 // by the data then.
 #pragma once
 
+#include "sidecar/rabbitmq/salvage/repaired_directory.hpp"
 #include "sidecar/restore/node_directory.hpp"
 #include "sidecar/restore/restore.hpp"
 
@@ -14,11 +15,12 @@
 
 namespace hot_backup {
 
-// Makes `target`, a directory that does not exist; the configuration stays where it is. Bytes are
-// shared with the original where the file system can do that. `rabbitmq_version` is the node's.
-// Error failed: it could not be read or written, somebody changed it meanwhile, or a link leads out
-// of it.
-RestoredNode copy_node_directory(const NodeDirectory& original, const std::string& rabbitmq_version,
-                                 const Path& target, const RestoreCallbacks& callbacks);
+// Makes `target`, a directory that does not exist, with the repairs of `repaired`; the
+// configuration stays where it is. Bytes are shared with the original where the file system can do
+// that. `rabbitmq_version` is the node's. Error failed: it could not be read or written, somebody
+// changed it meanwhile, or a link leads out of it.
+RestoredNode copy_node_directory(const NodeDirectory& original, RepairedDirectory& repaired,
+                                 const std::string& rabbitmq_version, const Path& target,
+                                 const RestoreCallbacks& callbacks);
 
 }  // namespace hot_backup

@@ -143,6 +143,17 @@ void read_feature_flags(NodeDirectory& directory) {
     }
 }
 
+void measure(NodeDirectory& found) {
+    walk_noatime(found.path, [&](const std::string&, const struct stat& status) {
+        if (S_ISREG(status.st_mode)) {
+            found.bytes += static_cast<std::uint64_t>(status.st_size);
+            const Timestamp written{std::chrono::seconds(status.st_mtim.tv_sec) +
+                                    std::chrono::microseconds(status.st_mtim.tv_nsec / 1000)};
+            found.last_write = std::max(found.last_write, written);
+        }
+    });
+}
+
 }  // namespace
 
 bool NodeDirectory::is_newer_than_supported() const {
@@ -156,14 +167,7 @@ NodeDirectory find_node_directory(const Path& place, const std::optional<std::st
     found.node = name_of_node(found.path, node);
     found.khepri = !is_there(found.path / "schema.DAT") && !is_there(found.path / "LATEST.LOG");
     read_feature_flags(found);
-    walk_noatime(found.path, [&](const std::string&, const struct stat& status) {
-        if (S_ISREG(status.st_mode)) {
-            found.bytes += static_cast<std::uint64_t>(status.st_size);
-            const Timestamp written{std::chrono::seconds(status.st_mtim.tv_sec) +
-                                    std::chrono::microseconds(status.st_mtim.tv_nsec / 1000)};
-            found.last_write = std::max(found.last_write, written);
-        }
-    });
+    measure(found);
     return found;
 }
 
@@ -174,6 +178,17 @@ void throw_if_in_use(const NodeDirectory& directory) {
                         std::to_string(*process),
                     "Back it up as it runs: `rabbitmq-hot-backup create` without "
                     "--from-directory.");
+    }
+}
+
+void throw_if_changed(const NodeDirectory& directory) {
+    throw_if_in_use(directory);
+    NodeDirectory now;
+    now.path = directory.path;
+    measure(now);
+    if (now.bytes != directory.bytes || now.last_write != directory.last_write) {
+        throw Error(ErrorCode::failed, directory.path.string() + " changed while it was read",
+                    "A node that runs elsewhere may use this directory: stop it, and try again.");
     }
 }
 

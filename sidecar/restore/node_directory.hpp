@@ -36,6 +36,9 @@ NodeDirectory find_node_directory(const Path& place, const std::optional<std::st
 // Error failed: a running node uses it, as far as can be seen from here.
 void throw_if_in_use(const NodeDirectory& directory);
 
+// Error failed: it is in use, or has changed since find_node_directory().
+void throw_if_changed(const NodeDirectory& directory);
+
 // Where its configuration may be: beside it, as a restore leaves it, or in the /etc/rabbitmq that
 // belongs to its /var/lib/rabbitmq, whatever both are mounted in. None: nowhere.
 std::optional<Path> configuration_of(const NodeDirectory& directory);

@@ -5,6 +5,8 @@
 #include "sidecar/sandbox/queue_startup.hpp"
 #include "sidecar/storage/target_file.hpp"
 
+#include <fcntl.h>
+
 #include <chrono>
 #include <map>
 #include <utility>
@@ -29,35 +31,37 @@ bool counts_messages(const ServedQueue& queue) {
     return queue.running() && queue.type != "stream" && queue.ready;
 }
 
-std::set<QueueKey> queue_keys(const erlang::Term& list) {
-    std::set<QueueKey> queues;
+std::set<QueueName> queue_names(const erlang::Term& list) {
+    std::set<QueueName> queues;
     for (const auto& queue : std::get<erlang::List>(list.value()).elements) {
-        queues.emplace(queue.element(0)->as<erlang::Binary>()->bytes,
-                       queue.element(1)->as<erlang::Binary>()->bytes);
+        queues.insert({queue.element(0)->as<erlang::Binary>()->bytes,
+                       queue.element(1)->as<erlang::Binary>()->bytes});
     }
     return queues;
 }
 
-// The file of the node that its log names last, by its path within the data directory: it is the
-// one that RabbitMQ could not go on with.
-std::optional<Path> blamed_file(const Path& logs, const RestoredNode& node) {
-    const std::string within = node.data_directory.string() + "/";
-    std::optional<Path> found;
-    for (const std::string& name : {node.node + ".log", std::string("rabbitmq-server.output")}) {
-        if (!is_there(logs / name)) {
-            continue;
-        }
-        const std::string text = read_target(logs / name);
-        for (auto at = text.find(within); at != std::string::npos; at = text.find(within, at)) {
-            at += within.size();
-            const Path file = text.substr(at, text.find_first_of("\"',;: \n", at) - at);
-            std::error_code error;
-            if (std::filesystem::is_regular_file(node.data_directory / file, error)) {
-                found = file;
-            }
-        }
+// For rabbit_hot_backup_salvage, whose type found() it is.
+void write_found_queues(const Path& place, const std::vector<FoundQueue>& queues) {
+    using namespace erlang;
+    std::vector<Term> found;
+    for (const auto& queue : queues) {
+        std::vector<Term> members;
+        std::ranges::transform(queue.members, std::back_inserter(members), binary);
+        found.push_back(
+            map({{"vhost", binary(queue.name.vhost)},
+                 {"name", binary(queue.name.name)},
+                 {"type", atom(queue.type)},
+                 {"max_priority", queue.max_priority
+                                      ? integer(static_cast<std::uint64_t>(*queue.max_priority))
+                                      : atom("none")},
+                 {"index_version", integer(queue.index_version_2 ? 2 : 1)},
+                 {"server", binary(queue.server)},
+                 {"members", list(std::move(members))},
+                 {"stream", binary(queue.stream)}}));
     }
-    return found;
+    std::string bytes;
+    encode_message(list(std::move(found)), bytes);
+    write_at(open_target(place, O_WRONLY | O_CREAT), bytes, 0, place);
 }
 
 // Whether the node has counted as many messages as the queues have.
@@ -77,9 +81,9 @@ bool are_counted(Broker& broker, const std::vector<RevivedQueue>& queues) {
 
 }  // namespace
 
-RevivedNode::RevivedNode(const NodeDirectory& directory, const std::string& rabbitmq_version,
-                         bool salvage, const SandboxOptions& options,
-                         const BootCallbacks& callbacks)
+RevivedNode::RevivedNode(const NodeDirectory& directory, CheckedNode& checked,
+                         const std::string& rabbitmq_version, bool salvage,
+                         const SandboxOptions& options, const BootCallbacks& callbacks)
     : scratch_(options.scratch_parent, space_to_revive(directory)),
       guard_(scratch_.path(), space_to_revive(directory), 1, options.running_nodes) {
     const auto place = directory_of(scratch_, 0);
@@ -91,7 +95,9 @@ RevivedNode::RevivedNode(const NodeDirectory& directory, const std::string& rabb
             callbacks.progress(directory.node, done, total);
         }
     };
-    nodes_.push_back(copy_node_directory(directory, rabbitmq_version, place / "node", copying));
+    nodes_.push_back(
+        copy_node_directory(directory, checked.files(), rabbitmq_version, place / "node", copying));
+    write_found_queues(place / "found_queues", checked.findings().queues);
     if (callbacks.restored) {
         callbacks.restored(nodes_);
     }
@@ -99,7 +105,7 @@ RevivedNode::RevivedNode(const NodeDirectory& directory, const std::string& rabb
         [&] {
             boot(directory, salvage, options, callbacks.interrupt);
             brokers_.emplace(*sandbox_, callbacks.interrupt);
-            look_at_queues(brokers_->first(), salvage);
+            look_at_queues(brokers_->first());
         },
         scratch_, guard_, nodes_);
 }
@@ -110,26 +116,20 @@ void RevivedNode::boot(const NodeDirectory& directory, bool salvage, const Sandb
     try {
         sandbox_.emplace(nodes_, start, scratch_, guard_, options, interrupt);
     } catch (const Error& error) {
-        if (error.code() == ErrorCode::interrupted || salvage) {
+        if (error.code() == ErrorCode::interrupted) {
             throw;
         }
-        const auto blamed = blamed_file(directory_of(scratch_, 0) / "log", nodes_.front());
-        throw Error(ErrorCode::damaged,
-                    "RabbitMQ does not start on " +
-                        (blamed ? (directory.path / *blamed).string() + ", which is damaged"
-                                : "a copy of " + directory.path.string() + ": " + error.what()),
-                    salvage_hint);
+        throw Error(ErrorCode::damaged, "RabbitMQ does not start on a copy of " +
+                                            directory.path.string() + ": " + error.what());
     }
 }
 
-void RevivedNode::look_at_queues(Broker& broker, bool salvage) {
-    // Written by rabbit_hot_backup_salvage:report/2: `{ClassicAndStreams, Quorum, Alone}`, each
-    // `[{VHost, Name}]`, the first two of queues that are not in the metadata.
+void RevivedNode::look_at_queues(Broker& broker) {
+    // Written by rabbit_hot_backup_salvage:report/1: `{Undeclared, Alone}`, each `[{VHost, Name}]`.
     const auto report =
-        erlang::decode_message(read_target(directory_of(scratch_, 0) / "queues_found"));
-    const auto others = queue_keys(*report.element(0));
-    const auto quorum = queue_keys(*report.element(1));
-    const auto alone = queue_keys(*report.element(2));
+        erlang::decode_message(read_target(directory_of(scratch_, 0) / "revived_queues"));
+    undeclared_ = queue_names(*report.element(0));
+    const auto alone = queue_names(*report.element(1));
     ExpectedQueues expected;
     expected.nodes.push_back({nodes_.front().node, {}, {}, {}});
     auto served = wait_for_queues({&broker}, expected);
@@ -144,14 +144,8 @@ void RevivedNode::look_at_queues(Broker& broker, bool salvage) {
     }
     for (auto& queue : served.front().queues) {
         const bool out_of_reach = !queue.running() && expected.is_out_of_reach(queue);
-        const QueueKey key{queue.vhost, queue.name};
-        queues_.push_back({std::move(queue), out_of_reach,
-                           others.contains(key) || quorum.contains(key), alone.contains(key)});
-    }
-    if (!salvage) {
-        // Metadata without any queue is none.
-        (queues_.empty() ? lost_ : unknown_) = others;
-        lost_.insert(quorum.begin(), quorum.end());
+        const bool was_shrunk = alone.contains({queue.vhost, queue.name});
+        queues_.push_back({std::move(queue), out_of_reach, was_shrunk});
     }
     const auto deadline = Clock::now() + counting_time;
     while (!are_counted(broker, queues_) && Clock::now() < deadline) {

@@ -1,13 +1,14 @@
 // A node that does not run any more, started in a sandbox from a copy of its directory, so that it
 // can be backed up: `create --from-directory`.
 //
-//     copy     into a scratch directory; the original is only read (directory_copy.hpp)
+//     copy     into a scratch directory, with the repairs (directory_copy.hpp)
 //     boot     as of a backup (sandbox.hpp): nothing expires, is delivered or forwarded
 //     wait     until its queues serve, and have counted their messages
 //
 // The broker and the copy are gone with the object.
 #pragma once
 
+#include "sidecar/contents/checked_node.hpp"
 #include "sidecar/restore/node_directory.hpp"
 #include "sidecar/sandbox/sandbox.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
@@ -16,46 +17,38 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace hot_backup {
-
-using QueueKey = std::pair<std::string, std::string>;  // virtual host and name
-
-inline constexpr const char* salvage_hint =
-    "No backup was made. Add --salvage to make one of all that can be read.";
 
 struct RevivedQueue {
     ServedQueue served;
     // It needs nodes of its cluster that are not here.
     bool out_of_reach = false;
-    // The metadata does not know it: it was declared anew by its files.
-    bool salvaged = false;
     // A quorum queue that had members on other nodes, too, and is read from this one's.
     bool alone = false;
 };
 
 class RevivedNode {
 public:
-    // `rabbitmq_version` is the node's; `salvage`: what is damaged is left out. Error damaged:
-    // RabbitMQ does not start on the copy. Others as of copy_node_directory().
-    RevivedNode(const NodeDirectory& directory, const std::string& rabbitmq_version, bool salvage,
-                const SandboxOptions& options, const BootCallbacks& callbacks);
+    // `rabbitmq_version` is the node's. With `salvage`, queues that the metadata lacks are declared
+    // from their files. Error damaged: RabbitMQ does not start on the copy. Others as of
+    // copy_node_directory().
+    RevivedNode(const NodeDirectory& directory, CheckedNode& checked,
+                const std::string& rabbitmq_version, bool salvage, const SandboxOptions& options,
+                const BootCallbacks& callbacks);
 
     // In no order.
     const std::vector<RevivedQueue>& queues() const noexcept { return queues_; }
-    // Those that have files, and are not in the metadata. Not with `salvage`: then they are back.
-    // A classic queue may have been transient, a stream deleted; quorum queues are lost.
-    const std::set<QueueKey>& unknown() const noexcept { return unknown_; }
-    const std::set<QueueKey>& lost() const noexcept { return lost_; }
+    // Those that have files, and were not in the metadata.
+    const std::set<QueueName>& undeclared() const noexcept { return undeclared_; }
     // Runs `use` with a session with the broker; keeps the broker's log when that fails.
     void use(const std::function<void(Broker&)>& use);
 
 private:
     void boot(const NodeDirectory& directory, bool salvage, const SandboxOptions& options,
               const std::function<void()>& interrupt);
-    void look_at_queues(Broker& broker, bool salvage);
+    void look_at_queues(Broker& broker);
 
     ScratchDirectory scratch_;
     ResourceGuard guard_;
@@ -63,8 +56,7 @@ private:
     std::optional<Sandbox> sandbox_;
     std::optional<SandboxBrokers> brokers_;
     std::vector<RevivedQueue> queues_;
-    std::set<QueueKey> unknown_;
-    std::set<QueueKey> lost_;
+    std::set<QueueName> undeclared_;
 };
 
 }  // namespace hot_backup

@@ -1,33 +1,26 @@
-%% Salvage: starts RabbitMQ on the remains of a damaged node, in a sandbox only
-%% (`create --salvage`).
+%% Salvage: gives RabbitMQ usable metadata for a damaged node, in a sandbox only
+%% (`create --salvage`). The program has checked and repaired the files before, and lists the queues
+%% that have files (sidecar/sandbox/revived_node.cpp).
 %%
-%% RabbitMQ gets a new metadata store, because Mnesia stops at a damaged file or silently starts
-%% empty. The store receives all records still readable in the old files, then those that only the
-%% files of queues and virtual hosts reveal: a queue whose files exist is recovered, whatever
-%% happened to the metadata. With Khepri the metadata is in a Raft log, which Ra reads as far as it
-%% can.
+%% Mnesia stops at a damaged file or silently starts empty, so it gets a new store with all records
+%% that are still readable. With either store, every queue that the metadata lacks is declared.
 -module(rabbit_hot_backup_salvage).
 
 -export([prepare/1, recover_metadata/0, look_at_queues/0]).
 
 -define(OLD, "old_metadata~").
 
-%% A queue by its files, and how to make its record.
--type found() :: {Name :: rabbit_types:r(queue), fun(() -> amqqueue:amqqueue())}.
+%% A queue as its files describe it: FoundQueue in sidecar/rabbitmq/salvage/findings.hpp.
+-type found() :: #{vhost := binary(), name := binary(), type := classic | quorum | stream,
+                   max_priority := byte() | none, index_version := 1 | 2, server := binary(),
+                   members := [binary()], stream := binary()}.
 
 -spec prepare(file:filename()) -> ok.
 %% Before RabbitMQ is started.
 prepare(Directory) ->
-    In = fun(Name) -> filename:join(Directory, Name) end,
     %% Messages are named after this number, which must not come twice.
-    ok = write_term(In("rabbit_serial"), erlang:system_time(second)),
-    ok = ensure_vhost_settings(In("msg_stores/vhosts")),
-    %% Ra begins none of its servers when one of its logs is no log.
-    _ = [file:delete(In(File))
-         || File <- filelib:wildcard("{quorum,coordination}/*/*.wal", Directory),
-            first_bytes(In(File), 4) =/= {ok, <<"RAWA">>}],
-    [ok = forget_applied(In(File))
-     || File <- filelib:wildcard("{quorum,coordination}/*/meta.dets", Directory)],
+    ok = file:write_file(filename:join(Directory, "rabbit_serial"),
+                         io_lib:format("~p.~n", [erlang:system_time(second)])),
     case rabbit_hot_backup_text_term:read(os:getenv("RABBITMQ_FEATURE_FLAGS_FILE")) of
         {ok, Flags} when is_list(Flags) -> begin_anew(Directory, lists:member(khepri_db, Flags));
         _ -> begin_anew(Directory, false)
@@ -88,39 +81,6 @@ overwrite(File, Bytes) ->
     ok = file:pwrite(Device, Bytes),
     file:close(Device).
 
--spec forget_applied(file:filename()) -> ok.
-%% How far a server had come may be further than its log goes now, and it would not start. What the
-%% log has is applied again.
-forget_applied(File) ->
-    {ok, Table} = dets:open_file(?MODULE, [{file, File}]),
-    Rows = dets:match_object(Table, '_'),
-    ok = dets:insert(Table, [{UId, Term, Vote, 0} || {UId, Term, Vote, _} <- Rows]),
-    dets:close(Table).
-
--spec first_bytes(file:filename(), pos_integer()) -> {ok, binary()} | eof | {error, term()}.
-first_bytes(File, Count) ->
-    {ok, Device} = file:open(File, [read, raw, binary]),
-    Read = file:read(Device, Count),
-    ok = file:close(Device),
-    Read.
-
--spec ensure_vhost_settings(file:filename()) -> ok.
-%% How many messages a file of a queue's index has is said once for each virtual host. All that were
-%% made since 3.8.17 have the same.
-ensure_vhost_settings(Directory) ->
-    Files = [filename:join([Directory, VHost, ".config"])
-             || VHost <- filelib:wildcard("*", Directory)],
-    Read = [{File, rabbit_hot_backup_text_term:read(File)} || File <- Files],
-    Known = [Setting || {_, {ok, {segment_entry_count, _} = Setting}} <- Read],
-    Likely = hd(Known ++ [{segment_entry_count, 2048}]),
-    lists:foreach(fun({_, {ok, {segment_entry_count, _}}}) -> ok;
-                     ({File, _}) -> ok = write_term(File, Likely)
-                  end, Read).
-
--spec write_term(file:filename(), term()) -> ok.
-write_term(File, Term) ->
-    file:write_file(File, io_lib:format("~p.~n", [Term])).
-
 -spec recover_metadata() -> ok.
 %% Once the new store runs, and before the first virtual host is recovered.
 recover_metadata() ->
@@ -128,42 +88,42 @@ recover_metadata() ->
     Old = filename:join(Directory, ?OLD),
     _ = [ok = import(Old) || filelib:is_dir(Old)],
     _ = file:del_dir_r(Old),
-    Classic = classic_queues(Directory),
-    Quorum = quorum_queues(Directory),
-    ok = add_vhosts(lists:usort([VHost || {{resource, VHost, _, _}, _} <- Classic ++ Quorum])),
-    Streams = streams(Directory),
-    Unknown = {unknown(Classic ++ Streams), unknown(Quorum)},
-    ok = lists:foreach(fun add_queue/1, missing(Classic ++ Quorum ++ Streams)),
+    Undeclared = undeclared_queues(),
+    ok = add_vhosts(lists:usort([VHost || #{vhost := VHost} <- Undeclared])),
+    ok = lists:foreach(fun add_queue/1, Undeclared),
     [ok = store_queue(alone(Queue))
      || Queue <- rabbit_hot_backup_queue_compat:durable(), is_stream(Queue)],
     _ = spawn(fun lead_streams/0),
-    report(Directory, Unknown).
+    report(Undeclared).
 
 -spec look_at_queues() -> ok.
 %% The same where nothing is to be salvaged.
 look_at_queues() ->
-    Directory = os:getenv("RABBITMQ_MNESIA_DIR"),
-    report(Directory, {unknown(classic_queues(Directory) ++ streams(Directory)),
-                       unknown(quorum_queues(Directory))}).
+    report(undeclared_queues()).
 
--spec unknown([found()]) -> [rabbit_hot_backup_compat:queue()].
-%% Those that are not in the metadata. RabbitMQ removes the files of such a classic queue.
-unknown(Queues) ->
-    [{VHost, Name} || {{resource, VHost, _, Name}, _} <- missing(Queues)].
+-spec undeclared_queues() -> [found()].
+%% RabbitMQ removes the files of such a classic queue.
+undeclared_queues() ->
+    {ok, Found} = file:read_file(beside_data("found_queues")),
+    Queues = rabbit_hot_backup_queue_compat:durable(),
+    Names = [rabbit_hot_backup_queue_compat:name(Queue) || Queue <- Queues],
+    Streams = [unicode:characters_to_binary(maps:get(name, amqqueue:get_type_state(Queue)))
+               || Queue <- Queues, is_stream(Queue)],
+    Declared = sets:from_list(Names ++ Streams),
+    [Queue || #{vhost := VHost, name := Name, stream := Stream} = Queue <- binary_to_term(Found),
+              not sets:is_element({VHost, Name}, Declared),
+              not sets:is_element(Stream, Declared)].
 
--spec missing([found()]) -> [found()].
-missing(Queues) ->
-    Known = [amqqueue:get_name(Queue) || Queue <- rabbit_hot_backup_queue_compat:durable()],
-    maps:to_list(maps:without(Known, maps:from_list(Queues))).
+-spec report(Undeclared :: [found()]) -> ok.
+report(Undeclared) ->
+    Names = [{VHost, Name} || #{vhost := VHost, name := Name} <- Undeclared],
+    file:write_file(beside_data("revived_queues"),
+                    term_to_binary({Names, rabbit_hot_backup_last_member:stand_alone()})).
 
--spec report(file:filename(), Unknown :: {ClassicAndStreams, Quorum}) -> ok
-              when ClassicAndStreams :: [rabbit_hot_backup_compat:queue()],
-                   Quorum :: [rabbit_hot_backup_compat:queue()].
-%% Tells our own program, by a file beside the data directory.
-report(Directory, {ClassicAndStreams, Quorum}) ->
-    Alone = rabbit_hot_backup_last_member:stand_alone(),
-    file:write_file(filename:join(filename:dirname(Directory), "queues_found"),
-                    term_to_binary({ClassicAndStreams, Quorum, Alone})).
+-spec beside_data(string()) -> file:filename().
+%% A file that is exchanged with the program.
+beside_data(Name) ->
+    filename:join(filename:dirname(os:getenv("RABBITMQ_MNESIA_DIR")), Name).
 
 %% ---- What the old files still have ---------------------------------------------------------------
 
@@ -231,88 +191,28 @@ chunks(_) -> [].
 
 %% ---- What only other files know ------------------------------------------------------------------
 
--spec classic_queues(file:filename()) -> [found()].
-classic_queues(Directory) ->
-    Files = filelib:wildcard("msg_stores/vhosts/*/queues/*/.queue_name", Directory),
-    Read = lists:append([classic_queue(filename:join(Directory, File)) || File <- Files]),
-    %% Of one with priorities there are several.
-    Arguments = lists:foldl(fun({Queue, Each}, All) ->
-                                    maps:update_with(Queue, fun(Other) -> max(Each, Other) end,
-                                                     Each, All)
-                            end, #{}, Read),
+-spec queue_record(rabbit_types:r(queue), found()) -> amqqueue:amqqueue().
+queue_record(Resource, #{type := classic, vhost := VHost, max_priority := Priority,
+                         index_version := Version}) ->
+    Arguments = [{<<"x-max-priority">>, long, Priority} || Priority =/= none]
+        ++ [{<<"x-queue-version">>, long, 2} || Version =:= 2],
     Gone = spawn(fun() -> ok end),
-    [{Resource, fun() -> amqqueue:new(Resource, Gone, true, false, none, Each, VHost, #{},
-                                      rabbit_classic_queue)
-                end}
-     || {{resource, VHost, _, _} = Resource, Each} <- maps:to_list(Arguments)].
-
--spec classic_queue(file:filename()) -> [{rabbit_types:r(queue), Arguments :: [tuple()]}].
-classic_queue(File) ->
-    {ok, Text} = file:read_file(File),
-    case re:run(Text, "\\AVHOST: (.*)\nQUEUE: (.*?)(\nINDEX: v2)?\n?\\z",
-                [dotall, {capture, all_but_first, binary}]) of
-        {match, [VHost, Written | Index]} ->
-            Version = [{<<"x-queue-version">>, long, 2} || _ <- Index],
-            %% rabbit_priority_queue has a queue for each priority, named with it.
-            Size = byte_size(Written) - 2,
-            {Name, Priority} = case Written of
-                                   <<Of:Size/binary, 0, Most>> ->
-                                       {Of, [{<<"x-max-priority">>, byte, max(Most, 1)}]};
-                                   _ ->
-                                       {Written, []}
-                               end,
-            [{rabbit_misc:r(VHost, queue, Name), Priority ++ Version}];
-        nomatch ->
-            []
-    end.
-
--spec quorum_queues(file:filename()) -> [found()].
-quorum_queues(Directory) ->
-    Raft = filename:join([Directory, "quorum", node()]),
-    Read = [rabbit_hot_backup_text_term:read(filename:join(Raft, File))
-            || File <- filelib:wildcard("*/config", Raft)],
-    [{Resource, fun() -> quorum_queue(Resource, Server, Members) end}
-     || {ok, #{id := {Server, _}, initial_members := Members,
-               machine := {module, _, #{queue_resource := Resource}}}} <- Read].
-
--spec quorum_queue(rabbit_types:r(queue), atom(), [{atom(), node()}]) -> amqqueue:amqqueue().
-quorum_queue({resource, VHost, queue, _} = Resource, Server, Members) ->
-    Queue = amqqueue:new(Resource, {Server, node()}, true, false, none,
+    amqqueue:new(Resource, Gone, true, false, none, Arguments, VHost, #{}, rabbit_classic_queue);
+queue_record(Resource, #{type := quorum, vhost := VHost, server := Server, members := Members}) ->
+    Queue = amqqueue:new(Resource, {binary_to_atom(Server, utf8), node()}, true, false, none,
                          [{<<"x-queue-type">>, longstr, <<"quorum">>}], VHost, #{},
                          rabbit_quorum_queue),
-    amqqueue:set_type_state(Queue, #{nodes => [Node || {_, Node} <- Members]}).
-
--spec streams(file:filename()) -> [found()].
-%% The directory of a stream has the names of its virtual host and itself, with `_` for what has no
-%% place in the name of a file, and the time at which it was declared.
-streams(Directory) ->
-    Known = [maps:get(name, amqqueue:get_type_state(Queue), none)
-             || Queue <- rabbit_hot_backup_queue_compat:durable(),
-                is_map(amqqueue:get_type_state(Queue))],
-    VHosts = rabbit_vhost:list_names(),
-    [{Resource, fun() -> stream(Resource, Stream) end}
-     || Stream <- filelib:wildcard("*", filename:join(Directory, "stream")),
-        not lists:member(Stream, Known),
-        {match, [Name]} <- [re:run(Stream, "\\A(.*)_[0-9]+\\z", [{capture, [1], list}])],
-        Resource <- lists:sublist([rabbit_misc:r(VHost, queue, list_to_binary(Rest))
-                                   || VHost <- VHosts,
-                                      Rest <- [string:prefix(Name, in_file_name(VHost) ++ "_")],
-                                      Rest =/= nomatch], 1)].
-
--spec in_file_name(binary()) -> string().
-in_file_name(VHost) ->
-    osiris_util:to_base64uri(binary_to_list(VHost)).
-
--spec stream(rabbit_types:r(queue), string()) -> amqqueue:amqqueue().
-stream({resource, VHost, queue, _} = Resource, Stream) ->
+    Nodes = lists:usort([node() | [binary_to_atom(Node, utf8) || Node <- Members]]),
+    amqqueue:set_type_state(Queue, #{nodes => Nodes});
+queue_record(Resource, #{type := stream, vhost := VHost, stream := Stream}) ->
     Queue = amqqueue:new(Resource, none, true, false, none,
                          [{<<"x-queue-type">>, longstr, <<"stream">>}], VHost, #{},
                          rabbit_stream_queue),
-    amqqueue:set_type_state(Queue, #{name => Stream, reference => Resource, epoch => 1,
-                                     leader_node => node(), nodes => [node()],
+    Formatter = {rabbit_stream_queue, format_osiris_event, [Resource]},
+    amqqueue:set_type_state(Queue, #{name => binary_to_list(Stream), reference => Resource,
+                                     epoch => 1, leader_node => node(), nodes => [node()],
                                      replica_nodes => [], retention => [],
-                                     event_formatter => {rabbit_stream_queue, format_osiris_event,
-                                                         [Resource]}}).
+                                     event_formatter => Formatter}).
 
 -spec lead_streams() -> ok.
 %% From this node's replicas alone, as soon as streams can be led.
@@ -338,9 +238,10 @@ alone(Queue) ->
                                           replica_nodes => []}).
 
 -spec add_queue(found()) -> ok.
-add_queue({Resource, New}) ->
+add_queue(#{vhost := VHost, name := Name} = Found) ->
+    Resource = rabbit_misc:r(VHost, queue, Name),
     rabbit_hot_backup_compat:log(warning, "salvaged by its files: ~ts", [rabbit_misc:rs(Resource)]),
-    store_queue(New()).
+    store_queue(queue_record(Resource, Found)).
 
 -spec store_queue(amqqueue:amqqueue()) -> ok.
 store_queue(Queue) ->

@@ -1,15 +1,17 @@
 #include "sidecar/cli/create/create_from_directory.hpp"
 
+#include "sidecar/backup/file_backup.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_repository.hpp"
 #include "sidecar/cli/create/created_backup.hpp"
+#include "sidecar/cli/create/directory_report.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/sandbox/revived_node.hpp"
 #include "sidecar/storage/noatime_read.hpp"
 
 #include <algorithm>
-#include <array>
 #include <system_error>
 
 namespace hot_backup {
@@ -22,10 +24,6 @@ std::string series_text(const RabbitmqVersion& version) {
 // What the node ran, as far as its files and the operator say; else what is installed here.
 std::string version_of(const NodeDirectory& node, const Arguments& arguments) {
     if (const auto& given = arguments.directory.rabbitmq_version) {
-        if (!RabbitmqVersion::of(*given)) {
-            throw Error(ErrorCode::usage, "\"" + *given + "\" is no version of RabbitMQ",
-                        "Name it in full, such as --rabbitmq-version 3.12.14.");
-        }
         return *given;
     }
     const auto installed = find_rabbitmq(arguments.sandbox.rabbitmq_home, "");
@@ -100,112 +98,157 @@ void throw_if_it_would_change(const NodeDirectory& node, const Path& directory, 
     }
 }
 
-std::string name_of(const std::string& vhost, const std::string& name) {
-    return printable(name) + " in virtual host " + printable(vhost);
+// The version to record for a backup that no RabbitMQ has booted.
+std::string likely_version(const NodeDirectory& node, const Arguments& arguments) {
+    if (const auto& given = arguments.directory.rabbitmq_version) {
+        return *given;
+    }
+    const RabbitmqVersion by_store =
+        node.khepri ? RabbitmqVersion{4, 2, 0} : RabbitmqVersion{3, 13, 0};
+    return series_text(node.series.value_or(by_store)) + ".0";
 }
 
-struct Found {
-    std::uint64_t messages = 0;
-    std::vector<std::string> lost;        // queues that do not start
-    std::vector<std::string> incomplete;  // that need other nodes
-    std::vector<std::string> alone;       // that had members elsewhere
-    std::vector<std::string> salvaged;    // that only their files knew
-    std::vector<std::string> unknown;     // that are not there, but have files
-    bool lost_in_metadata = false;        // some of `lost` have files, and no record
-    OrderedJson json = OrderedJson::array();
+class DirectoryBackup {
+public:
+    DirectoryBackup(const Arguments& arguments, const NodeDirectory& node, std::string repository,
+                    Output& output)
+        : arguments_(arguments),
+          node_(node),
+          repository_(std::move(repository)),
+          output_(output),
+          checked_(node.path, node.node, throw_if_interrupted) {}
+
+    void run() {
+        throw_if_changed(node_);
+        if (node_.is_newer_than_supported()) {
+            warnings_.push_back(
+                "the directory is of RabbitMQ " + series_text(*node_.series) +
+                ", which is newer than this program supports: it may misread its files");
+        }
+        if (!arguments_.directory.salvage) {
+            throw_if_damaged(node_, checked_, output_);
+        }
+        if (arguments_.directory.no_boot) {
+            back_up_without_boot("it was made with --no-boot", {}).throw_if_incomplete();
+        } else if (const auto failure = back_up_with_boot()) {
+            warnings_.push_back(std::string(failure->what()) + ". " + failure->hint());
+            back_up_without_boot(failure->what(), {});
+            throw Error(
+                ErrorCode::damaged,
+                "the backup is not bootable, and has no definitions but those of its queues",
+                "Get its messages with `restore --into` or `messages`.");
+        }
+    }
+
+private:
+    // With --salvage, returns why RabbitMQ did not boot.
+    std::optional<Error> back_up_with_boot() {
+        std::optional<RevivedNode> revived;
+        try {
+            boot(revived);
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted || error.code() == ErrorCode::usage) {
+                throw;
+            }
+            throw_if_changed(node_);
+            if (arguments_.directory.salvage) {
+                return error;
+            }
+            throw Error(
+                error.code(), error.what(),
+                error.hint() + " With --no-boot, the queues are backed up without RabbitMQ.");
+        }
+        DirectoryReport report(checked_, *revived, arguments_.directory.salvage);
+        report.throw_if_queues_need_salvage();
+        BackupResult result;
+        revived->use([&](Broker& broker) {
+            result = back_up(broker, storage_of(repository_), request(report), progress());
+        });
+        revived.reset();
+        const auto dropped = report.compare_with_backup(open_repository(repository_), result.id);
+        if (!dropped.empty() && arguments_.directory.salvage) {
+            warnings_.push_back(
+                "the bootable backup " + result.id +
+                " is incomplete, so a second one is made from the files: " + joined(dropped, "; "));
+            back_up_without_boot("a boot drops some of its messages", result.id)
+                .throw_if_incomplete();
+            return std::nullopt;
+        }
+        result.warnings.insert(result.warnings.end(), dropped.begin(), dropped.end());
+        print(result, report, {{"bootable", true}});
+        report.throw_if_incomplete();
+        return std::nullopt;
+    }
+
+    void boot(std::optional<RevivedNode>& revived) {
+        const auto version = version_of(node_, arguments_);
+        BootCallbacks callbacks;
+        callbacks.interrupt = throw_if_interrupted;
+        callbacks.progress = [&](const std::string&, std::uint64_t done, std::uint64_t total) {
+            output_.progress("copy", done, total);
+        };
+        callbacks.restored = [&](const std::vector<RestoredNode>&) {
+            output_.progress("boot " + printable(node_.node), 0, 0);
+        };
+        revived.emplace(node_, checked_, version, arguments_.directory.salvage,
+                        sandbox_options(arguments_, version, {node_.node}), callbacks);
+    }
+
+    // `bootable`: a backup that was made before, which has the definitions.
+    DirectoryReport back_up_without_boot(const std::string& reason,
+                                         const std::optional<std::string>& bootable) {
+        checked_.rebuild_declined_queues();
+        DirectoryReport report(checked_);
+        const auto result =
+            back_up_files(node_, checked_, likely_version(node_, arguments_), reason,
+                          storage_of(repository_), request(report), progress());
+        OrderedJson more{{"bootable", false}};
+        if (bootable) {
+            more["bootable_backup"] = *bootable;
+        }
+        print(result, report, std::move(more));
+        throw_if_changed(node_);
+        return report;
+    }
+
+    BackupRequest request(const DirectoryReport& report) const {
+        const auto configuration = configuration_of(node_);
+        auto warnings = warnings_;
+        std::ranges::move(report.warnings(), std::back_inserter(warnings));
+        return {.repository = repository_,
+                .rate_limit = arguments_.rate_limit,
+                .compression = arguments_.compression,
+                .lock_patience = arguments_.retry_lock,
+                .new_repository = true,
+                .full = arguments_.full,
+                .original = OriginalNode{node_.path, node_.last_write,
+                                         configuration ? read_configuration(*configuration)
+                                                       : std::vector<ConfigurationFile>(),
+                                         std::move(warnings)}};
+    }
+
+    ProgressListener progress() {
+        return [this](std::string_view phase, std::uint64_t done, std::uint64_t total) {
+            output_.progress(phase, done, total);
+        };
+    }
+
+    void print(const BackupResult& result, const DirectoryReport& report, OrderedJson more) {
+        output_.line("found " + printable(node_.node) + " in " + printable(node_.path.string()) +
+                     ": " + report.totals());
+        report.print_affected_queues(output_);
+        more["directory"] = node_.path.string();
+        more.update(report.json());
+        print_created(result, repository_, more, output_);
+    }
+
+    const Arguments& arguments_;
+    const NodeDirectory& node_;
+    const std::string repository_;
+    Output& output_;
+    CheckedNode checked_;
+    std::vector<std::string> warnings_;  // besides those of the report
 };
-
-Found look_at(const RevivedNode& node) {
-    Found found;
-    for (const auto& [vhost, name] : node.unknown()) {
-        found.unknown.push_back(name_of(vhost, name));
-    }
-    found.lost_in_metadata = !node.lost().empty();
-    for (const auto& [vhost, name] : node.lost()) {
-        found.lost.push_back(name_of(vhost, name));
-    }
-    for (const auto& [queue, out_of_reach, salvaged, alone] : node.queues()) {
-        OrderedJson json{{"vhost", queue.vhost},
-                         {"name", queue.name},
-                         {"type", queue.type},
-                         {"state", out_of_reach ? "out_of_reach" : queue.state}};
-        if (queue.running() && queue.ready) {
-            const auto messages = *queue.ready + queue.unacknowledged.value_or(0);
-            found.messages += messages;
-            json["messages"] = messages;
-        } else if (!queue.running()) {
-            (out_of_reach ? found.incomplete : found.lost)
-                .push_back(name_of(queue.vhost, queue.name));
-        }
-        if (alone) {
-            found.alone.push_back(name_of(queue.vhost, queue.name));
-            json["one_member"] = true;
-        }
-        if (salvaged) {
-            found.salvaged.push_back(name_of(queue.vhost, queue.name));
-            json["declared_anew"] = true;
-        }
-        found.json.push_back(std::move(json));
-    }
-    return found;
-}
-
-std::string list_of(const std::vector<std::string>& names) {
-    constexpr std::size_t most = 10;
-    std::string list;
-    for (std::size_t n = 0; n < std::min(names.size(), most); ++n) {
-        list += (n == 0 ? "" : ", ") + names[n];
-    }
-    return names.size() > most ? list + " and " + std::to_string(names.size() - most) + " more"
-                               : list;
-}
-
-void throw_if_lost(const Found& found, const DirectoryArguments& arguments) {
-    if (found.lost.empty() || arguments.salvage) {
-        return;
-    }
-    throw Error(ErrorCode::damaged,
-                "the directory is damaged: " + plural(found.lost.size(), "queue", "queues") +
-                    " cannot be started from it: " + list_of(found.lost),
-                std::string(found.lost_in_metadata
-                                ? "The node's metadata lacks queues whose files are there. It is "
-                                  "damaged, or they were declared in the node's last seconds. "
-                                : "") +
-                    salvage_hint);
-}
-
-std::vector<std::string> warnings_about(const Found& found) {
-    std::vector<std::string> warnings;
-    if (!found.incomplete.empty()) {
-        warnings.push_back(plural(found.incomplete.size(), "queue needs", "queues need") +
-                           " other nodes of the cluster to start, so their messages are in the "
-                           "backup but not counted: " +
-                           list_of(found.incomplete));
-    }
-    if (!found.alone.empty()) {
-        warnings.push_back(plural(found.alone.size(), "quorum queue", "quorum queues") +
-                           " had members on other nodes, and what is in the backup is all that "
-                           "this node had. The others may have had later messages: " +
-                           list_of(found.alone));
-    }
-    if (!found.unknown.empty()) {
-        warnings.push_back(plural(found.unknown.size(), "queue has", "queues have") +
-                           " files, but the node's metadata does not know of them. "
-                           "If they were durable, add --salvage to get them back: " +
-                           list_of(found.unknown));
-    }
-    if (!found.salvaged.empty()) {
-        warnings.push_back(plural(found.salvaged.size(), "queue was", "queues were") +
-                           " missing in the node's metadata, and declared anew by its files, "
-                           "without arguments and bindings: " +
-                           list_of(found.salvaged));
-    }
-    if (!found.lost.empty()) {
-        warnings.push_back(plural(found.lost.size(), "queue is", "queues are") +
-                           " damaged and cannot be started: " + list_of(found.lost));
-    }
-    return warnings;
-}
 
 }  // namespace
 
@@ -219,54 +262,13 @@ ExitCode create_from_directory_command(const Arguments& arguments, Output& outpu
         find_node_directory(arguments.directory.directory, arguments.directory.node_name);
     throw_if_it_would_change(node, repository, "the repository");
     throw_if_it_would_change(node, scratch_parent(arguments.sandbox), "the scratch directory");
-    const auto version = version_of(node, arguments);
-    const auto options = sandbox_options(arguments, version, {node.node});
-    const auto configuration = configuration_of(node);
-
-    BootCallbacks callbacks;
-    callbacks.interrupt = throw_if_interrupted;
-    callbacks.progress = [&](const std::string&, std::uint64_t done, std::uint64_t total) {
-        output.progress("copy", done, total);
-    };
-    callbacks.restored = [&](const std::vector<RestoredNode>&) {
-        output.progress("boot " + printable(node.node), 0, 0);
-    };
-    RevivedNode revived(node, version, arguments.directory.salvage, options, callbacks);
-    const auto found = look_at(revived);
-    throw_if_lost(found, arguments.directory);
-
-    BackupResult result;
-    revived.use([&](Broker& broker) {
-        const OriginalNode original{
-            node.path, node.last_write,
-            configuration ? read_configuration(*configuration) : std::vector<ConfigurationFile>(),
-            warnings_about(found)};
-        result = back_up(broker, storage_of(repository),
-                         {.repository = repository,
-                          .rate_limit = arguments.rate_limit,
-                          .compression = arguments.compression,
-                          .lock_patience = arguments.retry_lock,
-                          .new_repository = true,
-                          .full = arguments.full,
-                          .original = original},
-                         [&](std::string_view phase, std::uint64_t done, std::uint64_t total) {
-                             output.progress(phase, done, total);
-                         });
-    });
-    output.line("found " + printable(node.node) + " in " + printable(node.path.string()) + ": " +
-                plural(found.json.size(), "queue", "queues") + " with " +
-                plural(found.messages, "message", "messages"));
-    print_created(result, repository,
-                  {{"directory", node.path.string()},
-                   {"messages_found", found.messages},
-                   {"queues_found", found.json}},
-                  output);
-    if (!found.lost.empty()) {
-        throw Error(ErrorCode::damaged,
-                    plural(found.lost.size(), "queue is", "queues are") +
-                        " damaged and cannot be started: " + list_of(found.lost),
-                    "The backup has all others.");
+    if (const auto& given = arguments.directory.rabbitmq_version;
+        given && !RabbitmqVersion::of(*given)) {
+        throw Error(ErrorCode::usage, "invalid RabbitMQ version \"" + *given + "\"",
+                    "Give it in full, such as --rabbitmq-version 3.12.14.");
     }
+    output.progress("check", 0, 0);
+    DirectoryBackup(arguments, node, repository, output).run();
     return exit_done;
 }
 
