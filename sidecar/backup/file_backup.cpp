@@ -82,8 +82,12 @@ private:
         }
         add_directory(path.parent_path());
         const auto below = path.empty() ? std::string() : '/' + path.string();
-        writer_.add_entry({"data" + below, "directory", 0,
-                           origin_of(directory_.path.string() + below, 0700), {}, {}});
+        writer_.add_entry({"data" + below,
+                           "directory",
+                           0,
+                           origin_of(directory_.path.string() + below, 0700),
+                           {},
+                           {}});
     }
 
     void add_file(const DataFile& file) {

@@ -29,8 +29,9 @@ std::string identity_beside(const NodeDirectory& directory) {
     try {
         const auto text = read_noatime(directory.path.string() + std::string(identity_suffix));
         const auto parts = parts_of_erlang_text(text);
-        const auto value = std::find_if(std::ranges::find(parts, std::string_view("id"), &ErlangPart::text),
-                                        parts.end(), [](const auto& part) { return part.string.has_value(); });
+        const auto value =
+            std::find_if(std::ranges::find(parts, std::string_view("id"), &ErlangPart::text),
+                         parts.end(), [](const auto& part) { return part.string.has_value(); });
         return value == parts.end() ? std::string() : *value->string;
     } catch (const Error&) {
         return {};  // missing or damaged

@@ -20,12 +20,9 @@ struct StandardExchange {
     bool internal = false;
 };
 constexpr std::array standard_exchanges{
-    StandardExchange{"", "direct"},
-    StandardExchange{"amq.direct", "direct"},
-    StandardExchange{"amq.fanout", "fanout"},
-    StandardExchange{"amq.headers", "headers"},
-    StandardExchange{"amq.match", "headers"},
-    StandardExchange{"amq.rabbitmq.trace", "topic", true},
+    StandardExchange{"", "direct"},           StandardExchange{"amq.direct", "direct"},
+    StandardExchange{"amq.fanout", "fanout"}, StandardExchange{"amq.headers", "headers"},
+    StandardExchange{"amq.match", "headers"}, StandardExchange{"amq.rabbitmq.trace", "topic", true},
     StandardExchange{"amq.topic", "topic"},
 };
 
@@ -68,13 +65,12 @@ erlang::Term arguments_term(const FoundQueue& queue) {
 erlang::Term queue_record(const FoundQueue& queue, const std::string& node) {
     using namespace erlang;
     constexpr std::size_t type_position = 19;
-    std::vector fields{atom(queue_table),
-                       resource_term(queue.name.vhost, "queue", queue.name.name),
-                       atom("true"),   // durable
-                       atom("false"),  // auto_delete
-                       atom("none"),   // exclusive_owner
-                       arguments_term(queue),
-                       tuple({atom("undefined"), atom(node)})};  // its process
+    std::vector fields{
+        atom(queue_table),     resource_term(queue.name.vhost, "queue", queue.name.name),
+        atom("true"),                                                    // durable
+        atom("false"),                                                   // auto_delete
+        atom("none"),                                                    // exclusive_owner
+        arguments_term(queue), tuple({atom("undefined"), atom(node)})};  // its process
     fields.resize(type_position, atom("undefined"));
     fields.push_back(atom("rabbit_" + queue.type + "_queue"));
     fields.push_back(queue.type == "stream" ? map({{"name", binary(queue.stream)}}) : map({}));

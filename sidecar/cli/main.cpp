@@ -116,6 +116,9 @@ bool uses_object_cache(const Arguments& arguments) {
 // A command that was told no repository works in the node's.
 ExitCode run_in_repository(Arguments arguments, Output& output) {
     const auto command = arguments.command;
+    if (command == Arguments::Command::messages && !arguments.directory.directory.empty()) {
+        return run(arguments, output);
+    }
     refuse_unknown_schemes(arguments);
     if (is_in_store(arguments.copy.to) &&
         !is_same_location(arguments.copy.to, arguments.repository)) {

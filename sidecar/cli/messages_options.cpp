@@ -15,6 +15,27 @@ CLI::Option* add_queue(Parser& parser, CLI::App& command, const std::string& des
     return queue->type_name("[VHOST/]NAME")->required();
 }
 
+void add_directory_source(Parser& parser, CLI::App& messages,
+                          const std::vector<CLI::Option*>& sandbox_options) {
+    auto& directory = parser.arguments.directory;
+    auto* from = messages.add_option(
+        "--from-directory", directory.directory,
+        "Read a stopped node's data directory in place, not a backup. Nothing in it is changed.");
+    from->type_name("DIR");
+    for (const char* of_a_backup :
+         {"ID", "--at", "--repository", "--with", "--serve", "--page", "--boot"}) {
+        from->excludes(messages.get_option(of_a_backup));
+    }
+    for (auto* option : sandbox_options) {
+        from->excludes(option);
+    }
+    messages
+        .add_option("--node-name", directory.node_name,
+                    "The name that the node had. Default: what its files say.")
+        ->type_name("NODE")
+        ->needs(from);
+}
+
 }  // namespace
 
 void add_messages(Parser& parser) {
@@ -65,7 +86,7 @@ void add_messages(Parser& parser) {
         ->excludes("--serve", "--queue", "--from", "--count", "--grep", "--body-dir");
     messages->add_flag("--boot", parser.arguments.boot,
                        "Read from a broker booted from the backup, not from the queue's files.");
-    parser.add_sandbox(*messages);
+    add_directory_source(parser, *messages, parser.add_sandbox(*messages));
 }
 
 // It reads no backup, and so has no repository.

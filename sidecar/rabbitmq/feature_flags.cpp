@@ -104,8 +104,8 @@ bool is_misspelled_flag(std::string_view name, const FlagNames& names) {
 
 std::optional<FeatureFlags> parse_feature_flags(std::string_view text) {
     const auto names = flag_names_in(text);
-    if (!names || !std::ranges::is_partitioned(
-                      flags_of_version_4, [&](auto flag) { return names->contains(flag); })) {
+    if (!names || !std::ranges::is_partitioned(flags_of_version_4,
+                                               [&](auto flag) { return names->contains(flag); })) {
         return std::nullopt;
     }
     FeatureFlags flags{names->contains(khepri_flag)};

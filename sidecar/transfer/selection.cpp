@@ -37,6 +37,10 @@ std::set<QueueName> restorable_queues(Snapshot& snapshot) {
 
 [[noreturn]] void nothing_matches(QueueHome home, const std::string& what,
                                   const std::string& meant = {}) {
+    if (home == QueueHome::directory) {
+        throw Error(ErrorCode::usage, "the directory has no queue " + what,
+                    meant.empty() ? "" : "Did you mean " + meant + "? ");
+    }
     const bool in_backup = home == QueueHome::backup;
     throw Error(
         ErrorCode::usage,
@@ -119,10 +123,8 @@ bool choose_pattern(const std::set<QueueName>& queues, const std::set<QueueName>
     return scoped;
 }
 
-}  // namespace
-
-ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection, QueueHome home) {
-    const auto queues = restorable_queues(snapshot);
+ChosenQueues choose_among(const std::set<QueueName>& queues, const Selection& selection,
+                          QueueHome home) {
     std::set<QueueName> chosen;
     if (selection.all) {
         choose(
@@ -154,10 +156,21 @@ ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection, Queue
     return result;
 }
 
+}  // namespace
+
+ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection, QueueHome home) {
+    return choose_among(restorable_queues(snapshot), selection, home);
+}
+
 QueueName choose_queue(Snapshot& snapshot, const std::string& name, QueueHome home,
                        const std::optional<std::string>& vhost) {
-    auto chosen = choose_queues(
-        snapshot, {{name}, vhost ? std::vector{*vhost} : std::vector<std::string>(), false}, home);
+    return choose_queue(restorable_queues(snapshot), name, home, vhost);
+}
+
+QueueName choose_queue(const std::set<QueueName>& queues, const std::string& name, QueueHome home,
+                       const std::optional<std::string>& vhost) {
+    auto chosen = choose_among(
+        queues, {{name}, vhost ? std::vector{*vhost} : std::vector<std::string>(), false}, home);
     if (!chosen.whole_vhosts.empty()) {
         nothing_matches(home, "that matches " + name + " in vhost " + vhost.value());
     }

@@ -5,6 +5,7 @@
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,7 +28,7 @@ struct LeftOutQueue {
     std::string reason;
 };
 
-enum class QueueHome { backup, node };
+enum class QueueHome { backup, node, directory };
 
 struct ChosenQueues {
     std::vector<QueueName> queues;          // by vhost and name
@@ -43,5 +44,8 @@ ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection,
 // The one queue that this names, as in a Selection. Error usage: none, or several.
 QueueName choose_queue(Snapshot& snapshot, const std::string& name, QueueHome home,
                        const std::optional<std::string>& vhost = {});
+// The same among `queues`.
+QueueName choose_queue(const std::set<QueueName>& queues, const std::string& name, QueueHome home,
+                       const std::optional<std::string>& vhost);
 
 }  // namespace hot_backup

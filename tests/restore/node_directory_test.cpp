@@ -50,10 +50,9 @@ TEST_CASE("a damaged feature flags file counts as lost") {
     const auto changed = [&](const std::string& from, const std::string& to) {
         return std::string(flags).replace(flags.find(from), from.size(), to);
     };
-    for (const auto& damaged :
-         {std::string(), std::string(flags.size(), '\0'), flags.substr(0, 30),
-          flags.substr(0, flags.find("4.1.0")), changed("khepri", "kHEPri"),
-          changed("4.2.0", "4.3.0"), changed("4.2.0", "4.x.0")}) {
+    for (const auto& damaged : {std::string(), std::string(flags.size(), '\0'), flags.substr(0, 30),
+                                flags.substr(0, flags.find("4.1.0")), changed("khepri", "kHEPri"),
+                                changed("4.2.0", "4.3.0"), changed("4.2.0", "4.x.0")}) {
         CAPTURE(damaged);
         const auto node = khepri_node_with(damaged);
         CHECK_FALSE(node.feature_flags);

@@ -25,7 +25,7 @@ add_hot_backup_test(sandbox.failures
 add_hot_backup_test(sandbox.from_directory
     LABEL integration
     TIMEOUT 900
-    SOURCES from_directory_test.cpp
+    SOURCES file_backup_test.cpp from_directory_test.cpp
     LIBRARIES sandbox_support)
 add_hot_backup_test(sandbox.damaged_files
     LABEL integration

@@ -86,8 +86,8 @@ TEST_CASE("a node has all its messages under another name, and takes new ones") 
                                   {}, 5min);
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
-    CHECK_THAT(restored.output, Catch::Contains(" of " + new_name + ", RabbitMQ") &&
-                                    !Catch::Contains("same name"));
+    CHECK_THAT(restored.output,
+               Catch::Contains(" of " + new_name + ", RabbitMQ") && !Catch::Contains("same name"));
     {
         const Broker renamed({.data = files.path(), .node = new_name});
         // A drill waits for all queues to serve; by then they do here.

@@ -90,7 +90,7 @@ private:
         } else {
             for_people(entry, summary, new_bytes(summary),
                        summary.cut ? format_pause(summary.cut->pause_us) : "-",
- summary.node + (summary.not_bootable ? " (not bootable)" : ""));
+                       summary.node + (summary.not_bootable ? " (not bootable)" : ""));
         }
     }
 

@@ -2,60 +2,15 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
+#include "sidecar/cli/transfer/message_printer.hpp"
 #include "sidecar/cli/transfer/message_server.hpp"
+#include "sidecar/cli/transfer/messages_from_directory.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
-#include "sidecar/transfer/message_json.hpp"
 #include "sidecar/transfer/source_contents.hpp"
-
-#include <iostream>
-#include <limits>
 
 namespace hot_backup {
 namespace {
-
-// Whether somebody still reads them.
-bool print_message(const OrderedJson& message, Output& output) {
-    if (output.json()) {
-        OrderedJson typed{{"message_type", "message"}};
-        typed.update(message);
-        output.message(typed);
-    } else {
-        output.line(to_line(message));
-    }
-    if (std::cout.flush()) {
-        return true;
-    }
-    if (!Output::reader_left()) {
-        output.finish();
-    }
-    return false;
-}
-
-// Returns how many were printed.
-std::uint64_t print_messages(MessageSource& reader, const QueueName& queue,
-                             const MessagesArguments& wanted, const BodyDirectory* bodies,
-                             Output& output) {
-    const MessageChoice choice{{{wanted.from, std::numeric_limits<std::uint64_t>::max()}},
-                               wanted.text};
-    ChosenMessages messages(reader, choice, throw_if_interrupted);
-    std::uint64_t printed = 0;
-    while (printed != wanted.count) {
-        const auto message = messages.next();
-        if (!message) {
-            break;
-        }
-        ++printed;
-        if (!print_message(message_json(messages.number(), *message, bodies), output)) {
-            return printed;
-        }
-    }
-    if (printed == 0 && wanted.count != 0) {
-        output.note(describe(queue) + " has " + plural(messages.number(), "message", "messages") +
-                    " in the backup, and none of them is what was asked for");
-    }
-    return printed;
-}
 
 // Boots the backup, and lets `use` consume the queue. That returns whether it wanted more.
 void read_booted(const BackupSet& backup, const QueueName& queue, const Arguments& arguments,
@@ -75,6 +30,9 @@ void read_booted(const BackupSet& backup, const QueueName& queue, const Argument
 }  // namespace
 
 ExitCode messages_command(const Arguments& arguments, Output& output) {
+    if (!arguments.directory.directory.empty()) {
+        return messages_from_directory_command(arguments, output);
+    }
     const auto repositories = open_repositories(arguments);
     const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
     const auto backup = find_backup_set(repositories, id);
@@ -89,15 +47,10 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
     }
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
     const auto queue = find_queue(files, arguments.messages.queue, arguments.messages.vhost);
-    std::optional<BodyDirectory> bodies;
-    if (const auto& directory = arguments.messages.body_directory) {
-        bodies.emplace(*directory);
-        bodies->make();
-    }
+    const MessagePrinter printer(arguments.messages, output);
     std::uint64_t printed = 0;
     const auto print = [&](MessageSource& source) {
-        printed =
-            print_messages(source, queue, arguments.messages, bodies ? &*bodies : nullptr, output);
+        printed = printer.print(source, queue, "the backup");
         return printed != arguments.messages.count;
     };
     const auto from_files = open_from_files(files, queue, arguments.boot, output).from_files;

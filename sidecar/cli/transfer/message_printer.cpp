@@ -1,0 +1,65 @@
+#include "sidecar/cli/transfer/message_printer.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/transfer/message_choice.hpp"
+#include "sidecar/transfer/message_json.hpp"
+
+#include <iostream>
+#include <limits>
+
+namespace hot_backup {
+namespace {
+
+// Whether somebody still reads them.
+bool print_message(const OrderedJson& message, Output& output) {
+    if (output.json()) {
+        OrderedJson typed{{"message_type", "message"}};
+        typed.update(message);
+        output.message(typed);
+    } else {
+        output.line(to_line(message));
+    }
+    if (std::cout.flush()) {
+        return true;
+    }
+    if (!Output::reader_left()) {
+        output.finish();
+    }
+    return false;
+}
+
+}  // namespace
+
+MessagePrinter::MessagePrinter(const MessagesArguments& wanted, Output& output)
+    : wanted_(wanted), output_(output) {
+    if (wanted.body_directory) {
+        bodies_.emplace(*wanted.body_directory);
+        bodies_->make();
+    }
+}
+
+std::uint64_t MessagePrinter::print(MessageSource& reader, const QueueName& queue,
+                                    const std::string& place) const {
+    const MessageChoice choice{{{wanted_.from, std::numeric_limits<std::uint64_t>::max()}},
+                               wanted_.text};
+    ChosenMessages messages(reader, choice, throw_if_interrupted);
+    std::uint64_t printed = 0;
+    while (printed != wanted_.count) {
+        const auto message = messages.next();
+        if (!message) {
+            break;
+        }
+        ++printed;
+        if (!print_message(message_json(messages.number(), *message, bodies_ ? &*bodies_ : nullptr),
+                           output_)) {
+            return printed;
+        }
+    }
+    if (printed == 0 && wanted_.count != 0) {
+        output_.note(describe(queue) + " has " + plural(messages.number(), "message", "messages") +
+                     " in " + place + ", and none of them is what was asked for");
+    }
+    return printed;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,12 @@
+// `messages --from-directory`: prints a queue of a stopped node from its files, which are only
+// read.
+#pragma once
+
+#include "sidecar/cli/commands.hpp"
+
+namespace hot_backup {
+
+// Error damaged, after all readable messages were printed: some of the queue's are or may be lost.
+ExitCode messages_from_directory_command(const Arguments& arguments, Output& output);
+
+}  // namespace hot_backup
