@@ -1,5 +1,6 @@
 #include "sidecar/rabbitmq/salvage/classic_index_v1.hpp"
 
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/rabbitmq/salvage/classic_message.hpp"
 
 #include <algorithm>
@@ -150,36 +151,46 @@ private:
         return true;
     }
 
-    void take(std::uint64_t at, const V1Entry& entry, bool is_intact) {
+    // `message`: none if it is damaged.
+    void take(std::uint64_t at, const V1Entry& entry,
+              const std::optional<MessageSummary>& message) {
         if (!apply(entry)) {
             report(at, "an index entry contradicts the earlier ones", "left it out and read on");
             queue_.loss.possible = queue_.loss.duplicates = true;
             return;
         }
         SequenceState& state = states_[entry.sequence];
-        if (!is_intact) {
+        if (!message) {
             report(at, "a message is damaged", "left it out and read on");
             state.is_dropped = true;
         }
         if (state.is_dropped) {
             return;
         }
-        if (is_impossible_expiry(entry.expiry)) {
-            report(at, "the expiry time in an index entry is damaged", "cleared it");
-            const std::uint64_t before = entry.header_size - 16;
-            keep(at, before);
-            pieces_.emplace_back(ZeroBytes{8});
-            keep(at + before + 8, entry.size() - before - 8);
-        } else {
+        // RabbitMQ does not start if a message has another id than its entry.
+        const ClassicMessageId id = message->id.value_or(entry.id);
+        const std::uint64_t expiry = is_impossible_expiry(entry.expiry) ? 0 : entry.expiry;
+        if (id == entry.id && expiry == entry.expiry) {
             keep(at, entry.size());
+            return;
         }
+        report(at, "the id or the expiry time in an index entry is damaged", "rewrote the entry");
+        constexpr std::uint64_t id_to_term = 32;
+        const std::uint64_t head = entry.header_size - id_to_term;
+        const auto fields = std::string(id.data(), id.size()) + to_big_endian(expiry, 8);
+        keep(at, head);
+        pieces_.emplace_back(fields);
+        keep(at + head + fields.size(), entry.size() - head - fields.size());
     }
 
     // Returns the offset of the next entry.
     std::uint64_t step(std::uint64_t at) {
         const auto entry = whole_entry_at(at);
-        if (entry && (entry->term_size == 0 || message_of(at, *entry))) {
-            take(at, *entry, true);
+        const auto message = !entry                  ? std::nullopt
+                             : entry->term_size == 0 ? std::optional(MessageSummary{})
+                                                     : message_of(at, *entry);
+        if (entry && message) {
+            take(at, *entry, message);
             return at + entry->size();
         }
         if (is_torn(at)) {
@@ -192,7 +203,7 @@ private:
         }
         if (entry && is_entry_boundary(at + entry->size()) &&
             size_of_term(content_.substr(at + entry->header_size, entry->term_size - 1)) == 0) {
-            take(at, *entry, false);
+            take(at, *entry, std::nullopt);
             return at + entry->size();
         }
         std::uint64_t next = at + 1;
@@ -222,7 +233,7 @@ private:
 
 // What the indexes say about the number of entries in a segment.
 struct SegmentSizeEvidence {
-    bool exceeds_default = false;
+    std::uint64_t beyond_default = 0;  // publications that a default segment has no room for
     // A journal's sequence numbers would be before its queue's segments if those were larger.
     bool contradicts_legacy = false;
 };
@@ -259,7 +270,8 @@ void check_index_v1(NodeCheck& check, const SharedStore& shared, QueueDirectory&
             const bool is_in_journal = later != journal.end() && (later->second.is_published ||
                                                                   later->second.is_acknowledged);
             queue.loss.known += is_lost(state) && !is_in_journal ? 1U : 0U;
-            evidence.exceeds_default |= state.is_published && sequence >= default_segment_entries;
+            evidence.beyond_default +=
+                state.is_published && sequence >= default_segment_entries ? 1U : 0U;
         }
         const bool follows_gap = continued && *continued < number && is_live(states, 0) &&
                                  !journal.contains(*continued * segment_entries);
@@ -280,6 +292,18 @@ void check_index_v1(NodeCheck& check, const SharedStore& shared, QueueDirectory&
     } else if (!journal.empty()) {
         queue.has_acknowledgements |= journal.begin()->first > 0;
     }
+}
+
+// A trial of the check, whose repairs and findings are discarded.
+SegmentSizeEvidence segment_size_evidence(const NodeCheck& check, const SharedStore& shared,
+                                          std::vector<QueueDirectory> queues) {
+    RepairedDirectory view(check.data.original());
+    NodeCheck trial{view, check.node, {}};
+    SegmentSizeEvidence evidence;
+    for (QueueDirectory& queue : queues) {
+        check_index_v1(trial, shared, queue, v1_legacy_segment_entries, evidence);
+    }
+    return evidence;
 }
 
 // None: RabbitMQ could not read the text, or it lacks the setting.
@@ -316,21 +340,26 @@ void check_indexes_v1(NodeCheck& check, const SharedStore& shared,
     const auto configured =
         config ? configured_segment_entries(check.data.read(*config, 0, config->size))
                : std::nullopt;
-    SegmentSizeEvidence evidence;
-    for (QueueDirectory& queue : queues) {
-        check_index_v1(check, shared, queue, configured.value_or(v1_legacy_segment_entries),
-                       evidence);
+    std::uint64_t entries = configured.value_or(v1_legacy_segment_entries);
+    if (!configured) {
+        // Damage imitates a few publications. Larger segments have many.
+        constexpr std::uint64_t most_imitated = 8;
+        const auto evidence = segment_size_evidence(check, shared, queues);
+        const bool is_legacy = evidence.beyond_default > most_imitated;
+        // Releases before 3.8.17 have no such file, and a new vhost has an empty one at first.
+        if (config ? config->size > 0 || !queues.empty()
+                   : evidence.contradicts_legacy && !is_legacy) {
+            entries = is_legacy ? v1_legacy_segment_entries : default_segment_entries;
+            check.data.replace(path, {"{segment_entry_count, " + std::to_string(entries) + "}.\n"});
+            check.findings.damage.push_back(
+                {path, std::nullopt,
+                 config ? "the file is no list of settings" : "the file is missing",
+                 "set segment_entry_count to " + std::to_string(entries)});
+        }
     }
-    // Releases before 3.8.17 have no such file, and a vhost that is being created has an empty one.
-    const bool is_damaged = config ? !configured && (config->size > 0 || !queues.empty())
-                                   : evidence.contradicts_legacy && !evidence.exceeds_default;
-    if (is_damaged) {
-        const auto entries = std::to_string(evidence.exceeds_default ? v1_legacy_segment_entries
-                                                                     : default_segment_entries);
-        check.data.replace(path, {"{segment_entry_count, " + entries + "}.\n"});
-        check.findings.damage.push_back(
-            {path, std::nullopt, config ? "the file is no list of settings" : "the file is missing",
-             "set segment_entry_count to " + entries});
+    SegmentSizeEvidence unused;
+    for (QueueDirectory& queue : queues) {
+        check_index_v1(check, shared, queue, entries, unused);
     }
 }
 

@@ -397,6 +397,17 @@ TEST_CASE("a version 1 index is read past damage") {
     CHECK(checked.loss() == loss);
 }
 
+TEST_CASE("an entry of a version 1 index gets the id of its message back") {
+    Node node;
+    node.publish_v1("q", "0.idx", 0, {"a", "b"});
+    const auto intact = node.files[queue_directory + "0.idx"];
+    node.overwrite(queue_directory + "0.idx", md5("b"), "junk");
+    Checked checked(node);
+    const auto repaired = checked.view.find(queue_directory + "0.idx").value();
+    CHECK(checked.view.read(repaired, 0, repaired.size) == intact);
+    CHECK(checked.loss() == "0 lost");
+}
+
 TEST_CASE("the size of segments is restored to a vhost that lost it") {
     Node node;
     node.publish_v1("q", "1.idx", 0, {"a"});
@@ -410,6 +421,18 @@ TEST_CASE("the size of segments is restored to a vhost that lost it") {
     Checked checked(node);
     CHECK(checked.blamed() == Texts{".config"});
     CHECK(checked.bodies() == Texts{"a", "b"});
+}
+
+TEST_CASE("a damaged sequence number is not taken for the size of segments") {
+    Node node;
+    node.publish_v1("q", "0.idx", 0, {"a"});
+    node.publish_v1("q", "0.idx", 7853, {"big"});
+    node.files[vhost_directory + ".config"].clear();
+    Checked checked(node);
+    const auto config = checked.view.find(vhost_directory + ".config").value();
+    CHECK(checked.view.read(config, 0, config.size) == "{segment_entry_count, 2048}.\n");
+    CHECK(checked.bodies() == Texts{"a"});
+    CHECK(checked.queue().loss.possible);
 }
 
 TEST_CASE("the directories of a priority queue are one queue") {
