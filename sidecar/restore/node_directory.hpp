@@ -17,12 +17,15 @@ struct NodeDirectory {
     Path path;  // without symbolic links
     std::string node;
     bool khepri = false;                // where its metadata is; false: in Mnesia
-    std::optional<Path> feature_flags;  // none: the file is lost
+    std::optional<Path> feature_flags;  // none: the file is lost or damaged
     // The release whose feature flags are enabled, such as 3.10.0: the node's or, where it was
     // upgraded and nobody enabled the later ones, one before it. None: nobody knows.
     std::optional<RabbitmqVersion> series;
     std::uint64_t bytes = 0;
     Timestamp last_write;
+
+    // Its files may then have formats that this program does not know.
+    bool is_newer_than_supported() const;
 };
 
 // `place` is the data directory, or one around it with no other in it. `node` is for where the
@@ -32,6 +35,9 @@ NodeDirectory find_node_directory(const Path& place, const std::optional<std::st
 
 // Error failed: a running node uses it, as far as can be seen from here.
 void throw_if_in_use(const NodeDirectory& directory);
+
+// Error failed: it is in use, or has changed since find_node_directory().
+void throw_if_changed(const NodeDirectory& directory);
 
 // Where its configuration may be: beside it, as a restore leaves it, or in the /etc/rabbitmq that
 // belongs to its /var/lib/rabbitmq, whatever both are mounted in. None: nowhere.
