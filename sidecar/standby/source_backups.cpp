@@ -48,6 +48,10 @@ const std::optional<BackupOrigin>& SourceBackups::origin(const std::string& id, 
         if (of_cluster || !repository_.cluster_of(id)) {
             found = read_origin(repository_, id);
         }
+        // One that was made from a stopped node's files alone lacks the definitions.
+        if (found && !found->bootable) {
+            found.reset();
+        }
     } catch (const Error& error) {
         // It was pruned meanwhile.
         if (error.code() != ErrorCode::not_found) {
