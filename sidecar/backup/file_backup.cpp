@@ -38,9 +38,7 @@ public:
     void run() {
         add_directory("");
         walk_noatime(directory_.path, [this](const std::string& path, const struct stat& status) {
-            if (S_ISLNK(status.st_mode)) {
-                leave_out(path, "it is a symbolic link");
-            } else if (S_ISDIR(status.st_mode) && view_.has_directory(path) && is_utf8(path)) {
+            if (S_ISDIR(status.st_mode) && view_.has_directory(path) && is_utf8(path)) {
                 add_directory(path);
             }
         });
