@@ -22,3 +22,9 @@ set_tests_properties(standby.exactness PROPERTIES PROCESSORS ${places} COST ${co
 add_hot_backup_test(standby.plan LABEL unit
     SOURCES definition_plan_test.cpp
     LIBRARIES hot_backup_standby snapshot_builder)
+# Its brokers are its own: they need plugins, and the primary loses its vhost /.
+add_hot_backup_test(standby.definitions LABEL integration
+    SOURCES definitions_test.cpp
+    LIBRARIES hot_backup_standby transfer_support)
+# Vhosts, users and hash rings have other functions with Mnesia.
+also_on_debian(standby.definitions)
