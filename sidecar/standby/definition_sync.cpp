@@ -175,7 +175,8 @@ void report_delayed_messages(const DefinitionCatalog& backup, Snapshot& snapshot
             problems.push_back(
                 describe_exchange(waiting.exchange.from) + ": its delayed messages (" +
                 (waiting.messages ? std::to_string(*waiting.messages) : "number unknown") +
-                ") are not copied to a standby; after the promotion, `restore --into` delivers "
+                ") are not copied to a standby; after the promotion, `restore --into "
+                "--delayed-only` delivers "
                 "them");
         }
     }
