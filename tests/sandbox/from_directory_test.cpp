@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <regex>
 
 namespace from_directory_cases {
 
@@ -179,7 +180,7 @@ TEST_CASE("what cannot be backed up is said before anything is made") {
     refused("/nonexistent", 2, "there is no directory /nonexistent");
     refused("/usr/share", 2, "not the data directory of a node");
     refused(dead.directory(), 2, "are of " + dead.node, {"--node-name", "rabbit@elsewhere"});
-    refused(dead.directory(), 2, "is no version", {"--rabbitmq-version", "latest"});
+    refused(dead.directory(), 2, "invalid RabbitMQ version", {"--rabbitmq-version", "latest"});
     refused(dead.directory(), 1, "an earlier version cannot read it",
             {"--rabbitmq-version", "99.0.1"});
 
@@ -214,27 +215,30 @@ TEST_CASE("of a damaged directory a file is named, and --salvage brings back wha
         CHECK_FALSE(fs::exists(files / "repository"));
     };
     if (!khepri) {
-        // RabbitMQ starts without a word, and without a queue.
-        refuse("queues cannot be started from it");
+        // RabbitMQ would start without a word, and without a queue.
+        refuse("is damaged");
     }
     const auto serial = directory / "rabbit_serial";
     write_file(serial, "1");
-    refuse(serial);
+    refuse(khepri ? serial.string() : directory.string());
     const auto names = directory / "quorum" / dead.node / "names.dets";
     write_file(names, std::string(fs::file_size(names), '\0'));
 
     const auto created =
         create_from(directory, files / "repository", scratch.path(), {"--salvage"});
     INFO(created.output << created.error_output);
-    REQUIRE(created.exit_code == 0);
+    // The lost tables had bindings and arguments.
+    REQUIRE(created.exit_code == (khepri ? 0 : 3));
     const auto summary = created.line("summary");
+    CHECK(summary.at("bootable") == true);
+    CHECK(summary.at("metadata_loss") != khepri);
     auto found = messages_of(summary);
     for (const auto& [queue, messages] : dead.messages) {
         CAPTURE(queue);
         // Of a queue that never had a message nothing but the metadata knew.
         CHECK(found[queue] == messages);
     }
-    CHECK(summary.at("warnings").empty() == khepri);
+    CHECK_THAT(summary.at("damage").dump(), Catch::Contains("rabbit_serial"));
     for (const auto& queue : summary.at("queues_found")) {
         CAPTURE(queue);
         CHECK(queue.value("declared_anew", false) != khepri);
@@ -242,6 +246,66 @@ TEST_CASE("of a damaged directory a file is named, and --salvage brings back wha
     const auto drilled = drill(files / "repository", summary.at("backup"), scratch.path());
     INFO(drilled.output << drilled.error_output);
     CHECK(drilled.exit_code == 0);
+}
+
+TEST_CASE("--salvage makes a backup from the files where RabbitMQ cannot boot them") {
+    auto& dead = dead_node();
+    const TempDir files;
+    const TempDir scratch;
+    fs::copy(dead.files.path(), files.path(), fs::copy_options::recursive);
+    const auto directory = files / dead.node;
+    const auto check_fallback = [&](const std::string& reason) {
+        const auto created =
+            create_from(directory, files / "repository", scratch.path(), {"--salvage"});
+        INFO(created.output << created.error_output);
+        CHECK_THAT(error_of(created, 3), Catch::Contains("not bootable"));
+        const auto summary = created.line("summary");
+        CHECK(summary.at("bootable") == false);
+        CHECK_THAT(summary.at("warnings").dump(), Catch::Contains(reason));
+        CHECK(messages_of(summary).at("classic") == dead.messages.at("classic"));
+    };
+    if (!fs::exists(directory / "schema.DAT")) {
+        INFO("Khepri's configuration is valid, but its server cannot start");
+        for (const auto& entry : fs::recursive_directory_iterator(directory / "coordination")) {
+            if (entry.path().filename() == "config") {
+                write_file(entry.path(),
+                           std::regex_replace(read_file(entry.path()), std::regex("khepri_machine"),
+                                              "khepri_mockery"));
+            }
+        }
+        check_fallback("ended while it booted");
+    }
+    const auto flags = directory.string() + "-feature_flags";
+    write_file(flags, "['rabbitmq_4.99.0'," + read_file(flags).substr(1));
+    check_fallback("RabbitMQ 4.99, which is newer");
+}
+
+TEST_CASE("messages that a boot drops are named, and --salvage keeps them") {
+    const TempDir files;
+    const TempDir scratch;
+    Broker broker;
+    AmqpClient consumer(broker.amqp_port());
+    {
+        AmqpClient client(broker.amqp_port());
+        client.declare_queue("bounded", {.arguments = {{"x-max-length", {std::int32_t{2}}}}});
+        sync_metadata(broker);
+        client.publish("", "bounded", "held");
+        consumer.consume("bounded", 1);
+        REQUIRE(consumer.next_delivery(1min));
+        client.publish("", "bounded", "second");
+        client.publish("", "bounded", "third");
+    }
+    broker.kill9();
+    consumer.abandon();
+    const auto created =
+        create_from(broker.data_directory(), files / "repository", scratch.path(), {"--salvage"});
+    INFO(created.output << created.error_output);
+    CHECK(created.exit_code == 0);
+    const auto summary = created.line("summary");
+    CHECK(messages_of(summary).at("bounded") == 3);
+    CHECK(summary.at("bootable_backup") != summary.at("backup"));
+    CHECK_THAT(summary.at("warnings").dump(),
+               Catch::Contains("RabbitMQ dropped 1 message of bounded"));
 }
 
 TEST_CASE("a queue that was declared in a node's last seconds is never left out without a word") {
@@ -292,6 +356,8 @@ TEST_CASE("one member of a quorum queue's or a stream's three is enough") {
         const AmqpTable quorum{{"x-queue-type", {std::string("quorum")}}};
         client.declare_queue("orders", {.arguments = quorum});
         fill(client, "orders", 100);
+        client.declare_queue("elsewhere");
+        client.publish("", "elsewhere", "on the first node");
         node = cluster.at(1).node();
         if (has_streams()) {
             client.declare_queue("events",
@@ -320,6 +386,8 @@ TEST_CASE("one member of a quorum queue's or a stream's three is enough") {
     const auto summary = created.line("summary");
     CHECK(messages_of(summary).at("orders") == 100);
     CHECK(summary.at("warnings").dump().find("had members on other nodes") != std::string::npos);
+    CHECK_THAT(summary.at("warnings").dump(),
+               Catch::Contains("the definition but no message: elsewhere"));
     const auto drilled = drill(files / "repository", summary.at("backup"), scratch.path());
     INFO(drilled.output << drilled.error_output);
     CHECK(drilled.exit_code == 0);

@@ -9,6 +9,8 @@
 -export([prepare/1, recover_metadata/0, look_at_queues/0]).
 
 -define(OLD, "old_metadata~").
+%% How many seconds Khepri may be neither recovering nor the leader, once its Ra system runs.
+-define(KHEPRI_PATIENCE, 30).
 
 %% A queue as its files describe it: FoundQueue in sidecar/rabbitmq/salvage/findings.hpp.
 -type found() :: #{vhost := binary(), name := binary(), type := classic | quorum | stream,
@@ -31,6 +33,7 @@ begin_anew(Directory, true) ->
     %% The coordinator of streams shares its Raft system with the metadata.
     Raft = filename:join([Directory, "coordination", os:getenv("RABBITMQ_NODENAME")]),
     _ = [forget_server(Raft, rabbit_stream_coordinator) || filelib:is_dir(Raft)],
+    _ = spawn(fun() -> watch_khepri(?KHEPRI_PATIENCE) end),
     first_epochs(Directory);
 begin_anew(Directory, false) ->
     In = fun(Name) -> filename:join(Directory, Name) end,
@@ -43,6 +46,28 @@ begin_anew(Directory, false) ->
     %% Only the coordinator of streams has its log there.
     _ = file:del_dir_r(In("coordination")),
     first_epochs(Directory).
+
+-spec watch_khepri(SecondsLeft :: non_neg_integer()) -> ok.
+%% RabbitMQ waits for minutes for a Khepri server that cannot start. Ending the VM lets the program
+%% go on without a boot.
+watch_khepri(0) ->
+    io:format(standard_error, "The metadata store Khepri does not start.~n", []),
+    erlang:halt(1);
+watch_khepri(SecondsLeft) ->
+    timer:sleep(1000),
+    case {rabbit_hot_backup_compat:is_booted(), is_khepri_stuck()} of
+        {true, _} -> ok;
+        {false, true} -> watch_khepri(SecondsLeft - 1);
+        {false, false} -> watch_khepri(?KHEPRI_PATIENCE)
+    end.
+
+-spec is_khepri_stuck() -> boolean().
+is_khepri_stuck() ->
+    is_pid(whereis(ra_coordination_server_sup_sup))
+        andalso (whereis(rabbitmq_metadata) =:= undefined
+                 orelse [] =:= [Role || Row <- ets:lookup(ra_state, rabbitmq_metadata),
+                                        Role <- [element(2, Row)],
+                                        Role =:= leader orelse Role =:= recover]).
 
 -spec forget_server(file:filename(), Name :: atom()) -> ok.
 %% Ra passes over what its log has of a server without a name.
