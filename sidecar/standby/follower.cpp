@@ -106,8 +106,7 @@ std::optional<Round> Follower::step() {
         if (is_new) {
             state_.source_name = newest->name;
         }
-        auto round = replica_.apply(is_new ? newest->id : std::string(state_.backup),
-                                    DefinitionSync::Mode::follow, compare);
+        auto round = replica_.apply(is_new ? newest->id : std::string(state_.backup), compare);
         last_round_ = std::chrono::steady_clock::now();
         return round;
     } catch (const Error& error) {
@@ -176,8 +175,9 @@ Round promote_standby(PluginTarget& target, const std::vector<Repository>& repos
                         (until ? " at or before " + to_text(*until) : " as new as the standby"),
                     "`list` shows the backups. `standby promote --as-is` needs none.");
     }
-    auto round = Replica(target, repositories, state)
-                     .apply(backup->id, DefinitionSync::Mode::promote, false);
+    Replica replica(target, repositories, state);
+    auto round = replica.apply(backup->id, false);
+    replica.release_held_back();
     if (!until && !damaged.empty()) {
         state.problems.push_back("the later backup " + damaged.front() + " is damaged");
     }

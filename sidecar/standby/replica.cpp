@@ -2,6 +2,7 @@
 
 #include "sidecar/standby/standby_operations.hpp"
 #include "sidecar/standby/stream_sync.hpp"
+#include "sidecar/transfer/retained_messages.hpp"
 
 #include <numeric>
 
@@ -43,7 +44,7 @@ Replica::Replica(PluginTarget& target, const std::vector<Repository>& repositori
       state_(state),
       definitions_(target, state.own, state.quorum) {}
 
-Round Replica::apply(const std::string& backup, DefinitionSync::Mode mode, bool compare) {
+Round Replica::apply(const std::string& backup, bool compare) {
     const auto boots = look_at_standby(standby_).boots;
     // After a crash a classic queue has acknowledged messages again.
     compare = compare || boots != state_.boots || (!recalled_ && !state_.applying.empty());
@@ -62,10 +63,10 @@ Round Replica::apply(const std::string& backup, DefinitionSync::Mode mode, bool 
     throw_if_standby_is_older(standby_.identity().rabbitmq_version, next->set.rabbitmq_version);
     Round round{.backup = backup, .instant = next->set.instant, .compared = compare};
     auto metadata = next->queues.metadata();
-    round.definitions = definitions_.apply(
-        metadata, next->set.rabbitmq_version,
-        compare && mode == DefinitionSync::Mode::follow ? DefinitionSync::Mode::check : mode,
-        [&] { begin_change(backup); });
+    round.definitions =
+        definitions_.apply(metadata, next->set.rabbitmq_version,
+                           compare ? DefinitionSync::Mode::check : DefinitionSync::Mode::follow,
+                           [&] { begin_change(backup); });
     std::erase_if(queues_, [&](const auto& queue) {
         return !definitions_.queues().contains(queue.first) ||
                round.definitions.empty_queues.contains(queue.first);
@@ -88,6 +89,32 @@ Round Replica::apply(const std::string& backup, DefinitionSync::Mode mode, bool 
         write_standby_state(standby_, state_);
     }
     return round;
+}
+
+void Replica::release_held_back() {
+    auto metadata = last_->queues.metadata();
+    TransferPlan plan;
+    metadata.for_each(Category::vhosts, [&](const erlang::Term& record) {
+        const std::string name(vhost_of(record).name);
+        plan.mqtt_vhosts[name] = name;
+    });
+    Failures failures;
+    transfer_retained_messages(plan, last_->queues, target_, RetainedAction::restore, failures);
+    std::vector<std::string> problems;
+    if (std::exchange(state_.held_back, 0) > 0) {
+        problems =
+            definitions_
+                .apply(metadata, last_->set.rabbitmq_version, DefinitionSync::Mode::promote, [] {})
+                .problems;
+    }
+    for (const auto& failure : failures) {
+        problems.emplace_back(failure.what());
+    }
+    for (auto& problem : problems) {
+        if (std::ranges::find(state_.problems, problem) == state_.problems.end()) {
+            state_.problems.push_back(std::move(problem));
+        }
+    }
 }
 
 std::shared_ptr<Replica::OpenBackup> Replica::open(const std::string& backup) {

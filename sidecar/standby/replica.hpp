@@ -28,7 +28,10 @@ public:
 
     // The backup may be the one that was applied last, which repairs drift, or an earlier one.
     // `compare`: by content, whatever is known. A queue that fails is left in StandbyState::behind.
-    Round apply(const std::string& backup, DefinitionSync::Mode mode, bool compare);
+    Round apply(const std::string& backup, bool compare);
+    // After apply(), for a promotion: restores retained MQTT messages, and declares shovels and the
+    // like, which begin to move messages at once.
+    void release_held_back();
 
 private:
     struct OpenBackup {
