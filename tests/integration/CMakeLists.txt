@@ -21,6 +21,7 @@ add_integration_test(consistency consistency_test.cpp)
 add_integration_test(cluster cluster_test.cpp ram_node_test.cpp)
 add_integration_test(cluster_tls cluster_tls_test.cpp)
 add_integration_test(late_writes late_writes_test.cpp)
+add_integration_test(standby_operations standby_operations_test.cpp)
 
 # Clusters in a network of their own: as root.
 add_library(network_cluster STATIC network_cluster.cpp)
@@ -58,4 +59,5 @@ also_on_debian(
     integration.consistency
     integration.killed_program
     integration.metadata_store
-    integration.session)
+    integration.session
+    integration.standby_operations)

@@ -20,7 +20,10 @@ plan(standby_write, #{state := State, reset_activity := Reset}, Session)
 plan(standby_count, #{queues := Queues}, Session) when is_list(Queues) ->
     case [{VHost, Name} || {<<VHost/binary>>, <<Name/binary>>} <- Queues] of
         Queues -> guarded(fun rabbit_hot_backup_standby:has_lock/1, Session,
-                          fun() -> count(Queues, []) end);
+                          fun() ->
+                                  {ok, #{counts => lists:map(fun rabbit_hot_backup_standby_queue:count/1,
+                                                             Queues)}}
+                          end);
         _ -> bad_arguments
     end;
 plan(standby_take, #{vhost := VHost, queue := Name, count := Count, held := Held}, Session)
@@ -55,19 +58,6 @@ plan(standby_remove, #{definitions := Definitions}, Session) when is_list(Defini
     end;
 plan(_, _, _) ->
     bad_arguments.
-
--spec count([rabbit_hot_backup_compat:queue()], [non_neg_integer() | none]) ->
-          {ok, map()} | {error, error()}.
-count([], Counts) ->
-    {ok, #{counts => lists:reverse(Counts)}};
-count([{VHost, Name} = Queue | Queues], Counts) ->
-    try rabbit_hot_backup_standby_queue:count(Queue) of
-        Count -> count(Queues, [Count | Counts])
-    catch
-        _:_ -> {error, rabbit_hot_backup_protocol:error(
-                         failed, "queue ~ts in vhost ~ts is down, or has no leader", [Name, VHost],
-                         "Start its nodes.")}
-    end.
 
 -spec removing(Session :: pid(), fun(() -> ok | {ok, map()} | {error, error()})) ->
           rabbit_hot_backup_session:plan().

@@ -25,14 +25,14 @@
 -define(ANSWER, 20000).
 
 -spec count(queue()) -> non_neg_integer() | none.
+%% None: the queue is absent, or does not serve.
 count(Queue) ->
-    case rabbit_hot_backup_queue_compat:exists(Queue) of
-        true ->
-            ok = rabbit_hot_backup_consumer_compat:renew_lease(Queue),
-            {Ready, Unacknowledged} = rabbit_hot_backup_queue_compat:depth(Queue, ?ANSWER),
-            Ready + Unacknowledged;
-        false ->
-            none
+    try
+        {Ready, Unacknowledged} = rabbit_hot_backup_queue_compat:depth(Queue, ?ANSWER),
+        ok = rabbit_hot_backup_consumer_compat:renew_lease(Queue),
+        Ready + Unacknowledged
+    catch
+        _:_ -> none
     end.
 
 -spec take(Session :: pid(), queue(), Count :: non_neg_integer(), Held :: non_neg_integer()) ->
