@@ -3,8 +3,9 @@
 groups:
   - name: rabbitmq-hot-backup
     rules:
+      # A standby makes no backups.
       - alert: RabbitMQBackupTooOld
-        expr: rabbitmq_hot_backup_last_verified_age_seconds > 26 * 3600
+        expr: rabbitmq_hot_backup_last_verified_age_seconds > 26 * 3600 unless on (instance) rabbitmq_hot_backup_standby_state{state!="promoted"} == 1
         for: 10m
         labels:
           severity: critical
@@ -14,7 +15,7 @@ groups:
 
       # What there never was has no age.
       - alert: RabbitMQNeverBackedUp
-        expr: rabbitmq_hot_backup_repository_readable unless on (instance) rabbitmq_hot_backup_last_verified_timestamp_seconds
+        expr: rabbitmq_hot_backup_repository_readable unless on (instance) rabbitmq_hot_backup_last_verified_timestamp_seconds unless on (instance) rabbitmq_hot_backup_standby_state{state!="promoted"} == 1
         for: 26h
         labels:
           severity: critical
@@ -106,3 +107,40 @@ groups:
         annotations:
           summary: "A backup of {{ $labels.instance }} has been running for six hours"
           description: "See its progress on the page Admin > Backups; raise hot_backup.rate_limit, or look at the repository's disk."
+
+      # The lag rises to the primary's backup interval, too: this threshold fits a backup every few minutes or more often.
+      - alert: RabbitMQStandbyLags
+        expr: rabbitmq_hot_backup_standby_lag_seconds - rabbitmq_hot_backup_standby_delay_seconds > 600
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The standby {{ $labels.instance }} is {{ $value | humanizeDuration }} further behind than its delay"
+          description: "Check that the primary makes backups, and that the standby's follower runs and can read the repository."
+
+      - alert: RabbitMQStandbyStopped
+        expr: rabbitmq_hot_backup_standby_state{state="stopped"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The standby {{ $labels.instance }} has stopped following"
+          description: "`rabbitmqctl hot_backup_status` says why. Promote it, or run `rabbitmq-hot-backup standby resume`."
+
+      # Before the first backup there is no lag.
+      - alert: RabbitMQStandbyNotStarted
+        expr: rabbitmq_hot_backup_standby_delay_seconds unless on (instance) rabbitmq_hot_backup_standby_lag_seconds
+        for: 1h
+        labels:
+          severity: critical
+        annotations:
+          summary: "The standby {{ $labels.instance }} has not applied any backup, and makes none of its own"
+          description: "`rabbitmqctl hot_backup_status` says why. If the broker is not meant to be a standby, remove hot_backup.standby.repository."
+
+      - alert: RabbitMQStandbyDiffers
+        expr: rabbitmq_hot_backup_standby_problems > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The standby {{ $labels.instance }} differs from the backup that it has applied"
+          description: "`rabbitmqctl hot_backup_status` lists the problems."

@@ -96,12 +96,16 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
         schedule := Schedule, last_success := Success, backups_left := Left,
         sources := Sources, problems := Problems} = Status) ->
     #{backup := Backup, next_backup := NextBackup, drill := Drill, next_drill := NextDrill} = Schedule,
+    Planned = fun(_, _) when map_get(suspended, Schedule) -> "off until the standby is promoted";
+                 (Text, Next) -> schedule(Text, Next)
+              end,
     [["Version: ", Version],
      ["Program: ", program(Program)],
      ["Repository: ", repository(Repository), left(Left)],
-     ["Schedule: ", schedule(Backup, NextBackup)],
-     ["Restore drills: ", schedule(Drill, NextDrill)],
+     ["Schedule: ", Planned(Backup, NextBackup)],
+     ["Restore drills: ", Planned(Drill, NextDrill)],
      ["Last success: ", success(Success)]]
+        ++ [Line || #{standby := #{} = Standby} <- [Status], Line <- standby(Standby)]
         ++ [["Identity: ", Identity] || #{identity := <<Identity/binary>>} <- [Status]]
         ++ [["WARNING: ", Message, "."] || #{identity_change := #{message := Message}} <- [Status]]
         ++ [["Retention keeps every backup of the last ", Period]
@@ -117,6 +121,21 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
                Names <- [[Name || {Name, From} <- lists:sort(maps:to_list(Sources)), From =:= Source]],
                Names =/= []]
         ++ [["Not taken: ", Reason] || #{reason := Reason} <- Problems].
+
+-spec standby(map()) -> [iodata()].
+standby(#{state := promoted} = Standby) ->
+    [["Standby: promoted", [[", with the state of ", Time] || #{instant := <<Time/binary>>} <- [Standby]]]];
+standby(#{state := State, problems := Problems} = Standby) ->
+    Age = fun(Seconds) -> rabbit_hot_backup_health:age(trunc(Seconds)) end,
+    [["Standby: ", atom_to_list(State),
+      [[", source ", Source] || #{source := <<Source/binary>>} <- [Standby]],
+      [[", lag ", Age(Lag)] || #{lag_seconds := Lag} <- [Standby], is_number(Lag)],
+      [[", delay ", Age(Delay)] || #{delay_seconds := Delay} <- [Standby], Delay > 0],
+      [", no follower is running" || #{state := following, follower := null} <- [Standby]]]]
+        ++ [["Standby stopped: ", Reason] || #{reason := <<Reason/binary>>} <- [Standby]]
+        ++ [["Standby failure: ", rabbit_hot_backup_protocol:format_error(Error)]
+            || #{error := #{} = Error} <- [Standby]]
+        ++ [["Standby problem: ", Problem] || Problem <- Problems].
 
 -spec program(map()) -> iodata().
 program(#{state := State, error := null}) -> atom_to_binary(State);

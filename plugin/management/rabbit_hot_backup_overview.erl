@@ -21,6 +21,7 @@ status() ->
       version => rabbit_hot_backup_compat:plugin_version(),
       identity => text(rabbit_hot_backup_identity:id()),
       identity_change => identity_change(rabbit_hot_backup_identity_change:pending(Candidates)),
+      standby => standby(rabbit_hot_backup_standby_runner:status()),
       repository => repository(Path, Space, Error),
       program => rabbit_hot_backup_json:program(Port),
       running => [rabbit_hot_backup_json:job_in_list(Job) || Job <- Running],
@@ -67,6 +68,20 @@ identity_change([]) ->
 identity_change(Earlier) ->
     #{earlier => Earlier, message => rabbit_hot_backup_identity_change:describe(Earlier)}.
 
+-spec standby(rabbit_hot_backup_standby_runner:status() | none) -> part() | null.
+standby(none) ->
+    null;
+standby(#{instant_ms := Instant, error := Error} = Status) ->
+    Known = maps:map(fun(_, <<>>) -> null; (_, Value) -> Value end, maps:remove(instant_ms, Status)),
+    Known#{instant => case Instant of
+                          null -> null;
+                          _ -> rabbit_hot_backup_json:time(Instant)
+                      end,
+           error := case Error of
+                        none -> null;
+                        _ -> rabbit_hot_backup_json:error(Error)
+                    end}.
+
 -spec last_failure(rabbit_hot_backup_monitor:failure() | none) -> part() | null.
 last_failure(none) ->
     null;
@@ -88,8 +103,9 @@ last_success(none) ->
     null.
 
 -spec schedule(rabbit_hot_backup_schedule:status()) -> part().
-schedule(#{backup := Backup, drill := Drill}) ->
-    #{backup => maps:get(schedule, Backup),
+schedule(#{backup := Backup, drill := Drill, suspended := IsSuspended}) ->
+    #{suspended => IsSuspended,
+      backup => maps:get(schedule, Backup),
       next_backup => next(Backup),
       drill => maps:get(schedule, Drill),
       next_drill => next(Drill)}.

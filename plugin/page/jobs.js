@@ -48,7 +48,9 @@ function standing_text(status) {
     var space = status.repository;
     return [
         last ? 'The newest backup is ' + fmt_age(seconds_since(last.instant)) + ' old.' : 'There is no backup yet.',
-        next ? 'The next one is due on ' + fmt_run(next) + '.' : 'None is scheduled.',
+        next ? 'The next one is due on ' + fmt_run(next) + '.' :
+            status.schedule.suspended ? 'The schedule is off until the standby is promoted.' :
+            'None is scheduled.',
         is_number(space.free_bytes) ? fmt_size(space.free_bytes) + ' of ' +
             fmt_size(space.total_bytes) + ' are free' +
             (is_number(status.backups_left) ? ', enough for ' +

@@ -259,6 +259,12 @@ TEST_CASE("every operation answers as the document says") {
     api.check({"DELETE", backup, 204});
     broker.eval("application:set_env(rabbitmq_hot_backup, retention, []).");
     api.check({"POST", "/prune", 409});
+    broker.eval(R"(
+        ok = rabbit_hot_backup_standby_activity:watch(true),
+        ok = rabbit_hot_backup_standby_state:write(
+            <<"{\"state\": \"following\", \"instant_ms\": 1000, \"problems\": [\"one\"]}">>).)");
+    CHECK(call(client, "GET", "/status", 200)["standby"]["state"] == "following");
+    api.check({"GET", "/status", 200});
 
     auto answered = api.answered();
     answered.insert(running_job.answered().begin(), running_job.answered().end());

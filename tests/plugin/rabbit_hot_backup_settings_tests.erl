@@ -134,3 +134,19 @@ retention_becomes_options() ->
 
 set(Settings) ->
     [ok = application:set_env(rabbitmq_hot_backup, Name, Value) || {Name, Value} <- Settings].
+
+%% With the default in the place of a mistyped delay, an accident would reach the standby at once.
+a_standby_follows_only_with_valid_settings_test() ->
+    With = fun(Settings) ->
+                   hot_backup_harness:set(Settings),
+                   rabbit_hot_backup_settings:standby()
+           end,
+    try
+        {ok, Options} = With(#{standby_repository => "/mnt/r", standby_delay => "90min",
+                               standby_queue_type => quorum}),
+        ?assertEqual([<<"--repository=/mnt/r">>, <<"--delay=90min">>, <<"--queue-type=quorum">>],
+                     lists:map(fun iolist_to_binary/1, Options)),
+        ?assertMatch({invalid, <<"standby.delay">>, _}, With(#{standby_delay => 3600}))
+    after
+        none = With(#{standby_repository => none, standby_delay => "0", standby_queue_type => unchanged})
+    end.

@@ -179,7 +179,21 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
         "rabbit_hot_backup:start_verification(<<\"latest\">>, "
         "#{user => <<\"u\">>}).");
     monitored.expect("last_check_ok", R"({kind="verify"})", 1);
-    const auto families = monitored.scrape();
+    auto families = monitored.scrape();
+    CHECK_FALSE(families.contains(prefix + "standby_state"));
+
+    monitored.broker.eval(R"(
+        ok = rabbit_hot_backup_standby_activity:watch(true),
+        ok = rabbit_hot_backup_standby_state:write(iolist_to_binary(rabbit_json:encode(
+            #{state => stopped, instant_ms => os:system_time(millisecond) - 7200000,
+              delay_ms => 3600000, problems => [<<"one">>, <<"two">>]}))).)");
+    auto of_standby = monitored.scrape();
+    CHECK(value(of_standby, "standby_state", R"({state="stopped"})") == 1);
+    CHECK(value(of_standby, "standby_state", R"({state="following"})") == 0);
+    CHECK(value(of_standby, "standby_lag_seconds") == Approx(7200).margin(120));
+    CHECK(value(of_standby, "standby_delay_seconds") == 3600);
+    CHECK(value(of_standby, "standby_problems") == 2);
+    families.merge(of_standby);
 
     const std::filesystem::path docs = source_path("docs");
     const auto is_known = [&](std::string name) {

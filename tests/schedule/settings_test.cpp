@@ -119,6 +119,8 @@ hot_backup.min_free_space = 100%
 hot_backup.encryption.key_file = backup.key
 hot_backup.hook.before = before.sh
 hot_backup.hook.timeout = 10ms
+hot_backup.standby.repository = backups
+hot_backup.standby.delay = 60
 )");
     for (const std::string sentence :
          {"hot_backup.repository invalid, must be an absolute path",
@@ -132,6 +134,8 @@ hot_backup.hook.timeout = 10ms
           "hot_backup.copy_to.retention.keep_daily invalid, must be a number of backups to keep",
           "hot_backup.min_free_space invalid, must be a number of bytes, as 20GB, or a part",
           "hot_backup.encryption.key_file invalid, must be an absolute path",
+          "hot_backup.standby.repository invalid, must be an absolute path",
+          "hot_backup.standby.delay invalid, must be a time with its unit",
           "hot_backup.hook.before invalid, must be an absolute path",
           "hot_backup.hook.timeout invalid, must be from 1s to 1d"}) {
         CHECK_THAT(said, Catch::Contains(sentence));

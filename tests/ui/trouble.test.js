@@ -40,6 +40,27 @@ test('a change of identity is shown until it is acknowledged', async () => {
     await become(identity);
 });
 
+test('a standby shows its lag, and why it has stopped', async () => {
+    const become = state => broker.eval(
+        'rabbit_hot_backup_standby_activity:watch(true), ' +
+        'rabbit_hot_backup_standby_state:write(iolist_to_binary(rabbit_json:encode(' +
+        `#{state => ${state}, source_name => <<"rabbit@primary">>, reason => <<"<b>in use">>, ` +
+        'instant_ms => os:system_time(millisecond) - 7200000, delay_ms => 3600000, ' +
+        'problems => [<<"queue orders is behind">>]}))).');
+    await become('stopped');
+    await admin.openList();
+    const standby = admin.page.locator('[data-standby="stopped"]');
+    await standby.waitFor();
+    const text = await standby.innerText();
+    assert.match(text, /standby of rabbit@primary\. Its lag is 2 h \d+ min, with a delay of 1 h 0 min/);
+    assert.match(text, /Following has stopped: <b>in use\./);
+    assert.match(text, /Queue orders is behind\./);
+    await admin.see(/The schedule is off until the standby is promoted/);
+
+    await become('promoted');
+    await standby.waitFor({state: 'detached'});
+});
+
 test('damage is told with what is damaged', async () => {
     const [{backup}] = await broker.backups();
     const packs = fs.readdirSync(broker.settings.REPOSITORY, {recursive: true})

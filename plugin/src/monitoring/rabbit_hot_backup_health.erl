@@ -6,7 +6,15 @@
 -spec last_verified(Seconds :: pos_integer()) -> ok | {failed, Reason :: binary()}.
 %% Whether there is a backup of this node that is not older than this and was found intact when it
 %% was looked at last. Recent backups of data that has silently replaced other data are no comfort.
+%% A standby makes no backups, so none is overdue.
 last_verified(Seconds) ->
+    case rabbit_hot_backup_standby_state:is_standby() of
+        true -> ok;
+        false -> check_backups(Seconds)
+    end.
+
+-spec check_backups(Seconds :: pos_integer()) -> ok | {failed, Reason :: binary()}.
+check_backups(Seconds) ->
     {Backups, _} = Listing = rabbit_hot_backup_catalogue:list(),
     case rabbit_hot_backup_identity_change:pending(
            rabbit_hot_backup_identity_change:candidates(Backups)) of

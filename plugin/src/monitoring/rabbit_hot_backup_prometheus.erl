@@ -73,7 +73,22 @@ uptime() ->
 -spec families(rabbit_hot_backup_monitor:metrics()) -> [family()].
 %% A family without samples is left out: what is not known is not zero.
 families(Metrics) ->
-    [Family || {_, _, _, [_ | _]} = Family <- jobs(Metrics) ++ repository(Metrics)].
+    [Family || {_, _, _, [_ | _]} = Family <- jobs(Metrics) ++ repository(Metrics)
+                   ++ standby(rabbit_hot_backup_standby_state:summary())].
+
+-spec standby(rabbit_hot_backup_standby_state:summary() | none) -> [family()].
+standby(#{state := Phase, lag_seconds := Lag, delay_seconds := Delay, problems := Problems}) ->
+    [{"standby_state", gauge, "The state of this standby",
+      [{[{state, Name}], length([Name || Name =:= Phase])}
+       || Name <- [waiting, following, stopped, promoted]]},
+     {"standby_lag_seconds", gauge, "The age of the backup that this standby has applied last",
+      [Lag || Lag =/= null]},
+     {"standby_delay_seconds", gauge, "How far this standby stays behind on purpose",
+      [Delay || Phase =/= promoted]},
+     {"standby_problems", gauge, "Known differences between this standby and that backup",
+      [length(Problems) || Phase =/= promoted]}];
+standby(none) ->
+    [].
 
 -spec jobs(rabbit_hot_backup_monitor:metrics()) -> [family()].
 jobs(#{done := Done, failures := Failures, pauses := Pauses, running := Running,

@@ -9,6 +9,8 @@
 %% A frequent schedule, one below a minute, differs: a backup that is due begins as soon as the one
 %% before it has ended, and only each whole minute of that wait counts as a failure.
 %%
+%% Nothing is due on a standby until it is promoted.
+%%
 %% Nothing is remembered here over a restart: what was done is in the repository.
 -module(rabbit_hot_backup_schedule).
 
@@ -25,6 +27,7 @@
 %% `part`: what is left to do for this node's part of a backup that another node's schedule had made.
 
 -type status() :: #{time_zone := local | utc,
+                    suspended := boolean(),
                     backup := line(),
                     drill := line()}.
 
@@ -98,6 +101,7 @@ init([]) ->
 handle_call(status, _, Known) ->
     State = plan(Known),
     {reply, #{time_zone => rabbit_hot_backup_settings:time_zone(),
+              suspended => rabbit_hot_backup_standby_state:is_standby(),
               backup => line(backup, State),
               drill => line(drill, State)}, State};
 handle_call(run_now, _, #state{runs = #{backup := _}} = State) ->
@@ -161,9 +165,14 @@ terminate(_, #state{runs = Runs}) ->
 %% By the settings as they are now. What has been planned by the same ones stays.
 plan(State) ->
     Zone = rabbit_hot_backup_settings:time_zone(),
-    lists:foldl(fun(Kind, Known) ->
-                        plan(Kind, Zone, rabbit_hot_backup_settings:schedule(Kind), Known)
-                end, State, [backup, drill]).
+    lists:foldl(fun(Kind, Known) -> plan(Kind, Zone, schedule(Kind), Known) end, State, [backup, drill]).
+
+-spec schedule(kind()) -> {ok, binary(), rabbit_hot_backup_cron:schedule()} | none.
+schedule(Kind) ->
+    case rabbit_hot_backup_standby_state:is_standby() of
+        true -> none;
+        false -> rabbit_hot_backup_settings:schedule(Kind)
+    end.
 
 -spec plan(kind(), local | utc, {ok, binary(), rabbit_hot_backup_cron:schedule()} | none,
            #state{}) -> #state{}.

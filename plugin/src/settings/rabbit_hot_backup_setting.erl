@@ -20,7 +20,7 @@
 %% stores secrets is up to the owner of the configuration file.
 
 -type type() :: place | optional_place | path | address | region | hook | pause | hook_timeout | age | bytes | space | schedule | count
-              | days | word | {one_of, [atom()]} | {or_none, type()}.
+              | days | delay | word | {one_of, [atom()]} | {or_none, type()}.
 
 %% A path has no more characters, and nothing else nearly as many.
 -define(LONGEST, 4096).
@@ -55,6 +55,9 @@ all() ->
         ++
         [file_only("secrets", secrets, Switch, false),
          file_only("encryption.key_file", encryption_key_file, hook, none),
+         file_only("standby.repository", standby_repository, optional_place, none),
+         file_only("standby.delay", standby_delay, delay, "0"),
+         file_only("standby.queue_type", standby_queue_type, {one_of, [unchanged, quorum]}, unchanged),
          file_only("hook.before", hook_before, hook, none),
          file_only("hook.after", hook_after, hook, none),
          file_only("hook.timeout", hook_timeout, hook_timeout, 60000)].
@@ -316,6 +319,7 @@ must(#{type := optional_place} = Setting) -> [must(Setting#{type := place}), ", 
 must(#{type := address}) -> "an address that begins with https:// or http://";
 must(#{type := region}) -> "the name of a region, as eu-central-1";
 must(#{type := days}) -> "a number of days from 1d to 9999d, as 30d";
+must(#{type := delay}) -> "a time with its unit, as 30s, 90min, 1h or 2d, or 0";
 must(#{type := word}) -> "one word";
 must(#{type := {or_none, Type}} = Setting) -> [must(Setting#{type := Type}), ", or none"];
 must(#{type := hook} = Setting) -> must(Setting#{type := path});
@@ -374,6 +378,9 @@ is_valid(#{type := days}, Days) ->
     Days =:= none
         orelse (is_text(Days)
                 andalso re:run(Days, "^[1-9][0-9]{0,3}d$", [unicode, {capture, none}]) =:= match);
+is_valid(#{type := delay}, Delay) ->
+    is_text(Delay)
+        andalso re:run(Delay, "^(0|[0-9]{1,7}(s|m|min|h|d))$", [unicode, {capture, none}]) =:= match;
 is_valid(#{type := word}, Word) ->
     Word =:= none
         orelse (is_text(Word) andalso re:run(Word, "^\\S+$", [unicode, {capture, none}]) =:= match);

@@ -27,6 +27,9 @@
 %% The copies elsewhere.
 -export([copy_to/0, copy_retention/0]).
 
+%% What a standby follows.
+-export([standby/0]).
+
 %% Where a store is, when the repository is in one.
 -export([store/1]).
 
@@ -365,8 +368,24 @@ copy_to() ->
 copy_retention() ->
     retention(copy_retention).
 
+-spec standby() -> {ok, Options :: [iodata()]} | {invalid, Name :: binary(), Must :: iodata()} | none.
+%% The options of the program's `standby`. Following deletes, so only the file counts, and no default
+%% replaces an invalid value: a delay may be what keeps an accident from the standby.
+standby() ->
+    case value(standby_repository) =/= none
+        andalso [Problem || {<<"standby.", _/binary>>, _} = Problem <- misconfigured()] of
+        false ->
+            none;
+        [] ->
+            {ok, [["--repository=", store(<<"standby.repository">>)],
+                  ["--delay=", value(standby_delay)]
+                  | ["--queue-type=quorum" || value(standby_queue_type) =:= quorum]]};
+        [{Name, Must} | _] ->
+            {invalid, Name, Must}
+    end.
+
 -spec store(Name :: binary()) -> none | virtual | boolean() | string() | binary().
-%% A setting of object storage, such as <<"s3.endpoint">>.
+%% A setting that only the file has, such as <<"s3.endpoint">>.
 store(Name) ->
     %% Only the file counts, so nobody waits for the metadata store.
     {ok, Setting} = rabbit_hot_backup_setting:find(Name),

@@ -2,7 +2,7 @@
 %% the broker. docs/protocol.md, "Standby".
 -module(rabbit_hot_backup_standby).
 
--export([look/0, lock/2, write/3, has_lock/1, may_remove/1]).
+-export([look/0, lock/2, write/3, has_lock/1, may_remove/1, follower/0]).
 
 -type error() :: rabbit_hot_backup_protocol:error().
 
@@ -71,6 +71,14 @@ write(Session, Json, ResetActivity) ->
             end;
         {error, Error} ->
             {error, Error}
+    end.
+
+-spec follower() -> node() | null.
+%% The node of the session that has the lock.
+follower() ->
+    case global:whereis_name(?MODULE) of
+        undefined -> null;
+        Session -> node(Session)
     end.
 
 -spec has_lock(Session :: pid()) -> ok | {error, error()}.

@@ -5,7 +5,16 @@
 %% of the broker's data in the object, and ignores a state that was imported from another broker.
 -module(rabbit_hot_backup_standby_state).
 
--export([read/0, text/0, write/1]).
+-export([text/0, write/1, summary/0, is_standby/0]).
+
+-export_type([phase/0, summary/0]).
+
+-type phase() :: waiting | following | stopped | promoted.
+%% `waiting`: the broker is configured as a standby, and has no state yet.
+
+-type summary() :: #{state := phase(), reason := binary(), source := binary(), backup := binary(),
+                     instant_ms := integer() | null, lag_seconds := number() | null,
+                     delay_seconds := number(), problems := [binary()]}.
 
 -define(PARAMETER, hot_backup_standby).
 -define(OWNER, <<"standby_identity">>).
@@ -45,3 +54,45 @@ write(Json) ->
                        failed, "the global parameter ~ts cannot be written", [?PARAMETER],
                        "Check that a majority of the standby's nodes is running.")}
     end.
+
+-spec is_standby() -> boolean().
+%% Until the promotion.
+is_standby() ->
+    case summary() of
+        #{state := Phase} -> Phase =/= promoted;
+        none -> false
+    end.
+
+-spec summary() -> summary() | none.
+%% A policymaker can write any global parameter, and must not be able to turn a broker's backups
+%% off. So a state counts only on a node that a follower has marked, or that is configured for one.
+summary() ->
+    IsConfigured = rabbit_hot_backup_settings:standby() =/= none,
+    case read() of
+        {ok, #{<<"state">> := <<"promoted">>} = State} ->
+            (summary(promoted, State))#{lag_seconds := null};
+        {ok, #{<<"state">> := Phase} = State} when Phase =:= <<"following">>; Phase =:= <<"stopped">> ->
+            case IsConfigured orelse rabbit_hot_backup_standby_activity:is_watched() of
+                true -> summary(binary_to_existing_atom(Phase), State);
+                false -> none
+            end;
+        _ when IsConfigured -> summary(waiting, #{});
+        _ -> none
+    end.
+
+-spec summary(phase(), State :: map()) -> summary().
+summary(Phase, State) ->
+    Get = fun(Key, IsValid, Default) ->
+                  hd([Value || #{Key := Value} <- [State], IsValid(Value)] ++ [Default])
+          end,
+    Text = fun(Key) -> Get(Key, fun erlang:is_binary/1, <<>>) end,
+    IsTime = fun(Value) -> is_integer(Value) andalso Value >= 0 andalso Value < 1 bsl 47 end,
+    Instant = Get(<<"instant_ms">>, IsTime, null),
+    #{state => Phase, reason => Text(<<"reason">>), source => Text(<<"source_name">>),
+      backup => Text(<<"backup">>), instant_ms => Instant,
+      lag_seconds => case Instant of
+                         null -> null;
+                         _ -> max(0, os:system_time(millisecond) - Instant) / 1000
+                     end,
+      delay_seconds => Get(<<"delay_ms">>, IsTime, 0) / 1000,
+      problems => [Problem || <<Problem/binary>> <- Get(<<"problems">>, fun erlang:is_list/1, [])]}.

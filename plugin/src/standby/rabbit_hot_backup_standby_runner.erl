@@ -1,0 +1,202 @@
+%% Runs the follower where `hot_backup.standby.repository` is set, and watches the standby's state.
+%%
+%% The program reconnects and waits for the lock by itself. It exits when following stops or ends,
+%% and is started again only while the state asks for it.
+-module(rabbit_hot_backup_standby_runner).
+
+-behaviour(gen_server).
+
+-export([start_link/0, status/0]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+
+-export_type([status/0]).
+
+-type error() :: rabbit_hot_backup_protocol:error().
+
+-type status() :: #{follower := node() | null, error := error() | none, atom() => term()}.
+%% A rabbit_hot_backup_standby_state:summary(), with the node through which a follower has the lock,
+%% and the last failure of this node's follower that no round has followed.
+
+%% In milliseconds: how often the state is read on a standby and on any other broker, and the
+%% bounds of the backoff.
+-define(LOOK, 1000).
+-define(IDLE, 5000).
+-define(FIRST_BACKOFF, 1000).
+-define(LAST_BACKOFF, 60000).
+
+-record(state, {phase = none :: rabbit_hot_backup_standby_state:phase() | none,
+                program :: rabbit_hot_backup_program:program() | undefined,
+                %% What the program printed as its error, before it exits.
+                exit_error :: error() | undefined,
+                backoff = ?FIRST_BACKOFF :: pos_integer(),
+                not_before :: integer()}).
+
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
+start_link() ->
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
+
+-spec status() -> status() | none.
+%% Reads tables only. None: the broker is no standby, and never was.
+status() ->
+    case rabbit_hot_backup_standby_state:summary() of
+        none -> none;
+        Summary -> Summary#{follower => rabbit_hot_backup_standby:follower(), error => last_error()}
+    end.
+
+-spec last_error() -> error() | none.
+last_error() ->
+    try
+        ets:lookup_element(?MODULE, error, 2)
+    catch
+        error:badarg -> none
+    end.
+
+%% ------------------------------------------------------------------
+
+-spec init([]) -> {ok, #state{}}.
+init([]) ->
+    process_flag(trap_exit, true),
+    ?MODULE = ets:new(?MODULE, [named_table, protected]),
+    self() ! look,
+    {ok, #state{not_before = now_ms()}}.
+
+-spec handle_call(term(), gen_server:from(), #state{}) -> {noreply, #state{}}.
+handle_call(_, _, State) ->
+    {noreply, State}.
+
+-spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
+handle_cast(_, State) ->
+    {noreply, State}.
+
+-spec handle_info(term(), #state{}) -> {noreply, #state{}}.
+handle_info(look, State) ->
+    IsBooted = rabbit_hot_backup_compat:is_booted(),
+    Next = case IsBooted of
+               true -> run(look(State));
+               false -> State
+           end,
+    Pause = case IsBooted andalso lists:member(Next#state.phase, [none, promoted]) of
+                true -> ?IDLE;
+                false -> ?LOOK
+            end,
+    _ = erlang:send_after(Pause, self(), look),
+    {noreply, Next};
+handle_info(_, #state{program = undefined} = State) ->
+    {noreply, State};
+handle_info(Message, #state{program = Program} = State) ->
+    {noreply, case rabbit_hot_backup_program:received(Message, Program) of
+                  {printed, Object, Next} -> printed(Object, State#state{program = Next});
+                  {more, Next} -> State#state{program = Next};
+                  {exited, Code} -> exited(Code, look(State));
+                  {broken, Error} ->
+                      ok = rabbit_hot_backup_program:kill(Program),
+                      failed(Error, State);
+                  ignored -> State
+              end}.
+
+-spec terminate(term(), #state{}) -> ok.
+%% The counters end with the node. rabbit_hot_backup_programs ends the program.
+terminate(_, #state{phase = Phase}) ->
+    watch_clients(Phase).
+
+-spec look(#state{}) -> #state{}.
+look(#state{phase = Before} = State) ->
+    Summary = rabbit_hot_backup_standby_state:summary(),
+    Phase = case Summary of
+                #{state := Known} -> Known;
+                none -> none
+            end,
+    ok = watch_clients(Phase),
+    case Phase of
+        Before ->
+            State;
+        _ ->
+            ok = log_change(Before, Summary),
+            true = ets:delete(?MODULE, error),
+            State#state{phase = Phase, backoff = ?FIRST_BACKOFF, not_before = now_ms()}
+    end.
+
+-spec watch_clients(rabbit_hot_backup_standby_state:phase() | none) -> ok.
+watch_clients(Phase) when Phase =:= following; Phase =:= stopped ->
+    rabbit_hot_backup_standby_activity:save();
+watch_clients(promoted) ->
+    rabbit_hot_backup_standby_activity:unwatch();
+watch_clients(_) ->
+    ok.
+
+-spec log_change(Before :: rabbit_hot_backup_standby_state:phase() | none,
+                 rabbit_hot_backup_standby_state:summary() | none) -> ok.
+log_change(_, #{state := following, source := Source}) ->
+    rabbit_hot_backup_compat:log(info, "this broker is a standby of ~ts; its backup schedule is off",
+                                 [Source]);
+log_change(_, #{state := stopped, reason := Reason}) ->
+    rabbit_hot_backup_compat:log(error, "the standby has stopped following: ~ts. Promote it, or run "
+                                 "`rabbitmq-hot-backup standby resume`.", [Reason]);
+log_change(Before, #{state := promoted}) when Before =/= none ->
+    rabbit_hot_backup_compat:log(info, "the standby was promoted", []);
+log_change(_, _) ->
+    ok.
+
+-spec run(#state{}) -> #state{}.
+run(#state{program = undefined, phase = Phase, not_before = NotBefore} = State)
+  when Phase =:= waiting; Phase =:= following ->
+    case now_ms() >= NotBefore andalso rabbit_hot_backup_settings:standby() of
+        {ok, Options} ->
+            case rabbit_hot_backup_program:start(
+                   ["standby", ["--into=", atom_to_binary(node())] | Options]) of
+                {ok, Program} -> State#state{program = Program, exit_error = undefined};
+                {error, Error} -> failed(Error, State)
+            end;
+        {invalid, Name, Must} ->
+            failed(rabbit_hot_backup_protocol:error(
+                     usage, "~ts in this node's configuration must be ~ts", [Name, Must],
+                     "Correct it, and restart the node."), State);
+        _ ->
+            State
+    end;
+run(State) ->
+    State.
+
+-spec printed(rabbit_hot_backup_program:object(), #state{}) -> #state{}.
+printed(#{<<"message_type">> := <<"round">>}, State) ->
+    _ = [rabbit_hot_backup_compat:log(info, "the standby's follower works again", [])
+         || [_] <- [ets:take(?MODULE, error)]],
+    State#state{backoff = ?FIRST_BACKOFF};
+printed(#{<<"message_type">> := <<"retry">>, <<"message">> := _} = Object, State) ->
+    %% Waiting for the follower of another node is no failure.
+    _ = [report(rabbit_hot_backup_program:error_of(Object#{<<"exit_code">> => 1}))
+         || lists:member(rabbit_hot_backup_standby:follower(), [null, node()])],
+    State;
+printed(#{<<"message_type">> := <<"error">>} = Object, State) ->
+    State#state{exit_error = rabbit_hot_backup_program:error_of(Object)};
+printed(_, State) ->
+    State.
+
+-spec exited(Code :: non_neg_integer(), #state{}) -> #state{}.
+%% A stop is logged as a change of the state. 130: the program was interrupted.
+exited(Code, #state{phase = Phase} = State)
+  when Phase =/= waiting, Phase =/= following; Code =:= 0; Code =:= 130 ->
+    State#state{program = undefined};
+exited(Code, #state{exit_error = undefined} = State) ->
+    failed(rabbit_hot_backup_program:exited(Code), State);
+exited(_, #state{exit_error = Error} = State) ->
+    failed(Error, State).
+
+-spec failed(error(), #state{}) -> #state{}.
+failed(Error, #state{backoff = Backoff} = State) ->
+    ok = report(Error),
+    State#state{program = undefined, not_before = now_ms() + Backoff,
+                backoff = min(2 * Backoff, ?LAST_BACKOFF)}.
+
+-spec report(error()) -> ok.
+%% Logs an error unless it repeats the last one.
+report(Error) ->
+    _ = [rabbit_hot_backup_compat:log(error, "the standby's follower failed, and tries again: ~ts",
+                                      [rabbit_hot_backup_protocol:format_error(Error)])
+         || Error =/= last_error()],
+    true = ets:insert(?MODULE, {error, Error}),
+    ok.
+
+-spec now_ms() -> integer().
+now_ms() ->
+    erlang:monotonic_time(millisecond).
