@@ -51,10 +51,9 @@ bool is_near_head(const std::vector<bool>& removed) {
 
 }  // namespace
 
-QueueSync::QueueSync(PluginTarget& target, const Subject& subject, std::vector<TakenMessage>& held,
+QueueSync::QueueSync(Broker& standby, const Subject& subject, std::vector<TakenMessage>& held,
                      BackupQueue& wanted)
-    : target_(target),
-      standby_(*target.plugin()),
+    : standby_(standby),
       subject_(subject),
       held_(held),
       wanted_(wanted),
@@ -123,12 +122,12 @@ QueueChange QueueSync::apply_by_content() {
 
 // Returns why the queue has to be rebuilt, or nothing.
 std::string QueueSync::try_by_content() {
-    lock_live_queue(target_, subject_.name);
+    lock_live_queue(standby_, subject_.name);
     const PlannedQueue planned{
         {subject_.name, subject_.name}, subject_.queue.type, false, false, {}, {}};
     ContentMatcher matcher(count() == 0U
                                ? std::deque<Fingerprint>()
-                               : read_fingerprints(target_, planned, subject_.backup_version));
+                               : read_fingerprints(standby_, planned, subject_.backup_version));
     std::vector<std::uint64_t> missing;
     for (const auto& [key, position] : order_) {
         auto match = ContentMatcher::Match::to_append;

@@ -22,7 +22,7 @@ public:
     };
 
     // `held` lasts from one round to the next. All arguments outlive the object.
-    QueueSync(PluginTarget& target, const Subject& subject, std::vector<TakenMessage>& held,
+    QueueSync(Broker& standby, const Subject& subject, std::vector<TakenMessage>& held,
               BackupQueue& wanted);
 
     // The standby's queue is believed to be equal to `previous`. Reads only the messages that come
@@ -42,7 +42,6 @@ private:
     std::optional<std::uint64_t> count();
     unsigned priority_of(const Message& message) const;
 
-    PluginTarget& target_;
     Broker& standby_;
     const Subject& subject_;
     std::vector<TakenMessage>& held_;

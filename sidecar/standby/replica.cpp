@@ -222,7 +222,7 @@ QueueChange Replica::sync_queue(const std::shared_ptr<OpenBackup>& backup, const
         wanted = backup->queues.open(name);
         const QueueSync::Subject subject{name, queue, count, backup->set.rabbitmq_version,
                                          before_change};
-        QueueSync sync(target_, subject, known.held, *wanted);
+        QueueSync sync(standby_, subject, known.held, *wanted);
         try {
             change = previous ? sync.apply_difference(*previous) : sync.apply_by_content();
         } catch (const Error&) {

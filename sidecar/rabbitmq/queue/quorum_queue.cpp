@@ -118,7 +118,9 @@ public:
         return annotations_.contains(index) ? MessageLocation() : log_.locate(index);
     }
 
-    std::uint64_t key(std::uint64_t position) const override { return indexes_.at(position); }
+    std::uint64_t key(std::uint64_t position) const override {
+        return backlog_.indexes.at(position);
+    }
 
 private:
     RaLog log_;
