@@ -37,7 +37,7 @@ bench::Period jobs_since(const harness::Broker& broker, Clock::time_point since)
     const auto times = broker.eval(
         "Jobs = [J || #{requested := R} = J <- rabbit_hot_backup_jobs:history(), R >= " +
         std::to_string(since.time_since_epoch() / 1ms) +
-        "], [done, done] = [S || #{state := S} <- Jobs], "
+        "], [done] = lists:usort([S || #{state := S} <- Jobs]), "
         "iolist_to_binary(io_lib:format(\"~b ~b\", "
         "[maps:get(requested, lists:last(Jobs)), maps:get(finished, hd(Jobs))])).");
     std::int64_t begin = 0;
