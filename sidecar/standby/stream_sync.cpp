@@ -14,9 +14,10 @@
 namespace hot_backup {
 namespace {
 
-// Each offset that is skipped costs the standby a write. One request skips at most this many, and
-// a stream that retention has cut further starts near offset 0.
-constexpr std::uint64_t longest_stream_gap = 10'000;
+// Each offset that is skipped costs the standby a write. One request skips at most this many.
+constexpr std::uint64_t longest_stream_gap = 1000;
+// A stream that retention has cut further than this starts near offset 0.
+constexpr std::uint64_t highest_kept_start = 10'000;
 // More tracking entries do not fit into one request with a chunk.
 constexpr std::size_t most_trailer_entries = 500;
 // Of a full segment, so that retention cuts about where it does on the primary. The chunk headers
@@ -41,7 +42,7 @@ public:
         if (cursor_.next == 0) {
             // A consumer that is to resume at the first message needs an offset before it.
             const std::uint64_t first = counts_.first_offset.value_or(counts_.end_offset);
-            cursor_.base = first > longest_stream_gap ? first - 1 : 0;
+            cursor_.base = first > highest_kept_start ? first - 1 : 0;
         }
         tracking_ = source.tracking(options.verify ? 0 : std::min(cursor_.tracked, cursor_.next));
     }
