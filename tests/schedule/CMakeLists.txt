@@ -14,6 +14,7 @@ add_schedule_test(settings settings_test.cpp)
 add_schedule_test(runs runs_test.cpp)
 add_schedule_test(copies copies_test.cpp)
 add_schedule_test(identity identity_test.cpp)
+add_schedule_test(standby standby_test.cpp)
 add_schedule_test(cluster cluster_test.cpp)
 add_schedule_test(metrics metrics_test.cpp exposition.cpp)
 # They wait for the clock, up to four minutes.

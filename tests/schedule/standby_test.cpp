@@ -1,0 +1,123 @@
+// A broker that is configured as a standby: the plugin runs the follower, and holds its schedule.
+#include "tests/harness/amqp_client.hpp"
+#include "tests/harness/cli.hpp"
+#include "tests/harness/temp_dir.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/integration/support.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace standby_cases {
+
+using namespace harness;
+using namespace std::chrono_literals;
+using Catch::Contains;
+
+namespace {
+
+nlohmann::json status_of(const Broker& broker) {
+    const auto json =
+        broker.eval("iolist_to_binary(rabbit_json:encode(rabbit_hot_backup_overview:status())).");
+    return nlohmann::json::parse(json.as<erlang::Binary>()->bytes);
+}
+
+std::size_t times_logged(const Broker& broker, const std::string& text) {
+    const auto log = broker.log();
+    std::size_t times = 0;
+    for (auto at = log.find(text); at != std::string::npos; at = log.find(text, at + 1)) {
+        ++times;
+    }
+    return times;
+}
+
+bool is_healthy(const Broker& broker) {
+    return broker.eval("rabbit_hot_backup_health:last_verified(3600).").is_atom("ok");
+}
+
+}  // namespace
+
+TEST_CASE("the plugin follows a repository, and keeps its schedule off until the promotion") {
+    const Broker& primary = shared_broker();
+    const TempDir directory;
+    const auto repository = directory / "followed";
+    const Broker standby(
+        {.configuration = "hot_backup.standby.repository = " + repository.string() +
+                          "\nhot_backup.standby.delay = 1s"
+                          "\nhot_backup.standby.queue_type = quorum"
+                          "\nhot_backup.schedule = @yearly\n"});
+    const auto await = [&](const std::string& key, const nlohmann::json& value) {
+        wait_for(key + " = " + value.dump(), 3min,
+                 [&] { return status_of(standby)["standby"][key] == value; });
+    };
+    const auto command = [&](const std::string& action) {
+        return run_cli({"standby", action, "--into", standby.node()}, standby.client_options());
+    };
+
+    wait_for("the failure", 60s, [&] { return !status_of(standby)["standby"]["error"].is_null(); });
+    auto status = status_of(standby);
+    CHECK(status["standby"]["state"] == "waiting");
+    CHECK_THAT(status["standby"]["error"].dump(), Contains(repository.string()));
+    CHECK(status["schedule"]["suspended"] == true);
+    CHECK(status["schedule"]["next_backup"].is_null());
+    CHECK(is_healthy(standby));
+
+    AmqpClient source(primary.amqp_port());
+    source.declare_queue("followed");
+    source.publish("", "followed", "first");
+    const auto backup = create_backup(primary, repository).line("summary");
+    await("backup", backup["backup"]);
+    await("error", nullptr);
+    status = status_of(standby);
+    CHECK(status["standby"]["state"] == "following");
+    CHECK(status["standby"]["follower"] == standby.node());
+    CHECK(status["standby"]["delay_seconds"] == 1);
+    CHECK(status["standby"]["lag_seconds"] >= 1);
+    CHECK(status["schedule"]["suspended"] == true);
+    CHECK(
+        standby
+            .eval(
+                R"({ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"followed">>)),
+                       amqqueue:get_type(Q).)")
+            .is_atom("rabbit_quorum_queue"));
+
+    AmqpClient(standby.amqp_port()).publish("", "followed", "stray");
+    await("state", "stopped");
+    await("follower", nullptr);
+    const auto printed = standby.rabbitmqctl({"hot_backup_status"});
+    CHECK_THAT(printed, Contains("Standby: stopped"));
+    CHECK_THAT(printed, Contains("clients published 1 message"));
+    CHECK_THAT(printed, Contains("Schedule: off until the standby is promoted"));
+    CHECK(is_healthy(standby));
+    wait_for("the log", 60s, [&] { return times_logged(standby, "has stopped following: ") > 0; });
+
+    REQUIRE(command("resume").exit_code == 0);
+    source.publish("", "followed", "second");
+    await("backup", create_backup(primary, repository).line("summary")["backup"]);
+    CHECK(status_of(standby)["last_success"].is_null());
+
+    REQUIRE(command("promote").exit_code == 0);
+    status = status_of(standby);
+    CHECK(status["standby"]["state"] == "promoted");
+    CHECK(status["standby"]["lag_seconds"].is_null());
+    CHECK(status["schedule"]["suspended"] == false);
+    CHECK(status["schedule"]["next_backup"].is_string());
+    CHECK(times_logged(standby, "Hot backup: the standby has stopped following") == 1);
+
+    const auto own = directory / "own";
+    REQUIRE(create_backup(standby, own).exit_code == 0);
+    const auto definitions = run_cli({"definitions", "latest", "-r", own});
+    CHECK_THAT(definitions.output, Contains("followed") && !Contains("hot_backup_standby"));
+}
+
+TEST_CASE("a global parameter alone does not turn a broker's backups off") {
+    const Broker& broker = shared_broker();
+    broker.eval(R"(rabbit_runtime_parameters:set_global(hot_backup_standby,
+                       [{<<"state">>, <<"following">>}], <<"policymaker">>).)");
+    const auto status = status_of(broker);
+    broker.eval(
+        R"(rabbit_runtime_parameters:clear_global(hot_backup_standby, <<"policymaker">>).)");
+    CHECK(status["standby"].is_null());
+    CHECK(status["schedule"]["suspended"] == false);
+}
+
+}  // namespace standby_cases
