@@ -48,7 +48,8 @@ void purge_behind_our_back(const Broker& standby, const std::string& queue) {
 std::uint64_t backed_up_messages(const Broker& primary, const std::string& backup) {
     const auto shown = run_cli({"show", backup, "--json", "--exact", "-r", primary.repository()});
     std::uint64_t count = 0;
-    for (const auto& vhost : shown.line("summary").at("vhosts")) {
+    const auto summary = shown.line("summary");
+    for (const auto& vhost : summary.at("vhosts")) {
         for (const auto& queue : vhost.at("queues")) {
             count += queue.at("ready").get<std::uint64_t>() +
                      queue.at("unacknowledged").get<std::uint64_t>();
