@@ -116,8 +116,7 @@ std::map<QueueName, StandbyQueue> queues_in_place(const StandbyComparison& now) 
                     ? quorum_priorities
                     : type == "classic" &&
                           part_of(definition.text, "arguments").contains("x-max-priority");
-            queues[{key.vhost, key.name}] = {type, prioritized,
-                                             definition.text.value("auto_delete", false)};
+            queues[{key.vhost, key.name}] = {type, prioritized};
         }
     }
     for (const auto& change : now.plan.changes) {

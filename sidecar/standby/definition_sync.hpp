@@ -16,7 +16,6 @@ OwnDefinitions survey_empty_broker(PluginTarget& target);
 struct StandbyQueue {
     std::string type;
     bool prioritized = false;  // it may deliver messages of a higher priority first
-    bool auto_delete = false;
 };
 
 struct DefinitionChanges {

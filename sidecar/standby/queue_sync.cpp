@@ -168,9 +168,6 @@ bool QueueSync::remove_from_head(HeadRemoval removal, std::uint64_t batch) {
     if (removal.left_to_remove() == 0) {
         return true;
     }
-    if (subject_.queue.auto_delete) {
-        return false;  // the end of our consumer would delete it
-    }
     subject_.before_change();
     try {
         return take_and_acknowledge(removal, batch);
