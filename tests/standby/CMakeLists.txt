@@ -8,6 +8,9 @@ add_hot_backup_test(standby.difference LABEL unit
 add_hot_backup_test(standby.node LABEL integration TIMEOUT 1200
     SOURCES follow_test.cpp
     LIBRARIES standby_support)
+add_hot_backup_test(standby.streams LABEL integration TIMEOUT 600
+    SOURCES stream_test.cpp
+    LIBRARIES hot_backup_standby transfer_support)
 add_hot_backup_test(standby.recipes LABEL integration TIMEOUT 1200
     SOURCES recipes_test.cpp
     LIBRARIES standby_support)
