@@ -146,18 +146,17 @@ private:
         constexpr std::uint64_t beyond_any_store = std::uint64_t{1} << 32U;
         std::vector<std::size_t> wrong;
         std::optional<std::size_t> previous;
-        std::optional<std::uint64_t> expected;  // where the next slot's record begins
+        std::uint64_t expected = 0;  // where the next slot's record begins; 0: unknown
         for (std::size_t n = 0; n < slots_.size(); ++n) {
             const Slot& slot = slots_[n];
-            if (slot.state == State::missing && expected &&
-                has_queue_record(store_, {*expected, slot.record.size})) {
+            if (slot.state == State::missing && expected != 0 &&
+                has_queue_record(store_, {expected, slot.record.size})) {
                 wrong.push_back(n);
             }
             if (slot.state != State::elsewhere) {
-                expected =
-                    slot.state == State::stored ? std::optional(slot.record.end()) : std::nullopt;
+                expected = slot.state == State::stored ? slot.record.end() : 0;
             } else if (V2Slot(slot.bytes).store == V2Slot::in_queue_store) {
-                expected.reset();
+                expected = 0;
             }
             if (slot.state != State::stored) {
                 continue;
