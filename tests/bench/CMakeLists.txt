@@ -22,6 +22,7 @@ add_executable(bench
     plan.cpp
     readers.cpp
     restore.cpp
+    standby.cpp
     store.cpp
     transfer.cpp
     main.cpp)

@@ -25,6 +25,7 @@ namespace pause_bench { Command command; }
 namespace plan_bench { Command command; }
 namespace readers_bench { Command command; }
 namespace restore_bench { Command command; }
+namespace standby_bench { Command command; }
 namespace store_bench { Command command; }
 namespace transfer_bench { Command command; }
 // clang-format on
@@ -39,7 +40,8 @@ int main(int argc, char** argv) {
         {"metadata", metadata_bench::command},     {"minutes", minutes_bench::command},
         {"pause", pause_bench::command},           {"plan", plan_bench::command},
         {"readers", readers_bench::command},       {"restore", restore_bench::command},
-        {"store", store_bench::command},           {"transfer", transfer_bench::command},
+        {"standby", standby_bench::command},       {"store", store_bench::command},
+        {"transfer", transfer_bench::command},
     };
     const auto found = commands.find(argc > 1 ? argv[1] : "");
     if (found == commands.end()) {
