@@ -151,6 +151,17 @@ TEST_CASE("an index of version 1 is its segments and its journal together") {
     CHECK(read_all(*open_queue_q(data)) == terms({"delivered", "shared", "in both", "journaled"}));
 }
 
+TEST_CASE("the key of a message is its sequence number, wherever it is stored") {
+    MemoryDirectory data;
+    write_version_1(data);
+    const auto queue = open_queue_q(data);
+    std::vector<std::uint64_t> keys;
+    for (std::uint64_t position = 0; position < queue->counts().messages; ++position) {
+        keys.push_back(queue->key(position));
+    }
+    CHECK(keys == std::vector<std::uint64_t>{1, 2, 2049, 2050});
+}
+
 TEST_CASE("a segment of version 1 has 16,384 entries unless the vhost says otherwise") {
     MemoryDirectory data;
     data.files[queue_directory + "1.idx"] = published(0, "a") + published(1, "b") + '\0' + '\0';

@@ -219,7 +219,7 @@ private:
             for (const auto& message :
                  std::ranges::equal_range(shared, record.id, {}, &SharedMessage::id)) {
                 if (Location& location = locations_[message.position]; location.file == absent) {
-                    location = {record.offset, record.size, number_of(file, false)};
+                    location = {record.offset, record.size, number_of(file, false), location.key};
                     ++found;
                 }
             }
