@@ -13,10 +13,10 @@ namespace hot_backup {
 
 Findings check_node(RepairedDirectory& data, const std::string& node) {
     NodeCheck check{data, node, queue_names_in_metadata(data)};
-    check_streams(check);
     check_mnesia(check);
     check_raft_systems(check);
     check_classic_queues(check);
+    check_streams(check);
     std::ranges::stable_sort(check.findings.damage, {}, [](const FileDamage& damage) {
         return std::tie(damage.path, damage.offset);
     });

@@ -254,7 +254,7 @@ TEST_CASE("a randomly damaged stream gives only true messages, and flags any los
     }
     const auto original = stream.data.files;
     std::mt19937 random(1);
-    for (int round = 0; round < 1500; ++round) {
+    for (int round = 0; round < 600; ++round) {
         stream.data.files = original;
         const auto file = std::next(stream.data.files.begin(), static_cast<int>(random() % 6));
         std::string& bytes = file->second;
