@@ -278,7 +278,10 @@ private:
                                          missing_after < most_unwritten;
         const bool was_written = queue_.shutdown || (precedes_stored && !may_be_acknowledged);
         if (store_.empty()) {
-            const bool is_lost = was_written || record.offset == v2_header_size;
+            // An index that was never full has only been written together with its store.
+            const bool was_never_full =
+                number_ == 0 && !context_.has_later_entries && slots_.size() < default_slots;
+            const bool is_lost = was_written || was_never_full || record.offset == v2_header_size;
             return !is_lost ? nullptr : store_file_ ? "the file is empty" : "the file is missing";
         }
         if (record.end() > store_.size()) {

@@ -294,6 +294,16 @@ TEST_CASE("no changed byte in an index entry loses its message") {
     }
 }
 
+TEST_CASE("the lost store of a short queue with acknowledgements is reported") {
+    Node node;
+    node.publish("q", {"a", "b", "c"});
+    node.acknowledge(0);
+    node.files.erase(queue_directory + "0.qs");
+    const Checked checked(node);
+    CHECK(checked.blamed() == Texts{"0.qs"});
+    CHECK(checked.loss() == "2 lost");
+}
+
 TEST_CASE("a damaged message costs only itself") {
     Node node;
     node.publish("q", {"first", "second", "big1", "big2", "big3", "third"});
