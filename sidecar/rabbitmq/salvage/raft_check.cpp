@@ -51,6 +51,7 @@ public:
 
     void run() {
         mark_replaced_servers();
+        doubt_tails_if_wal_ends_early();
         auto free_names = check_.known_names;
         for (const auto& [uid, server] : remains_.servers) {
             if (!server.is_deleted && server.config.is_intact && server.config.queue) {
@@ -102,6 +103,28 @@ private:
         }
     }
 
+    // The newest write-ahead log, if the gap is what its end lacks.
+    const ScannedWal* wal_that_ends_early(const RaServerRemains& server, const RaGap& gap) const {
+        const auto& all = server.entries.all();
+        const bool ends_early = gap.is_tail && !remains_.wals.empty() && !wal_is_damaged_ &&
+                                (remains_.wals.back().torn_at ||
+                                 (!all.empty() && remains_.is_written_ahead(all.back())));
+        return ends_early ? &remains_.wals.back() : nullptr;
+    }
+
+    // meta.dets lags by seconds, so it may show the loss for only some of the servers.
+    void doubt_tails_if_wal_ends_early() {
+        const bool ends_early = std::ranges::any_of(remains_.servers, [&](const auto& row) {
+            const RaServerRemains& server = row.second;
+            const auto gap = gap_of(server);
+            return !server.is_deleted && !server.unknown_format && !has_unknown_wal(remains_) &&
+                   server.damage.empty() && gap && wal_that_ends_early(server, *gap) != nullptr;
+        });
+        for (auto& [uid, server] : remains_.servers) {
+            server.tail_in_doubt = server.tail_in_doubt || ends_early;
+        }
+    }
+
     // Blames the file that is known to be the cause, otherwise the server's directory.
     std::vector<FileDamage> damage_of(const RaServerRemains& server,
                                       const std::optional<RaGap>& gap) const {
@@ -120,10 +143,7 @@ private:
                                "log entries " + std::to_string(gap->first) + " to " +
                                    std::to_string(gap->last) + " are missing",
                                {}};
-            const auto& all = server.entries.all();
-            const auto* wal = remains_.wals.empty() ? nullptr : &remains_.wals.back();
-            if (gap->is_tail && wal != nullptr && !wal_is_damaged_ &&
-                (wal->torn_at || (!all.empty() && remains_.is_written_ahead(all.back())))) {
+            if (const auto* wal = wal_that_ends_early(server, *gap)) {
                 missing.path = wal->file.path;
                 missing.offset = wal->torn_at.value_or(wal->file.size);
                 missing.reason = "the file ends early: " + missing.reason + " for " + server.uid;
