@@ -18,6 +18,7 @@ namespace {
 
 void wait_for_messages(const Broker& standby, std::uint64_t messages) {
     wait_for("the standby to have " + std::to_string(messages) + " messages", 5min, [&] {
+        std::this_thread::sleep_for(500ms);  // each question starts the program
         const auto status = run_standby(standby, {"status"}).line("summary");
         return !status.is_null() && status.at("messages") == messages &&
                !status.at("backup").is_null();
@@ -28,27 +29,24 @@ void wait_for_messages(const Broker& standby, std::uint64_t messages) {
 
 TEST_CASE("disaster recovery to a second site, with failback") {
     skip_without_standby();
-    const TempDir sites;
-    const std::string key = sites / "key";
+    const TempDir files;
+    const std::string key = files / "key";
     REQUIRE(run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
-    const auto configuration = [&](const std::string& own, const std::string& followed) {
-        return "hot_backup.repository = " + (sites / own).string() +
-               "\nhot_backup.schedule = @every 10s\nhot_backup.encryption.key_file = " + key +
-               "\n" +
-               (followed.empty()
-                    ? ""
-                    : "hot_backup.standby.repository = " + (sites / followed).string() + "\n");
+    const auto site =
+        "hot_backup.schedule = @every 10s\nhot_backup.encryption.key_file = " + key + "\n";
+    const auto standby_of = [&](const Broker& primary) {
+        return BrokerOptions{.configuration = site + "hot_backup.standby.repository = " +
+                                              primary.repository().string() + "\n"};
     };
-    std::optional<Broker> first(std::in_place,
-                                BrokerOptions{.configuration = configuration("a", "")});
-    const Broker second({.configuration = configuration("b", "a")});
+    std::optional<Broker> first(std::in_place, BrokerOptions{.configuration = site});
+    const Broker second(standby_of(*first));
     {
         AmqpClient client(first->amqp_port());
         declare(client, "orders", "quorum");
         publish_numbers(client, "orders", 1, 10);
     }
     wait_for_messages(second, 10);
-    CHECK_FALSE(std::filesystem::exists(sites / "b/repository.json"));
+    CHECK_FALSE(std::filesystem::exists(second.repository() / "repository.json"));
 
     INFO("the first site is lost");
     first->kill9();
@@ -60,10 +58,12 @@ TEST_CASE("disaster recovery to a second site, with failback") {
     }
 
     INFO("the first site comes back empty, as the standby of the second");
-    first.emplace(BrokerOptions{.configuration = configuration("a2", "b")});
+    first.emplace(standby_of(second));
     wait_for_messages(*first, 11);
     AmqpClient(second.amqp_port()).publish("", "orders", "13");
-    second.rabbitmqctl({"hot_backup"});
+    // A scheduled backup may be running.
+    wait_for("the last backup", 5min,
+             [&] { return second.tool("rabbitmqctl", {"hot_backup"}).exit_code == 0; });
     expect_standby(*first, {"promote", "--key-file", key});
     CHECK(drain(*first, "orders") == numbers(2, 13));
 }
