@@ -114,6 +114,19 @@ TEST_CASE("a disconnected consumer keeps its messages for a grace period from ve
     }
 }
 
+TEST_CASE("in version 8 a consumer that is disconnected twice keeps its messages") {
+    Member member(8);
+    publish(member, "ab");
+    const auto first = subscribe(member, 1, 1);
+    member.apply({atom("down"), pid(1), atom("noconnection")});
+    member.apply({atom("down"), pid(1), atom("noconnection")});
+    member.apply({atom("timeout"), tuple({atom("consumer_disconnected_timeout"), first})});
+    CHECK(contents_of(member) == "a*b");
+    member.apply({atom("nodeup"), atom("a")});
+    member.apply({atom("settle"), first, list({integer(0)})});
+    CHECK(contents_of(member) == "b");
+}
+
 TEST_CASE("a new leader's entries replace the old ones, and its member is the one that is read") {
     Member stale(7);
     Member current(7);

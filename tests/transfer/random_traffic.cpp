@@ -171,7 +171,8 @@ void RandomTraffic::change_policy() {
 }
 
 // Subscribes a consumer of a node that does not exist, which the queue then finds disconnected; or
-// tells the queue that a live consumer is disconnected, or that its node is back.
+// tells the queue that a live consumer is disconnected (twice, as after a leader change), or that
+// its node is back.
 void RandomTraffic::lose_connection() {
     const auto queue = one_of<std::string>({"q.grace", "q.grace.single"});
     const auto number = std::to_string(1 + below(30'000));
@@ -184,6 +185,7 @@ void RandomTraffic::lose_connection() {
     const auto commands = one_of<std::string>(
         {subscribe, subscribe,
          "[{down, element(1, C), noconnection} || C <- rabbit_amqqueue:consumers(Q)]",
+         "[{down, element(1, C), noconnection} || C <- rabbit_amqqueue:consumers(Q), _ <- [1, 2]]",
          "[{nodeup, Node} || Node <- [node() | nodes()]]"});
     broker_.eval(
         "{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"" + queue +

@@ -239,6 +239,7 @@ void update_consumer(State& state, const ConsumerKey& key) {
 std::optional<ConsumerKey> active_consumer(const State& state) {
     for (const auto& [key, consumer] : state.consumers) {
         if (consumer.status != Consumer::Status::cancelled &&
+            consumer.status != Consumer::Status::suspected &&
             (consumer.hold == Consumer::Hold::none ||
              (consumer.hold == Consumer::Hold::disconnected && state.version >= 8))) {
             return key;

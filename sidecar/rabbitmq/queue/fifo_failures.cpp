@@ -114,7 +114,13 @@ void connection_lost(State& state, const Pid& pid) {
         return;
     }
     const auto disconnect = [&](Consumer& consumer) {
-        if (consumer.subscription.id.pid == pid) {
+        if (consumer.subscription.id.pid != pid) {
+            return;
+        }
+        if (consumer.hold == Hold::disconnected) {
+            consumer.status = Status::suspected;
+            consumer.hold = Hold::none;
+        } else {
             consumer.hold = Hold::disconnected;
         }
     };

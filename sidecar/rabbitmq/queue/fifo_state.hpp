@@ -73,7 +73,9 @@ struct Subscription {
 };
 
 struct Consumer {
-    enum class Status { up, cancelled, quiescing };
+    // `suspected`, in version 8: it was reported disconnected again during its grace period. It
+    // then keeps its messages, and neither the timer nor the return of its node changes that.
+    enum class Status { up, cancelled, quiescing, suspected };
     enum class Hold { none, disconnected, timed_out };
 
     Subscription subscription;

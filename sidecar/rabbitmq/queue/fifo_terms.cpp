@@ -145,13 +145,15 @@ void decode_delayed(TermView delayed, State& state) {
     }
 }
 
-void decode_status(TermView status, Consumer& consumer) {
+void decode_status(TermView status, std::int64_t version, Consumer& consumer) {
     if (status.type() == Type::tuple) {
         consumer.hold =
             status[0].is_atom("timeout") ? Consumer::Hold::timed_out : Consumer::Hold::disconnected;
         status = status[1];
     }
-    if (status.is_atom("suspected_down")) {
+    if (status.is_atom("suspected_down") && version >= 8) {
+        consumer.status = Consumer::Status::suspected;
+    } else if (status.is_atom("suspected_down")) {
         consumer.hold = Consumer::Hold::disconnected;
     } else if (status.is_atom("cancelled")) {
         consumer.status = Consumer::Status::cancelled;
@@ -176,7 +178,7 @@ Consumer decode_consumer(TermView saved, State& state) {
     } else if (mode.is_record("simple_prefetch")) {
         subscription.prefetch = bounded(mode[1]);
     }
-    decode_status(saved[2], consumer);
+    decode_status(saved[2], state.version, consumer);
     consumer.next_id = bounded(saved[3]);
     consumer.credit = bounded(saved[5]);
     consumer.delivery_count = bounded(saved[6]);
