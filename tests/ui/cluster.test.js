@@ -35,7 +35,7 @@ after(async () => {
 });
 
 test('every page shows how far all nodes are', async () => {
-    for (const node of nodes) await node.setting('rate_limit', 40000);
+    for (const node of nodes) await node.setting('rate_limit', 5000);
     await admin.button('create').click();
     for (const session of [admin, elsewhere]) {
         const rows = session.page.locator('.hb-job[data-running=backup] ~ .hb-nodes tbody tr');

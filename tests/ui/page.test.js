@@ -42,9 +42,9 @@ async function close_popup() {
     await admin.page.locator('.form-popup-warn').waitFor({state: 'detached'});
 }
 
-// Does something while backups take their time.
+// Does something while a full backup takes minutes.
 async function slowly(something) {
-    await broker.setting('rate_limit', 40000);
+    await broker.setting('rate_limit', 5000);
     try {
         await something();
     } finally {
@@ -109,7 +109,7 @@ test('Back up now makes one, and says what pause it cost', async () => {
 });
 
 test('a second backup at the same time is refused', () => slowly(async () => {
-    const {id} = await broker.api('POST', '/hot-backup/backups', {});
+    const {id} = await broker.api('POST', '/hot-backup/backups', {full: true});
     // The page has not noticed yet, or has been open all the while.
     await admin.page.evaluate(() => {
         const button = document.createElement('button');
