@@ -52,6 +52,7 @@ public:
     void run() {
         mark_replaced_servers();
         doubt_tails_if_wal_ends_early();
+        doubt_tails_if_wal_is_missing();
         auto free_names = check_.known_names;
         for (const auto& [uid, server] : remains_.servers) {
             if (!server.is_deleted && server.config.is_intact && server.config.queue) {
@@ -122,6 +123,21 @@ private:
         });
         for (auto& [uid, server] : remains_.servers) {
             server.tail_in_doubt = server.tail_in_doubt || ends_early;
+        }
+    }
+
+    // Ra creates one before it starts any server, and the next before it deletes that.
+    void doubt_tails_if_wal_is_missing() {
+        if (!remains_.wals.empty() || std::ranges::all_of(remains_.servers, [](const auto& row) {
+                return row.second.is_deleted;
+            })) {
+            return;
+        }
+        report({{remains_.directory, std::nullopt, "the write-ahead log is missing", {}}},
+               "read the segments only");
+        check_.data.replace(remains_.directory + "/00000001.wal", {std::string("RAWA\1")});
+        for (auto& [uid, server] : remains_.servers) {
+            server.tail_in_doubt = true;
         }
     }
 

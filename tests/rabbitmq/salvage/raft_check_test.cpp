@@ -273,6 +273,16 @@ TEST_CASE("acknowledgements count only up to a gap in the log") {
     CHECK(checked.loss("A").duplicates);
 }
 
+TEST_CASE("a removed write-ahead log puts every queue in doubt, whatever meta.dets shows") {
+    System system;
+    with_two_queues(system).files.files.erase(system.wal);
+    system.files.files.erase(system.directory + "/meta.dets");
+    Checked checked(system);
+    CHECK(checked.blamed().at(0) == system.directory);
+    CHECK(checked.loss("A").possible);
+    CHECK(checked.loss("B").possible);
+}
+
 TEST_CASE("meta.dets shows that a write-ahead log has lost its end") {
     System system;
     auto& wal = with_two_queues(system).files.files[system.wal];
