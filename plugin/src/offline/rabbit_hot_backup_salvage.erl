@@ -114,7 +114,9 @@ recover_metadata() ->
     _ = [ok = import(Old) || filelib:is_dir(Old)],
     _ = file:del_dir_r(Old),
     Undeclared = undeclared_queues(),
-    ok = add_vhosts(lists:usort([VHost || #{vhost := VHost} <- Undeclared])),
+    ok = add_vhosts(lists:usort([VHost || #{vhost := VHost} <- Undeclared]
+                                ++ [amqqueue:get_vhost(Queue)
+                                    || Queue <- rabbit_hot_backup_queue_compat:durable()])),
     ok = lists:foreach(fun add_queue/1, Undeclared),
     [ok = store_queue(alone(Queue))
      || Queue <- rabbit_hot_backup_queue_compat:durable(), is_stream(Queue)],
@@ -281,7 +283,9 @@ add_vhosts(Names) ->
     Metadata = #{description => <<>>, tags => []},
     _ = [case rabbit_hot_backup_compat:metadata_store() of
              mnesia -> mnesia:dirty_write(rabbit_vhost, vhost:new(Name, [], Metadata));
-             khepri -> rabbit_db_vhost:create_or_get(Name, [], Metadata)
+             %% What is left of a vhost's contents has created its tree node, without the record.
+             khepri -> ok = rabbit_khepri:put(rabbit_db_vhost:khepri_vhost_path(Name),
+                                              vhost:new(Name, [], Metadata))
          end || Name <- Names -- rabbit_vhost:list_names()],
     _ = [rabbit_exchange:declare(Exchange, Type, true, false, Internal, [], <<"rmq-internal">>)
      || VHost <- rabbit_vhost:list_names(),
