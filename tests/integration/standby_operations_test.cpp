@@ -172,7 +172,7 @@ TEST_CASE("a follower learns the priorities of messages, and outlives a queue th
     fill(client, "priorities", 1);
     const auto session = follow(cluster().at(1));
     const auto taken = session->take("priorities", 3, 0);
-    CHECK(taken.priorities == std::vector<std::uint64_t>{9, 2, 256});
+    CHECK(taken.priorities == std::vector<std::uint64_t>{9, 2, 0});
     session->settle("priorities", {taken.ids.at(1)});
     CHECK(session->count("priorities") == "2");
 

@@ -15,7 +15,7 @@
 -type error() :: rabbit_hot_backup_protocol:error().
 
 %% How long a node may take to answer, in milliseconds.
--define(ANSWER, 10000).
+-define(ANSWER, 30000).
 
 -spec of_cluster() -> {ok, #{activity := binary(), boots := binary()}} | {error, error()}.
 of_cluster() ->
