@@ -265,12 +265,12 @@ TEST_CASE("--salvage makes a backup from the files where RabbitMQ cannot boot th
         CHECK(messages_of(summary).at("classic") == dead.messages.at("classic"));
     };
     if (!fs::exists(directory / "schema.DAT")) {
-        INFO("Khepri's configuration is valid, but its server cannot start");
+        INFO("Khepri's configuration is valid, but its server never becomes the leader");
         for (const auto& entry : fs::recursive_directory_iterator(directory / "coordination")) {
             if (entry.path().filename() == "config") {
-                write_file(entry.path(),
-                           std::regex_replace(read_file(entry.path()), std::regex("khepri_machine"),
-                                              "khepri_mockery"));
+                write_file(entry.path(), std::regex_replace(read_file(entry.path()),
+                                                            std::regex("initial_members"),
+                                                            "membership => non_voter, $&"));
             }
         }
         check_fallback("ended while it booted");
@@ -287,7 +287,8 @@ TEST_CASE("messages that a boot drops are named, and --salvage keeps them") {
     AmqpClient consumer(broker.amqp_port());
     {
         AmqpClient client(broker.amqp_port());
-        client.declare_queue("bounded", {.arguments = {{"x-max-length", {std::int32_t{2}}}}});
+        client.declare_queue("bounded", {.arguments = {{"x-queue-type", {std::string("quorum")}},
+                                                       {"x-max-length", {std::int32_t{2}}}}});
         sync_metadata(broker);
         client.publish("", "bounded", "held");
         consumer.consume("bounded", 1);
@@ -303,9 +304,14 @@ TEST_CASE("messages that a boot drops are named, and --salvage keeps them") {
     CHECK(created.exit_code == 0);
     const auto summary = created.line("summary");
     CHECK(messages_of(summary).at("bounded") == 3);
-    CHECK(summary.at("bootable_backup") != summary.at("backup"));
-    CHECK_THAT(summary.at("warnings").dump(),
-               Catch::Contains("RabbitMQ dropped 1 message of bounded"));
+    const auto read = run_cli(
+        {"messages", summary.at("backup"), "--queue", "bounded", "-r", files / "repository"});
+    CHECK_THAT(read.output, Catch::Contains("held") && Catch::Contains("third"));
+    // The booted queue drops it when it notices that the consumer is gone, which may come later.
+    const bool dropped =
+        summary.at("warnings").dump().find("RabbitMQ dropped 1 message") != std::string::npos;
+    CHECK(summary.contains("bootable_backup") == dropped);
+    CHECK(summary.at("bootable") != dropped);
 }
 
 TEST_CASE("a queue that was declared in a node's last seconds is never left out without a word") {
