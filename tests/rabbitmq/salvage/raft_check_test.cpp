@@ -284,6 +284,27 @@ TEST_CASE("meta.dets shows that a write-ahead log has lost its end") {
     CHECK(checked.is_sound());
 }
 
+TEST_CASE("a write-ahead log that is gone, or short for one queue, may have cost every queue") {
+    System system;
+    system.declare("A");
+    system.declare("B");
+    system.publish("B", {"b1;"});
+    system.publish("A", numbered("a", 1, 3));
+    system.write_tables();
+    SECTION("gone") {
+        system.roll_over();
+        system.files.files.erase(system.wal);
+    }
+    SECTION("short") {
+        system.publish("B", {"b2;"});
+        auto& wal = system.files.files[system.wal];
+        wal.resize(wal.find("a3;"));
+    }
+    Checked checked(system);
+    CHECK(checked.loss("A").possible);
+    CHECK(checked.loss("B").possible);
+}
+
 TEST_CASE("damage outside the entries of a Raft log costs nothing") {
     System system;
     with_two_queues(system);
