@@ -256,7 +256,9 @@ add_vhosts(Names) ->
     Metadata = #{description => <<>>, tags => []},
     _ = [case rabbit_hot_backup_compat:metadata_store() of
              mnesia -> mnesia:dirty_write(rabbit_vhost, vhost:new(Name, [], Metadata));
-             khepri -> rabbit_db_vhost:create_or_get(Name, [], Metadata)
+             %% Its tree node may exist without the record, as the parent of what was readable.
+             khepri -> rabbit_khepri:put(rabbit_db_vhost:khepri_vhost_path(Name),
+                                         vhost:new(Name, [], Metadata))
          end || Name <- Names -- rabbit_vhost:list_names()],
     _ = [rabbit_exchange:declare(Exchange, Type, true, false, Internal, [], <<"rmq-internal">>)
      || VHost <- rabbit_vhost:list_names(),
