@@ -1,270 +1,504 @@
-// What `create --from-directory --salvage` brings back of a damaged node: each file of its
-// directory is cut in half, filled with zeros or removed, one at a time, and its queues are looked
-// at.
+// The damage corpus: each file of a killed node is truncated, emptied, zeroed, removed and changed,
+// one at a time. `create --from-directory --salvage` backs the directory up, and `messages` reads
+// every queue from that backup.
 //
-// HOT_BACKUP_SOAK=1 does so with each file, else it is every twelfth case. Each goes through the
-// copy and the repairs that the command makes. Only RabbitMQ is started again within the same VM,
-// which takes a fifth of the time; a VM that does not come up is replaced.
-#include "erlang_port/node_connection.hpp"
-#include "sidecar/restore/directory_copy.hpp"
-#include "sidecar/sandbox/revived_node.hpp"
-#include "sidecar/storage/target_file.hpp"
+// Every third case runs with --no-boot, and five with a boot. HOT_BACKUP_SOAK=1 runs all in both
+// ways, and HOT_BACKUP_CASE=REGEX those whose name matches, such as "zeroed .*wal".
+// HOT_BACKUP_STRIDE=N takes every Nth.
+#include "tests/harness/administration.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
 
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <iostream>
+#include <regex>
+#include <sstream>
 
 namespace damaged_files_cases {
 
 using namespace harness;
-using namespace hot_backup;
 using namespace sandbox_test;
 using namespace std::chrono_literals;
 namespace fs = std::filesystem;
 
 namespace {
 
-constexpr std::uint64_t messages = 100;
+using Bodies = std::vector<std::string>;
+using Files = std::map<std::string, std::string>;  // contents by relative path
 
-// By name; those of another virtual host are known by its name, too.
-using Queues = std::map<std::string, std::uint64_t>;
+constexpr std::size_t largest_embedded_body = 4096;
 
-const auto queues = [] {
-    std::map<std::string, AmqpTable> all{
-        {"classic 1", {}},
-        {"classic 2", {}},
-        {"version 2", {{"x-queue-version", {std::int32_t{2}}}}},
-        {"quorum 1", {{"x-queue-type", {std::string("quorum")}}}},
-        {"quorum 2", {{"x-queue-type", {std::string("quorum")}}}},
-        {"stream", {{"x-queue-type", {std::string("stream")}}}},
-    };
-    if (!has_streams()) {
-        all.erase("stream");
+struct Queue {
+    std::string vhost;
+    std::string name;
+    std::string type;
+    std::size_t body_size = 100;
+    AmqpTable arguments = {};
+    bool has_priorities = false;
+
+    Bodies published = {};  // in the order of delivery
+    Bodies held = {};       // those that were not consumed
+    std::vector<std::string> directories = {};
+
+    // In every body.
+    std::string mark() const { return "<" + name + ">"; }
+};
+
+std::vector<Queue> corpus_queues() {
+    std::vector<Queue> queues{
+        {"/", "small-bodies", "classic"},
+        {"/", "large-bodies", "classic", 5000},
+        {"/", "with-priorities", "classic", 100, {{"x-max-priority", {std::int32_t{1}}}}, true},
+        {"/", "index-2", "classic", 100, {{"x-queue-version", {std::int32_t{2}}}}},
+        {"/", "from-snapshot", "quorum"},
+        {"/", "from-start", "quorum"},
+        {"second", "other-classic", "classic", 5000},
+        {"second", "other-quorum", "quorum"}};
+    if (has_streams()) {
+        queues.push_back({"/",
+                          "in.segments",
+                          "stream",
+                          200,
+                          {{"x-stream-max-segment-size-bytes", {std::int32_t{5000}}}}});
     }
-    return all;
-}();
+    return queues;
+}
 
-// A node that has run for a while: what was declared is in Mnesia's tables.
-NodeDirectory make_node(const TempDir& files) {
-    harness::Broker broker;
-    {
-        AmqpClient client(broker.amqp_port());
-        for (const auto& [name, arguments] : queues) {
-            client.declare_queue(name, {.arguments = arguments});
-        }
-        broker.eval("catch mnesia:dump_log().");
-        for (const auto& [name, arguments] : queues) {
-            fill(client, name, static_cast<int>(messages), {.content_type = "text/plain"});
+void publish(const Broker& broker, Queue& queue, int count) {
+    AmqpClient client(broker.amqp_port(), queue.vhost);
+    for (int n = 0; n < count; ++n) {
+        const bool urgent = queue.has_priorities && n % 2 == 0;
+        std::string body =
+            (urgent ? "!" : "") + queue.mark() + std::to_string(queue.published.size());
+        body.resize(queue.body_size, '.');
+        client.send("", queue.name, body, {.priority = static_cast<std::uint8_t>(urgent)});
+        REQUIRE_FALSE(std::get<Confirm>(client.next_event(30s).value()).refused);
+        for (Bodies* bodies : {&queue.published, &queue.held}) {
+            bodies->push_back(body);
+            std::ranges::stable_partition(*bodies, [](const auto& each) { return each[0] == '!'; });
         }
     }
-    broker.kill9();
-    copy_remains(broker, files.path());
-    return find_node_directory(files / broker.node(), {});
+}
+
+void consume(const Broker& broker, Queue& queue, std::size_t count) {
+    AmqpClient client(broker.amqp_port(), queue.vhost);
+    for (std::size_t n = 0; n < count; ++n) {
+        REQUIRE(client.get(queue.name) == queue.held.front());
+        queue.held.erase(queue.held.begin());
+    }
+}
+
+bool has_snapshot(const fs::path& directory) {
+    std::error_code gone;
+    for (fs::recursive_directory_iterator entry(directory, gone), end; !gone && entry != end;
+         entry.increment(gone)) {
+        if (entry->path().filename() == "snapshot.dat" &&
+            entry->path().parent_path().parent_path().filename() == "snapshots") {
+            return true;
+        }
+    }
+    return false;
+}
+
+void take_snapshots(const Broker& broker, Queue& quorum_queue) {
+    broker.eval(
+        "persistent_term:put(quorum_queue_checkpoint_config, {200, 64, 666667}),"
+        "persistent_term:put(quorum_queue_snapshot_config, {200, 100000}).");
+    wait_for("a snapshot of a quorum queue", 3min, [&] {
+        publish(broker, quorum_queue, 40);
+        consume(broker, quorum_queue, 40);
+        return has_snapshot(broker.data_directory() / "quorum");
+    });
+    broker.eval(
+        "persistent_term:put(quorum_queue_checkpoint_config, {600000, 4096, 666667}),"
+        "persistent_term:put(quorum_queue_snapshot_config, {600000, 100000}).");
+    if (fs::exists(broker.data_directory() / "schema.DAT")) {
+        return;
+    }
+    wait_for("a snapshot of Khepri", 3min, [&] {
+        broker.eval(
+            "[khepri:put(rabbitmq_metadata, [corpus], N, #{async => true})"
+            " || N <- lists:seq(1, 500)], khepri:delete(rabbitmq_metadata, [corpus]).");
+        return has_snapshot(broker.data_directory() / "coordination");
+    });
+}
+
+Files files_below(const fs::path& directory) {
+    Files files;
+    for (const auto& entry : fs::recursive_directory_iterator(directory)) {
+        if (entry.is_regular_file()) {
+            files[entry.path().lexically_relative(directory)] = read_file(entry.path());
+        }
+    }
+    return files;
+}
+
+// A node that was restarted once, so that its logs became segments and tables, and later killed.
+struct KilledNode {
+    std::vector<Queue> queues = corpus_queues();
+    TempDir remains;
+    std::string node;
+    Files files;
+
+    KilledNode() {
+        Broker broker({.application_settings = {{"rabbit", {"{quorum_snapshot_interval, 64}"}}}});
+        add_vhost(broker, "second");
+        allow_guest(broker, "second");
+        for (auto& queue : queues) {
+            queue.arguments.push_back({"x-queue-type", {queue.type}});
+            AmqpClient(broker.amqp_port(), queue.vhost)
+                .declare_queue(queue.name, {.arguments = queue.arguments});
+        }
+        take_snapshots(broker, *std::ranges::find(queues, "from-snapshot", &Queue::name));
+        for (auto& queue : queues) {
+            publish(broker, queue, 20);
+            consume(broker, queue, queue.type == "stream" ? 0 : 5);
+        }
+        broker.stop();
+        broker.start();
+        for (auto& queue : queues) {
+            wait_for("the queue " + queue.name, 1min, [&] { return is_running(broker, queue); });
+            // A classic queue writes acknowledgements when it likes.
+            consume(broker, queue, queue.type == "quorum" ? 3 : 0);
+            publish(broker, queue, 12);
+        }
+        sync_metadata(broker);
+        broker.kill9();
+        node = broker.node();
+        copy_remains(broker, remains.path());
+        files = files_below(remains.path());
+        find_directories();
+    }
+
+    static bool is_running(const Broker& broker, const Queue& queue) {
+        return broker
+            .eval("{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"" + queue.vhost +
+                  "\">>, queue, <<\"" + queue.name +
+                  "\">>)), case amqqueue:get_pid(Q) of"
+                  " {_, _} = Server -> element(1, ra:members(Server)) =:= ok;"
+                  " Pid -> (catch is_process_alive(Pid)) =:= true end.")
+            .is_atom("true");
+    }
+
+    void find_directories() {
+        for (auto& queue : queues) {
+            for (const auto& [path, content] : files) {
+                const bool names_it =
+                    (path.ends_with("/.queue_name") || path.ends_with("/config")) &&
+                    content.find(queue.name) != std::string::npos;
+                if (names_it) {
+                    queue.directories.push_back(fs::path(path).parent_path().string() + "/");
+                }
+            }
+            REQUIRE(queue.directories.empty() == (queue.type == "stream"));
+        }
+    }
+
+    // Its messages, or which of them it holds. A name or a stream's index can be made again.
+    bool has_data_in(const Queue& queue, const std::string& path) const {
+        return files.at(path).find(queue.mark()) != std::string::npos ||
+               (!path.ends_with("/.queue_name") &&
+                std::ranges::any_of(queue.directories,
+                                    [&](const auto& own) { return path.starts_with(own); }));
+    }
+};
+
+const KilledNode& killed_node() {
+    static const KilledNode node;
+    return node;
 }
 
 struct Case {
-    std::string file;
     std::string damage;
+    std::string path;
+    std::string name() const { return damage + " " + path; }
 };
 
-std::vector<Case> cases_for(const NodeDirectory& node) {
-    std::vector<Case> all;
-    for (const auto& entry : fs::recursive_directory_iterator(node.path)) {
-        if (entry.is_regular_file()) {
-            for (const char* damage : {"cut in half", "zeroed", "removed"}) {
-                all.push_back({entry.path().lexically_relative(node.path), damage});
+// Without those that leave an empty file as it is.
+std::vector<Case> all_cases() {
+    std::vector<Case> cases;
+    for (const auto& [path, content] : killed_node().files) {
+        for (const std::string damage : {"truncated", "emptied", "zeroed", "removed", "changed"}) {
+            if (!content.empty() || damage == "removed") {
+                cases.push_back({damage, path});
             }
         }
     }
-    std::ranges::sort(all, {}, [](const Case& each) { return each.file + each.damage; });
-    const std::size_t each = std::getenv("HOT_BACKUP_SOAK") != nullptr ? 1 : 12;
-    std::vector<Case> chosen;
-    for (std::size_t n = 0; n < all.size(); n += each) {
-        chosen.push_back(all[n]);
+    return cases;
+}
+
+bool is_sample() {
+    return std::getenv("HOT_BACKUP_SOAK") == nullptr && std::getenv("HOT_BACKUP_CASE") == nullptr;
+}
+
+std::vector<Case> selected_cases() {
+    const char* const pattern = std::getenv("HOT_BACKUP_CASE");
+    const char* const given = std::getenv("HOT_BACKUP_STRIDE");
+    const std::regex wanted(pattern == nullptr ? "" : pattern);
+    const std::size_t stride = given != nullptr ? std::max(1UL, std::stoul(given))
+                               : is_sample()    ? 3
+                                                : 1;
+    std::vector<Case> cases;
+    std::size_t matches = 0;
+    for (const auto& each : all_cases()) {
+        if (std::regex_search(each.name(), wanted) && matches++ % stride == 0) {
+            cases.push_back(each);
+        }
+    }
+    return cases;
+}
+
+// Of the cases whose name matches, that of the largest file.
+Case largest_case(const std::string& pattern) {
+    auto cases = all_cases();
+    const std::regex wanted(pattern);
+    std::erase_if(cases, [&](const Case& each) { return !std::regex_match(each.name(), wanted); });
+    INFO(pattern);
+    REQUIRE_FALSE(cases.empty());
+    return std::ranges::max(
+        cases, {}, [](const Case& each) { return killed_node().files.at(each.path).size(); });
+}
+
+// None: the file is removed. The middle is that of what was written: zeros may be reserved behind.
+std::optional<std::string> damaged(std::string content, const std::string& damage) {
+    const std::size_t middle = (content.find_last_not_of('\0') + 1) / 2;
+    if (damage == "removed") {
+        return std::nullopt;
+    }
+    if (damage == "zeroed") {
+        return std::string(content.size(), '\0');
+    }
+    if (damage == "changed") {
+        for (std::size_t at = middle; at < std::min(middle + 4, content.size()); ++at) {
+            content[at] = static_cast<char>(~content[at]);
+        }
+        return content;
+    }
+    return content.substr(0, damage == "truncated" ? middle : 0);
+}
+
+// The cases in which a queue may be wrong without a report, since no file can show it.
+bool is_undetectable(const Case& each, const Queue& queue) {
+    const auto is = [&](const char* pattern) {
+        return std::regex_match(each.name(), std::regex(pattern));
+    };
+    // These formats have no checksum, so a changed body is as good as the true one.
+    return is(R"(changed .*\.(rdq|idx|jif))") ||
+           // A crash also leaves these without their last, unconfirmed writes. Only Ra records how
+           // far it had come, and seconds late.
+           is(R"(truncated .*(\.rdq|\.idx|\.jif|/quorum/.*\.wal))") ||
+           // After a crash, only its index says which messages a classic queue holds, unless they
+           // are in the queue's own store. A crash can leave a new index file empty.
+           is(R"((emptied|removed) .*\.(jif|idx))") ||
+           (is(R"((emptied|removed) .*\.qi)") && queue.body_size > largest_embedded_body);
+}
+
+bool is_subsequence(const Bodies& part, const Bodies& whole) {
+    auto next = whole.begin();
+    return std::ranges::all_of(part, [&](const std::string& body) {
+        next = std::find(next, whole.end(), body);
+        return next != whole.end() && (++next, true);
+    });
+}
+
+// None: the backup does not have the queue, or cannot give it.
+std::optional<Bodies> bodies_in(const fs::path& repository, const Queue& queue) {
+    const auto read = run_cli({"messages", "latest", "--repository", repository, "--vhost",
+                               queue.vhost, "--queue", queue.name});
+    if (read.exit_code != 0) {
+        return std::nullopt;
+    }
+    Bodies bodies;
+    std::istringstream lines(read.output);
+    for (std::string line; std::getline(lines, line);) {
+        const auto body = nlohmann::json::parse(line).at("body");
+        bodies.push_back(body.is_string() ? body.get<std::string>() : body.dump());
+    }
+    return bodies;
+}
+
+nlohmann::json report_of(const nlohmann::json& summary, const Queue& queue) {
+    for (const auto& found : summary.at("queues_found")) {
+        if (found.at("vhost") == queue.vhost && found.at("name") == queue.name) {
+            return found;
+        }
+    }
+    return nlohmann::json::object();
+}
+
+// What a case comes to, by its worst queue.
+enum class Verdict { complete, reported, undetectable, wrong };
+
+Verdict judge(const Case& each, const Queue& queue, const CliResult& created,
+              const std::optional<Bodies>& read) {
+    const auto report = report_of(created.line("summary"), queue);
+    const Bodies bodies = read.value_or(Bodies());
+    const std::size_t known_lost = report.value("known_lost", 0U);
+    const bool loss_reported = known_lost > 0 || report.value("possibly_lost", false);
+    const bool duplicates_reported = report.value("possible_duplicates", false);
+    const auto lacking = static_cast<std::size_t>(std::ranges::count_if(
+        queue.held, [&](const auto& body) { return std::ranges::count(bodies, body) == 0; }));
+    const auto wrong = [&](const char* why) {
+        FAIL_CHECK(each.name() << ": " << queue.name << " " << why << ": "
+                               << (read ? std::to_string(bodies.size()) : "none") << " read, "
+                               << lacking << " of " << queue.held.size() << " missing, exit status "
+                               << created.exit_code << ", " << report << ", "
+                               << created.line("summary").at("damage"));
+        return Verdict::wrong;
+    };
+    if (!killed_node().has_data_in(queue, each.path)) {
+        return bodies != queue.held ? wrong("has no data in the file, but is not complete")
+               : loss_reported      ? wrong("has no data in the file, but is reported")
+                                    : Verdict::complete;
+    }
+    // Without its limits, the log of a quorum queue does not say which messages have left it.
+    if (each.path.ends_with("/config") && lacking > 0) {
+        return wrong("has lost only its configuration, but lacks messages");
+    }
+    if (!read) {
+        return wrong("cannot be read");
+    }
+    if (loss_reported && created.exit_code != 3) {
+        return wrong("is reported, but not by the exit status");
+    }
+    const char* const unreported =
+        !is_subsequence(bodies, queue.published) ? "has a false message, or a wrong order"
+        : lacking > 0 && !loss_reported          ? "lacks messages without a report"
+        : bodies.size() + lacking > queue.held.size() && !duplicates_reported
+            ? "has consumed messages without a report"
+            : nullptr;
+    if (unreported != nullptr) {
+        return is_undetectable(each, queue) ? Verdict::undetectable : wrong(unreported);
+    }
+    return lacking > 0 ? Verdict::reported : Verdict::complete;
+}
+
+class Corpus {
+public:
+    explicit Corpus(bool boot) : boot_(boot) {}
+
+    void run(const Case& each) {
+        const auto& node = killed_node();
+        const fs::path file = node.remains / each.path;
+        const auto written = fs::last_write_time(file);
+        Files files = node.files;
+        if (const auto content = damaged(files.at(each.path), each.damage)) {
+            write_file(file, files[each.path] = *content);
+            fs::last_write_time(file, written);
+        } else {
+            files.erase(each.path);
+            fs::remove(file);
+        }
+        const TempDir work;
+        const auto created = create(work);
+        const bool unchanged = files_below(node.remains.path()) == files;
+        write_file(file, node.files.at(each.path));
+        fs::last_write_time(file, written);
+
+        INFO(each.name());
+        CHECK(unchanged);
+        count(each, created, work / "repository");
+    }
+
+    CliResult create(const TempDir& work) const {
+        const auto& node = killed_node();
+        std::vector<std::string> arguments{
+            "create",    "--json",       "--from-directory", node.remains / node.node,
+            "--salvage", "--repository", work / "repository"};
+        if (boot_) {
+            arguments.insert(arguments.end(), {"--scratch", work.path()});
+        } else {
+            arguments.emplace_back("--no-boot");
+        }
+        return run_cli(arguments, {}, 5min);
+    }
+
+    void print() {
+        std::cout << (boot_ ? "with a boot: " : "with --no-boot: ") << cases_ << " cases, "
+                  << backups_ << " backups, " << bootable_ << " bootable, "
+                  << verdicts_[Verdict::complete] << " complete, " << verdicts_[Verdict::reported]
+                  << " with a reported loss, " << verdicts_[Verdict::undetectable]
+                  << " undetectable, " << verdicts_[Verdict::wrong] << " wrong" << std::endl;
+    }
+
+private:
+    void count(const Case& each, const CliResult& created, const fs::path& repository) {
+        ++cases_;
+        const auto summary = created.line("summary");
+        if (summary.is_null() || (created.exit_code != 0 && created.exit_code != 3)) {
+            FAIL_CHECK("no backup: " << created.output << created.error_output);
+            return;
+        }
+        ++backups_;
+        bootable_ += summary.at("bootable") == true ? 1U : 0U;
+        if (summary.at("bootable") != boot_) {
+            FAIL_CHECK("`bootable` is wrong: " << created.output);
+        }
+        Verdict worst = Verdict::complete;
+        for (const auto& queue : killed_node().queues) {
+            worst = std::max(worst, judge(each, queue, created, bodies_in(repository, queue)));
+        }
+        if (worst == Verdict::undetectable) {
+            std::cout << "undetectable: " << each.name() << std::endl;
+        }
+        ++verdicts_[worst];
+    }
+
+    bool boot_;
+    std::size_t cases_ = 0;
+    std::size_t backups_ = 0;
+    std::size_t bootable_ = 0;
+    std::map<Verdict, std::size_t> verdicts_;
+};
+
+std::vector<Case> cases_to_boot() {
+    if (!is_sample()) {
+        return selected_cases();
+    }
+    std::vector<Case> chosen{
+        largest_case(R"(changed .*/quorum/.*\.wal)"),
+        largest_case(R"(zeroed .*/quorum/.*/snapshots/.*/snapshot\.dat)"),
+        largest_case(R"(truncated .*\.rdq)"),
+        largest_case(
+            R"(changed .*/coordination/.*/snapshot\.dat|zeroed .*/rabbit_durable_queue\.DCD)")};
+    if (has_streams()) {
+        chosen.push_back(largest_case(R"(changed .*/stream/.*\.segment)"));
     }
     return chosen;
 }
 
-void damage(const fs::path& file, const std::string& how) {
-    const auto size = fs::file_size(file);
-    if (how == "removed") {
-        fs::remove(file);
-    } else if (how == "zeroed") {
-        write_file(file, std::string(size, '\0'));
-    } else {
-        fs::resize_file(file, size / 2);
-    }
-}
-
-// A sandbox in which RabbitMQ is started again and again.
-class Laboratory {
-public:
-    explicit Laboratory(const NodeDirectory& node)
-        : node_(node), version_(find_rabbitmq({}, "").version) {}
-
-    // The queues that run, with their messages, once the awaited ones have all; nothing when
-    // RabbitMQ did not start.
-    Queues start(const fs::path& directory, const std::vector<std::string>& awaited) {
-        NodeDirectory damaged = node_;
-        damaged.path = directory;
-        if (!sandbox_) {
-            boot(damaged);
-        } else if (!start_again(damaged)) {
-            sandbox_.reset();
-            boot(damaged);
-        }
-        return sandbox_ ? look(awaited) : Queues();
-    }
-
-private:
-    void copy(const NodeDirectory& damaged) {
-        const auto place = directory_of(scratch_, 0);
-        remove_tree(place);
-        fs::create_directory(place);
-        restored_ = {copy_node_directory(damaged, version_, place / "node", {})};
-    }
-
-    void boot(const NodeDirectory& damaged) {
-        copy(damaged);
-        SandboxOptions options;
-        options.rabbitmq = find_rabbitmq({}, version_);
-        // They belong to the program, not to this test.
-        options.plugins = fs::canonical(cli_path().parent_path() / "../plugins");
-        options.preloaded = cli_path().parent_path() / "librabbitmq_hot_backup_sandbox.so";
-        options.boot_timeout = 120s;
-        try {
-            sandbox_.emplace(restored_, SandboxStart{node_.last_write, 0, Revival::salvage},
-                             scratch_, guard_, options, [] {});
-        } catch (const Error& error) {
-            std::cout << "  " << error.what() << "\n";
-            sandbox_.reset();
-        }
-    }
-
-    bool start_again(const NodeDirectory& damaged) {
-        const auto data = directory_of(scratch_, 0) / "node";
-        const auto name = [](const std::string& text) {
-            std::vector<erlang::Term> characters;
-            for (const char c : text) {
-                characters.push_back(erlang::integer(static_cast<unsigned char>(c)));
-            }
-            return erlang::list(std::move(characters));
-        };
-        try {
-            erlang::NodeConnection connection(sandbox_->connection(0));
-            connection.call("rabbit", "stop", {}, 30s);
-            remove_tree(data);
-            remove_tree(data.string() + "-feature_flags");
-            copy_node_directory(damaged, version_, data, {});
-            connection.call("rabbit_hot_backup_revival", "prepare", {name(data)}, 30s);
-            connection.call("rabbit_hot_backup_salvage", "prepare", {name(data)}, 30s);
-            return connection.call("rabbit", "start", {}, 60s).is_atom("ok");
-        } catch (const Error&) {
-            return false;
-        }
-    }
-
-    Queues look(const std::vector<std::string>& awaited) {
-        SandboxBrokers brokers(*sandbox_, [] {});
-        Queues running;
-        const auto deadline = std::chrono::steady_clock::now() + 45s;
-        while (std::chrono::steady_clock::now() < deadline) {
-            running.clear();
-            std::size_t complete = 0;
-            brokers.first().stream_inventory(5s, [&](const ServedQueue& queue) {
-                if (queue.running()) {
-                    const bool stream = queue.type == "stream";
-                    const auto count =
-                        stream ? (queue.last_offset ? messages : 0) : queue.ready.value_or(0);
-                    running[queue.name] = count;
-                    complete +=
-                        count == messages && std::ranges::count(awaited, queue.name) > 0 ? 1U : 0U;
-                }
-            });
-            if (complete == awaited.size()) {
-                break;
-            }
-            brokers.first().wait(300ms);
-        }
-        return running;
-    }
-
-    const NodeDirectory& node_;
-    const std::string version_;
-    ScratchDirectory scratch_{fs::temp_directory_path(), 0};
-    ResourceGuard guard_{scratch_.path(), 0, 1, {}};
-    std::vector<RestoredNode> restored_;
-    std::optional<Sandbox> sandbox_;
-};
-
-// Whether messages of the queue are in the file: classic queues share one store, and quorum queues
-// one log.
-bool has_messages_of(const std::string& file, const std::string& queue, const std::string& own) {
-    const bool classic = queue.starts_with("classic") || queue.starts_with("version");
-    return (classic && file.ends_with(".rdq")) ||
-           (queue.starts_with("quorum") && file.starts_with("quorum/") && file.ends_with(".wal")) ||
-           (!own.empty() && file.find(own) != std::string::npos);
-}
-
-// The directories of a queue's own files, by the name in them.
-std::map<std::string, std::string> own_directories(const NodeDirectory& node) {
-    std::map<std::string, std::string> found;
-    for (const auto& entry : fs::recursive_directory_iterator(node.path)) {
-        const auto name = entry.path().filename();
-        if (name != ".queue_name" && name != "config" && entry.path().extension() != ".segment") {
-            continue;
-        }
-        const auto text = read_file(entry.path());
-        for (const auto& [queue, arguments] : queues) {
-            const bool stream = entry.path().string().find("/stream/") != std::string::npos;
-            if (stream ? queue == "stream" : text.find(queue) != std::string::npos) {
-                found[queue] = entry.path().parent_path().filename();
-            }
-        }
-    }
-    return found;
-}
-
 }  // namespace
 
-TEST_CASE("whichever file of a node is damaged, the other queues come back") {
-    const TempDir files;
-    const auto node = make_node(files);
-    const auto own = own_directories(node);
-    REQUIRE(own.size() == queues.size());
-    Laboratory laboratory(node);
-    std::size_t whole = 0;
-    const auto cases = cases_for(node);
-    for (const auto& each : cases) {
-        const TempDir copy;
-        const auto directory = copy / node.path.filename().string();
-        fs::copy(node.path, directory, fs::copy_options::recursive);
-        damage(directory / each.file, each.damage);
-        std::vector<std::string> others;
-        for (const auto& [queue, directory_of_it] : own) {
-            if (!has_messages_of(each.file, queue, directory_of_it)) {
-                others.push_back(queue);
-            }
-        }
-        const auto running = laboratory.start(directory, others);
-        std::string lost;
-        for (const auto& queue : others) {
-            const auto found = running.find(queue);
-            if (found == running.end() || found->second < messages) {
-                lost += " " + queue + "=" +
-                        (found == running.end() ? "gone" : std::to_string(found->second));
-            }
-        }
-        whole += lost.empty() ? 1U : 0U;
-        std::cout << (lost.empty() ? "ok   " : "LOST ") << each.damage << " " << each.file << ":"
-                  << lost << std::endl;
+TEST_CASE("the undamaged node of the corpus has no findings") {
+    const TempDir work;
+    const auto created = Corpus(false).create(work);
+    INFO(created.output << created.error_output);
+    REQUIRE(created.exit_code == 0);
+    CHECK(created.line("summary").at("damage").empty());
+    for (const auto& queue : killed_node().queues) {
+        INFO(queue.name);
+        CHECK(bodies_in(work / "repository", queue) == queue.held);
     }
-    std::cout << whole << " of " << cases.size() << " cases: all other queues come back\n";
-    CHECK(static_cast<double>(whole) > 0.95 * static_cast<double>(cases.size()));
+}
+
+TEST_CASE("whichever file is damaged, a backup without a boot has the rest and reports the loss") {
+    Corpus corpus(false);
+    for (const auto& each : selected_cases()) {
+        corpus.run(each);
+    }
+    corpus.print();
+}
+
+TEST_CASE("a damaged node boots, and its backup has the rest and reports the loss") {
+    Corpus corpus(true);
+    for (const auto& each : cases_to_boot()) {
+        corpus.run(each);
+    }
+    corpus.print();
 }
 
 }  // namespace damaged_files_cases
