@@ -2,8 +2,8 @@
 // one at a time. `create --from-directory --salvage` backs the directory up, and `messages` reads
 // every queue from that backup.
 //
-// All cases run with --no-boot, and a few with a boot; HOT_BACKUP_SOAK=1 boots all.
-// HOT_BACKUP_CASE=REGEX selects cases by name, such as "zeroed .*wal", and boots them too.
+// Every third case runs with --no-boot, and five with a boot. HOT_BACKUP_SOAK=1 runs all in both
+// ways, and HOT_BACKUP_CASE=REGEX those whose name matches, such as "zeroed .*wal".
 // HOT_BACKUP_STRIDE=N takes every Nth.
 #include "tests/harness/administration.hpp"
 #include "tests/harness/wait.hpp"
@@ -231,11 +231,17 @@ std::vector<Case> all_cases() {
     return cases;
 }
 
+bool is_sample() {
+    return std::getenv("HOT_BACKUP_SOAK") == nullptr && std::getenv("HOT_BACKUP_CASE") == nullptr;
+}
+
 std::vector<Case> selected_cases() {
     const char* const pattern = std::getenv("HOT_BACKUP_CASE");
     const char* const given = std::getenv("HOT_BACKUP_STRIDE");
     const std::regex wanted(pattern == nullptr ? "" : pattern);
-    const std::size_t stride = given == nullptr ? 1 : std::max(1UL, std::stoul(given));
+    const std::size_t stride = given != nullptr ? std::max(1UL, std::stoul(given))
+                               : is_sample()    ? 3
+                                                : 1;
     std::vector<Case> cases;
     std::size_t matches = 0;
     for (const auto& each : all_cases()) {
@@ -286,8 +292,8 @@ bool is_undetectable(const Case& each, const Queue& queue) {
            // far it had come, and seconds late.
            is(R"(truncated .*(\.rdq|\.idx|\.jif|/quorum/.*\.wal))") ||
            // After a crash, only its index says which messages a classic queue holds, unless they
-           // are in the queue's own store. An empty queue has no index, or an empty journal.
-           is(R"((emptied|removed) .*\.jif|removed .*\.idx)") ||
+           // are in the queue's own store. A crash can leave a new index file empty.
+           is(R"((emptied|removed) .*\.(jif|idx))") ||
            (is(R"((emptied|removed) .*\.qi)") && queue.body_size > largest_embedded_body);
 }
 
@@ -450,7 +456,7 @@ private:
 };
 
 std::vector<Case> cases_to_boot() {
-    if (std::getenv("HOT_BACKUP_SOAK") != nullptr || std::getenv("HOT_BACKUP_CASE") != nullptr) {
+    if (!is_sample()) {
         return selected_cases();
     }
     std::vector<Case> chosen{

@@ -34,7 +34,7 @@ struct KilledNode {
         for (const auto& type : queues) {
             client.declare_queue(type, {.arguments = {{"x-queue-type", {type}}}});
         }
-        client.declare_queue("priority", {.arguments = {{"x-max-priority", {std::int32_t{4}}}}});
+        client.declare_queue("priority", {.arguments = {{"x-max-priority", {std::int32_t{3}}}}});
         queues.emplace_back("priority");
         for (const auto& queue : queues) {
             fill(client, queue, messages_per_queue);
@@ -182,7 +182,7 @@ TEST_CASE("without a boot: restore --into brings the queues and keeps what the t
 
     AmqpClient client(target.amqp_port());
     client.declare_queue("classic", with_ttl);
-    client.declare_queue("priority", {.arguments = {{"x-max-priority", {std::int32_t{4}}}}});
+    client.declare_queue("priority", {.arguments = {{"x-max-priority", {std::int32_t{3}}}}});
     client.declare_queue("quorum", {.arguments = {{"x-queue-type", {std::string("quorum")}}}});
     CHECK(client.get("priority") ==
           live_messages("priority").front().at("body").get<std::string>());

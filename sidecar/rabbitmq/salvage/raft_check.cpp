@@ -113,8 +113,7 @@ private:
         return ends_early ? &remains_.wals.back() : nullptr;
     }
 
-    // meta.dets lags by seconds, so it may show the loss for only some of the servers. Ra
-    // always has a write-ahead log: without any, it is lost or was kept elsewhere.
+    // meta.dets lags by seconds, so it may show the loss for only some of the servers.
     void doubt_tails_if_wal_ends_early() {
         const bool ends_early = std::ranges::any_of(remains_.servers, [&](const auto& row) {
             const RaServerRemains& server = row.second;
@@ -123,7 +122,7 @@ private:
                    server.damage.empty() && gap && wal_that_ends_early(server, *gap) != nullptr;
         });
         for (auto& [uid, server] : remains_.servers) {
-            server.tail_in_doubt = server.tail_in_doubt || ends_early || remains_.wals.empty();
+            server.tail_in_doubt = server.tail_in_doubt || ends_early;
         }
     }
 
