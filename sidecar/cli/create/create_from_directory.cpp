@@ -198,7 +198,7 @@ private:
     DirectoryReport back_up_without_boot(const std::string& reason,
                                          const std::optional<std::string>& bootable) {
         checked_.rebuild_declined_queues();
-        DirectoryReport report(checked_);
+        DirectoryReport report(checked_, arguments_.directory.salvage);
         const auto result =
             back_up_files(node_, checked_, likely_version(node_, arguments_), reason,
                           storage_of(repository_), request(report), progress());

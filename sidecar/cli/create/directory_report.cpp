@@ -51,7 +51,7 @@ void throw_if_damaged(const NodeDirectory& directory, CheckedNode& checked, Outp
     for (const auto& warning : damage_warnings(checked.findings())) {
         output.warning(warning);
     }
-    auto report = DirectoryReport(checked).json();
+    auto report = DirectoryReport(checked, false).json();
     report["message_type"] = "directory_damage";
     output.message(report);
     auto first = damage.front();
@@ -64,7 +64,8 @@ void throw_if_damaged(const NodeDirectory& directory, CheckedNode& checked, Outp
                 salvage_hint);
 }
 
-DirectoryReport::DirectoryReport(CheckedNode& checked) : findings_(checked.findings()) {
+DirectoryReport::DirectoryReport(CheckedNode& checked, bool salvage)
+    : findings_(checked.findings()), salvage_(salvage) {
     for (const auto& found : findings_.queues) {
         Queue queue{.type = found.type,
                     .in_files = checked.counts(found),
@@ -73,6 +74,8 @@ DirectoryReport::DirectoryReport(CheckedNode& checked) : findings_(checked.findi
                     .name_is_derived = found.name_is_derived};
         if (queue.in_files) {
             queue.messages = queue.in_files->messages;
+            // A crash leaves such entries too, so they count only where damage is suspected.
+            queue.loss.possible |= salvage && queue.in_files->incomplete > 0;
         } else {
             queue.fate = Fate::unreadable;
         }
@@ -82,8 +85,7 @@ DirectoryReport::DirectoryReport(CheckedNode& checked) : findings_(checked.findi
 }
 
 DirectoryReport::DirectoryReport(CheckedNode& checked, const RevivedNode& revived, bool salvage)
-    : DirectoryReport(checked) {
-    salvage_ = salvage;
+    : DirectoryReport(checked, salvage) {
     std::set<QueueName> known = revived.undeclared();
     for (const auto& name : known) {
         auto& queue = queues_.at(name);
@@ -196,6 +198,11 @@ std::vector<std::string> DirectoryReport::warnings() const {
         "queues have", "a name derived from its directory, because no file has the original");
     add(names_where([](const Queue& queue) { return !queue.has_files && queue.loss.possible; }),
         "queue has", "queues have", "no files on this node, so messages are possibly lost");
+    add(names_where(
+            [](const Queue& queue) { return queue.in_files && queue.in_files->incomplete > 0; }),
+        "queue has", "queues have",
+        "index entries without a stored message. After a crash these were not confirmed yet, "
+        "unless the message store has lost data");
     add(names_with(Fate::not_started), "queue is", "queues are", "damaged and cannot be started");
     add(names_with(Fate::unreadable), "queue", "queues", "cannot be read without RabbitMQ");
     return lines;

@@ -16,7 +16,7 @@ void throw_if_damaged(const NodeDirectory& directory, CheckedNode& checked, Outp
 class DirectoryReport {
 public:
     // Of the files alone. `checked` outlives this object.
-    explicit DirectoryReport(CheckedNode& checked);
+    DirectoryReport(CheckedNode& checked, bool salvage);
     // Of the files, and of the broker that was booted from them.
     DirectoryReport(CheckedNode& checked, const RevivedNode& revived, bool salvage);
 
@@ -63,7 +63,7 @@ private:
     std::uint64_t messages() const;
 
     const Findings& findings_;
-    bool salvage_ = true;
+    bool salvage_;
     std::map<QueueName, Queue> queues_;
 };
 
