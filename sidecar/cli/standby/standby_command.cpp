@@ -46,8 +46,10 @@ void throw_if_problems(const StandbyState& state, const std::string& what,
     }
 }
 
+// A takeover by `promote` or `resume` cancels the session, which looks like an interrupt too.
 bool ends_following(const Error& error) {
-    return error.code() == ErrorCode::interrupted || error.code() == ErrorCode::usage ||
+    throw_if_interrupted();
+    return error.code() == ErrorCode::usage ||
            dynamic_cast<const StandbyStopped*>(&error) != nullptr;
 }
 
