@@ -290,7 +290,7 @@ bool is_undetectable(const Case& each, const Queue& queue) {
     return is(R"(changed .*\.(rdq|idx|jif))") ||
            // A crash also leaves these without their last, unconfirmed writes. Only Ra records how
            // far it had come, and seconds late.
-           is(R"(truncated .*(\.rdq|\.idx|\.jif|/quorum/.*\.wal))") ||
+           is(R"(truncated .*(\.idx|\.jif|/quorum/.*\.wal))") ||
            // After a crash, only its index says which messages a classic queue holds, unless they
            // are in the queue's own store. A crash can leave a new index file empty.
            is(R"((emptied|removed) .*\.(jif|idx))") ||

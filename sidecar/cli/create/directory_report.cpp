@@ -118,8 +118,8 @@ void DirectoryReport::add_served(const RevivedQueue& revived) {
     if (!queue.messages && served.running() && served.ready) {
         queue.messages = *served.ready + served.unacknowledged.value_or(0);
     }
-    // Only a classic queue can be without files, until its first message is written.
-    queue.loss.possible |= !queue.has_files && served.type != "classic";
+    // A classic queue may be without files until its first message is written.
+    queue.loss.possible |= !queue.has_files && (served.type == "quorum" || served.type == "stream");
 }
 
 void DirectoryReport::throw_if_queues_need_salvage() const {
