@@ -105,7 +105,8 @@ private:
         if (writer != nullptr && !renamed) {
             return *writer;
         }
-        auto& added = wal_.writers.emplace_back(ScannedWal::Writer{record.writer, uid});
+        wal_.writers.push_back({record.writer, uid});
+        auto& added = wal_.writers.back();
         // After damage, the record may be part of a message's body.
         writer = renamed && !wal_.damage.empty() && !writer->uid.empty() ? writer : &added;
         return added;
