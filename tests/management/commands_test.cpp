@@ -134,8 +134,8 @@ TEST_CASE("what fails has an exit code") {
     CHECK(ctl({"hot_backup_status"}).output.find("Set in the configuration: ") !=
           std::string::npos);
 
-    // Something runs.
-    broker().eval("application:set_env(rabbitmq_hot_backup, rate_limit, 1000).");
+    // Something runs, for hours: an incremental backup reads only some kilobytes.
+    broker().eval("application:set_env(rabbitmq_hot_backup, rate_limit, 10).");
     const auto begun = ctl({"hot_backup", "--no-wait"});
     INFO(begun.output << begun.error_output);
     CHECK(begun.exit_code == 0);
