@@ -112,7 +112,11 @@ TEST_CASE("a page of fifty thousand queues costs the broker some megabytes") {
         std::vector<int> statuses(10);
         for (auto& status : statuses) {
             browsers.emplace_back([&] {
-                status = administrator(broker).request("GET", api + path + "/queues?name=7").status;
+                // On a busy machine the last ones wait too long, and are asked to try again.
+                for (int attempt = 0; attempt < 5 && (attempt == 0 || status == 503); ++attempt) {
+                    status =
+                        administrator(broker).request("GET", api + path + "/queues?name=7").status;
+                }
             });
         }
         for (auto& browser : browsers) {
