@@ -1,4 +1,4 @@
-# RabbitMQ Hot Backup. Dependencies point down: sidecar -> erlang_port -> sidecar/base. The plugin shares only docs/protocol.md.
+# RabbitMQ Hot Backup. Dependencies point down: sidecar -> erlang_port -> sidecar/base. The plugin shares only docs/internals/protocol.md.
 cmake_minimum_required(VERSION 3.18...3.25)
 
 # A plugin is compiled for one release of Erlang, the program once for all: so on a machine with another Erlang only the plugin is.
@@ -14,7 +14,7 @@ if(NOT HOT_BACKUP_PROGRAMS)
     endif()
 endif()
 
-project(rabbitmq_hot_backup VERSION 0.1.0 LANGUAGES NONE)
+project(rabbitmq_hot_backup VERSION 1.0.0 LANGUAGES NONE)
 
 if(HOT_BACKUP_PROGRAMS)
     enable_testing()

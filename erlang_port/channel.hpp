@@ -1,4 +1,4 @@
-// A channel carries Erlang terms to and from the broker: docs/protocol.md, "Carriers".
+// A channel carries Erlang terms to and from the broker: docs/internals/protocol.md, "Carriers".
 //
 // Two implementations: StdioChannel (the broker started us as a port) and NodeChannel (we attached
 // to the node as a hidden C node). One thread uses a channel at a time. A channel throws

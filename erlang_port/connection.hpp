@@ -1,9 +1,9 @@
 // A session with the plugin over any channel: hello, requests with ids and deadlines, notices,
 // streams.
 //
-// This is the generic half of docs/protocol.md; it knows no operation by name but `ping`, which it
-// answers by itself. Nothing runs in the background: whatever arrives is handled inside call(),
-// next_request(), poll() and receive_stream(), on the caller's thread. Not thread-safe.
+// This is the generic half of docs/internals/protocol.md; it knows no operation by name but `ping`,
+// which it answers by itself. Nothing runs in the background: whatever arrives is handled inside
+// call(), next_request(), poll() and receive_stream(), on the caller's thread. Not thread-safe.
 //
 // A session whose other side breaks the protocol (a message that the protocol does not have, bytes
 // that are no term, a frame over the cap, too many open requests) is over: the function that meets

@@ -19,7 +19,7 @@
 
 namespace erlang {
 
-// The longest message of docs/protocol.md.
+// The longest message of docs/internals/protocol.md.
 inline constexpr std::size_t max_message = 160UL * 1024 * 1024;
 
 // Sets O_NONBLOCK and puts the flags back at the end: another program may share the descriptor.

@@ -1,4 +1,4 @@
-// Errors as they cross the protocol: docs/protocol.md, "Grammar", Error.
+// Errors as they cross the protocol: docs/internals/protocol.md, "Grammar", Error.
 #pragma once
 
 #include "erlang_port/term.hpp"

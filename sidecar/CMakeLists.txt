@@ -1,4 +1,4 @@
-# The program, as one library for each layer. docs/architecture.md says what each folder is for, and
+# The program, as one library for each layer. docs/internals/architecture.md says what each folder is for, and
 # the test tools.layers that it includes only the folders below it.
 find_package(Boost 1.74 REQUIRED COMPONENTS filesystem)
 find_package(CLI11 REQUIRED)

@@ -26,7 +26,7 @@ suite_of() {
 }
 
 tests_of() {
-    case $1 in sidecar/*.[ch]pp | erlang_port/*.[ch]pp | docs/architecture.md) echo 'tools[.]layers' ;; esac
+    case $1 in sidecar/*.[ch]pp | erlang_port/*.[ch]pp | docs/internals/architecture.md) echo 'tools[.]layers' ;; esac
     case $1 in
         LICENSE | .gitignore | .clang-format | tests/lint.sh | docs/images/*) ;;
         tests/bench/* | tests/matrix/*) ;; # run by hand

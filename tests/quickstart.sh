@@ -113,7 +113,7 @@ On a node of your own
   (cd build/release && cpack) && sudo apt install ./build/release/rabbitmq-hot-backup_*.deb
   sudo rabbitmq-plugins enable rabbitmq_hot_backup
   sudo rabbitmq-hot-backup create
-How it is operated: docs/operations.md
+How it is operated: README.md
 END
 
 if [ "$keep" = yes ]; then

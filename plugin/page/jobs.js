@@ -29,7 +29,7 @@ function is_here(backup) {
     return (backup.parts || []).every(function(part) { return part.state === 'here'; });
 }
 
-// What missing nodes mean for a queue: docs/format.md, `affected`.
+// What missing nodes mean for a queue: docs/internals/format.md, `affected`.
 function effect_text(effect) {
     return {lost: 'lost: no member is in the backup',
             no_quorum: 'no quorum: it may lack messages, and starts only when it is shrunk',
@@ -176,7 +176,7 @@ function mark_text(mark) {
     return {same: 'booted', differs: 'boots, but differs'}[mark.outcome] || mark.outcome;
 }
 
-// Of a backup's log: docs/format.md.
+// Of a backup's log: docs/internals/format.md.
 var event_titles = {
     begin: 'Begun', wait: 'Waited', configuration: 'Configuration', count: 'Counted',
     metadata: 'Metadata', pass: 'Copied', checkpoint: 'Checkpoint', stop: 'Stood still',

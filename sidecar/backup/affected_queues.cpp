@@ -8,7 +8,8 @@
 namespace hot_backup {
 namespace {
 
-// docs/format.md, `affected`. Mirrors of a classic queue do not vote: what counts is its leader.
+// docs/internals/format.md, `affected`. Mirrors of a classic queue do not vote: what counts is its
+// leader.
 std::string effect_of(std::string_view type, std::uint64_t present, std::uint64_t members,
                       bool has_leader) {
     if (present == 0) {

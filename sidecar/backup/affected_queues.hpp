@@ -16,7 +16,7 @@ namespace hot_backup {
 std::vector<AffectedQueue> affected_queues(Snapshot& snapshot,
                                            const std::vector<std::string>& missing);
 
-// As the parts' engines tell each other of them through the plugin: docs/protocol.md,
+// As the parts' engines tell each other of them through the plugin: docs/internals/protocol.md,
 // `part_prepared`.
 erlang::Term to_term(const std::vector<AffectedQueue>& affected);
 std::vector<AffectedQueue> read_affected(const MapFields& prepared);

@@ -132,7 +132,7 @@ struct Work {
     const std::optional<OriginalNode>& original;
 };
 
-// Streams the checkpoint into metadata/snapshot: docs/format.md, "metadata/snapshot".
+// Streams the checkpoint into metadata/snapshot: docs/internals/format.md, "metadata/snapshot".
 void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& summary) {
     summary.metadata.store = checkpoint.store;
     summary.metadata.activation_us = checkpoint.activation_us;

@@ -1,5 +1,5 @@
-// Cluster manifest assembly: builds it from the nodes' reports of their parts. docs/protocol.md,
-// "Parts".
+// Cluster manifest assembly: builds it from the nodes' reports of their parts.
+// docs/internals/protocol.md, "Parts".
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

@@ -1,4 +1,4 @@
-// Configuration files: stores the node's configuration in a backup. docs/format.md,
+// Configuration files: stores the node's configuration in a backup. docs/internals/format.md,
 // "Files of a backup".
 #pragma once
 

@@ -1,6 +1,6 @@
 // Node image: captures a node's files and its metadata checkpoint at one point in time.
 //
-// docs/consistency.md explains why it is exact and what each failure leaves behind.
+// docs/internals/consistency.md explains why it is exact and what each failure leaves behind.
 #pragma once
 
 #include "sidecar/backup/creation_log.hpp"
@@ -19,7 +19,7 @@ namespace hot_backup {
 using ImageListener =
     std::function<void(const std::string& phase, std::uint64_t done, std::uint64_t total)>;
 
-// Whether the other nodes of a cluster are as far: docs/protocol.md, "Parts".
+// Whether the other nodes of a cluster are as far: docs/internals/protocol.md, "Parts".
 struct Readiness {
     bool go = true;
     bool lock = false;  // whoever wants to change metadata has to wait for the stop

@@ -1,5 +1,5 @@
 // Queue statistics file: collects how many messages each queue has, for `show`, and their totals,
-// for `list`. docs/format.md, "statistics/queues".
+// for `list`. docs/internals/format.md, "statistics/queues".
 #pragma once
 
 #include "sidecar/definitions/queue_statistics.hpp"

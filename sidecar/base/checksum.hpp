@@ -1,5 +1,5 @@
-// Checksum: XXH3-128, the digest of everything in a repository (docs/format.md). Only xxh3.c
-// includes the xxHash library.
+// Checksum: XXH3-128, the digest of everything in a repository (docs/internals/format.md). Only
+// xxh3.c includes the xxHash library.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
-// Cryptography: the wrapper of OpenSSL's libcrypto, for encrypted repositories (docs/format.md,
-// "Encryption") and for the signatures of S3 requests.
+// Cryptography: the wrapper of OpenSSL's libcrypto, for encrypted repositories
+// (docs/internals/format.md, "Encryption") and for the signatures of S3 requests.
 //
 // Byte strings are std::string and std::string_view. Any thread may call the functions. They throw
 // Error failed when the library cannot do its work.

@@ -1,5 +1,5 @@
 // Process identity: identifies a process, so that a stale lock can be distinguished from a held
-// one. docs/format.md, "The lock".
+// one. docs/internals/format.md, "The lock".
 #pragma once
 
 #include <cstdint>

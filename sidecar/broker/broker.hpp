@@ -1,4 +1,4 @@
-// Broker client: the operations of docs/protocol.md as typed functions.
+// Broker client: the operations of docs/internals/protocol.md as typed functions.
 //
 // A Broker is one session with the plugin. Every function throws hot_backup::Error for an error of
 // the plugin, a missed deadline, a lost connection, or a reply that violates the protocol. Not
@@ -104,7 +104,7 @@ struct Checkpoint {
     bool has_metadata = true;  // one node of a cluster streams the metadata of all
 };
 
-// How a stop of the whole VM went: docs/protocol.md, "The stop".
+// How a stop of the whole VM went: docs/internals/protocol.md, "The stop".
 struct Stop {
     // `apart`: the nodes of the cluster did not all stand still at one moment.
     enum class Outcome { held, committed, late, refused, apart };

@@ -25,7 +25,7 @@ public:
     explicit CompatibilityCheck(const NodeDescription& node);
 
     // Error failed: the release is outside the tested range, and a record of the stream of metadata
-    // has an unknown shape. `payload` is a list of items (docs/format.md).
+    // has an unknown shape. `payload` is a list of items (docs/internals/format.md).
     void check_records(std::string_view payload) const;
 
     // What to tell the operator; empty for a release that the tests run on.

@@ -1,4 +1,5 @@
-// Reply fields: extracts typed values from the maps that the plugin sends. docs/protocol.md.
+// Reply fields: extracts typed values from the maps that the plugin sends.
+// docs/internals/protocol.md.
 #pragma once
 
 #include "erlang_port/term.hpp"

@@ -13,7 +13,7 @@
 // file_rules.hpp.
 //
 // The image is exact if and only if the node did not run from before cut() began until after it
-// returned `captured`: docs/consistency.md.
+// returned `captured`: docs/internals/consistency.md.
 //
 // Where the kernel gives no watch (fs.inotify.max_user_watches, max_user_instances), the
 // directories without one are compared by the status of their files before each pass and in the cut
@@ -49,8 +49,8 @@ struct CaptureRoot {
 using StoreBlock = std::function<Extent(std::string_view bytes)>;
 
 // What an earlier backup of the node has of its files. A file that is still as it was then is not
-// read, and of others only what differs is stored: docs/consistency.md, "What has not changed".
-// Called by the conducting thread, when everything has been listed for the first time.
+// read, and of others only what differs is stored: docs/internals/consistency.md, "What has not
+// changed". Called by the conducting thread, when everything has been listed for the first time.
 struct EarlierFiles {
     // By the place in the image; null where there was none. An extent whose digest is that of
     // nothing, Digest{}, is not to be used any more: it only says where one was.

@@ -1,5 +1,5 @@
-// Live directory: the files of a running node, read in place: docs/consistency.md, "Reading a live
-// queue".
+// Live directory: the files of a running node, read in place: docs/internals/consistency.md,
+// "Reading a live queue".
 //
 // A file is pinned when it is first listed: it stays open, and keeps the size that it had then. So
 // what the node deletes or appends afterwards does not disturb a reader. The files of a directory

@@ -1,4 +1,5 @@
-// One item of `metadata/snapshot` (docs/format.md), taken apart without building its term.
+// One item of `metadata/snapshot` (docs/internals/format.md), taken apart without building its
+// term.
 //
 // The name of its table (or, in Khepri, of its record) decides what an item is about; the record is
 // decoded only by those who want it.

@@ -1,4 +1,4 @@
-// How many messages each queue had: the lines of `statistics/queues` (docs/format.md).
+// How many messages each queue had: the lines of `statistics/queues` (docs/internals/format.md).
 //
 // They come from the node's own counters and are for people: nothing is restored from them.
 #pragma once

@@ -12,7 +12,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::size_t length_size = 4;
-// The longest message of docs/protocol.md: no chunk is longer.
+// The longest message of docs/internals/protocol.md: no chunk is longer.
 constexpr std::size_t max_chunk = 160 * 1024 * 1024;
 
 constexpr std::uint32_t bit_of(Category category) {

@@ -1,5 +1,5 @@
-// Reads `metadata/snapshot` (docs/format.md) and replays it, in memory that does not grow with the
-// tables.
+// Reads `metadata/snapshot` (docs/internals/format.md) and replays it, in memory that does not grow
+// with the tables.
 //
 // The corrections of a table come after its records, so what stands is known only at the end. A
 // first pass (SnapshotIndex) remembers just the keys that are deleted somewhere, each with the

@@ -1,5 +1,5 @@
-// Annotation file: the stored form of an annotation. docs/format.md, "Marks". annotations.hpp and
-// backup_log.hpp define their meaning.
+// Annotation file: the stored form of an annotation. docs/internals/format.md, "Marks".
+// annotations.hpp and backup_log.hpp define their meaning.
 #pragma once
 
 #include "sidecar/base/json_fields.hpp"

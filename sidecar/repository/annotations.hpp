@@ -1,5 +1,5 @@
 // Annotations: facts recorded about a backup after it was published, stored beside its immutable
-// manifest. docs/format.md, "Marks".
+// manifest. docs/internals/format.md, "Marks".
 //
 // Each annotation is a small file that is replaced atomically; the last writer wins. Writing one
 // does not need the Lock: a backup can be protected, and a verification can record its result,

@@ -1,5 +1,5 @@
 // The lock: at most one process writes to a repository, but for those that write parts of the same
-// cluster backup. docs/format.md, "The lock", "Leases".
+// cluster backup. docs/internals/format.md, "The lock", "Leases".
 //
 // Readers take no lock. Who writes a backup of a node, or deletes, has the file `lock` for as long
 // as it works. Who writes a part of a cluster backup has a lease of its own, and `lock` only for

@@ -1,5 +1,5 @@
 // A file that says which process has something to itself, and with whom: `lock`, and the leases of
-// those who write parts of one cluster backup. docs/format.md, "The lock".
+// those who write parts of one cluster backup. docs/internals/format.md, "The lock".
 //
 // Two things say that it is held: the flock() of the file, which the kernel drops whatever ends the
 // holder, and the content, which also speaks for holders on other hosts, where a network file

@@ -1,4 +1,4 @@
-// Backups that nobody can destroy for some days: docs/format.md, "Object lock".
+// Backups that nobody can destroy for some days: docs/internals/format.md, "Object lock".
 //
 // A manifest is retained last. So all that its backup needs is retained at least as long as it is.
 #pragma once

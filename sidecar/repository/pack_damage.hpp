@@ -1,4 +1,4 @@
-// Pack damage record: which extents of a pack are known to be corrupt. docs/format.md,
+// Pack damage record: which extents of a pack are known to be corrupt. docs/internals/format.md,
 // "ID.NNNN.corrupt".
 //
 // Damage belongs to a pack, not to a backup: the record stays until the pack is repaired or no

@@ -1,4 +1,4 @@
-// A repository: a directory of backups. docs/format.md.
+// A repository: a directory of backups. docs/internals/format.md.
 //
 // What may run at the same time, in any number of processes:
 //
@@ -46,7 +46,7 @@ struct RepositoryBirth {
 
 // Version 1: of the first releases. No backup names anything of another one, and manifests have the
 // lines of their files themselves. Version 3: the backups of a node have more than one history
-// (docs/format.md, "Copies"): who removes something has to ask all of them.
+// (docs/internals/format.md, "Copies"): who removes something has to ask all of them.
 inline constexpr unsigned usual_repository_version = 2;
 inline constexpr unsigned newest_repository_version = 3;
 // What repository.json of an encrypted repository says in the place of these, which it has then

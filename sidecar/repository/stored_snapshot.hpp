@@ -9,7 +9,7 @@
 
 namespace hot_backup {
 
-// The path of the metadata within a backup: docs/format.md, "Files of a backup".
+// The path of the metadata within a backup: docs/internals/format.md, "Files of a backup".
 inline constexpr std::string_view snapshot_path = "metadata/snapshot";
 
 // What it hands out is checked against the extents' digests. Holds one extent in memory. A signal

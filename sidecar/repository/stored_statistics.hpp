@@ -10,7 +10,7 @@
 
 namespace hot_backup {
 
-// The path of the statistics within a backup: docs/format.md, "Files of a backup".
+// The path of the statistics within a backup: docs/internals/format.md, "Files of a backup".
 inline constexpr std::string_view statistics_path = "statistics/queues";
 
 // Hands out all of them; none when the backup has no such file. Errors as of FileReader and

@@ -24,7 +24,7 @@ Category category_named(std::string_view section) {
     return category;
 }
 
-// The shapes of the declarations are in docs/protocol.md.
+// The shapes of the declarations are in docs/internals/protocol.md.
 DefinitionKey key_of_declaration(Category category, const erlang::Term& declaration) {
     const auto at = [&](std::size_t number) { return declared_name(declaration, number); };
     switch (category) {

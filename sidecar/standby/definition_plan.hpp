@@ -20,7 +20,7 @@ struct PlannedChange {
 
     Action action = Action::add;
     DefinitionKey key;
-    // `Definition`s of docs/protocol.md. The removal, if there is one, must come first.
+    // `Definition`s of docs/internals/protocol.md. The removal, if there is one, must come first.
     std::optional<erlang::Term> removal = {};
     std::optional<erlang::Term> declaration = {};
 };

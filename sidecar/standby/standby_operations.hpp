@@ -1,4 +1,4 @@
-// Standby operations: the plugin's operations of docs/protocol.md, "Standby", with types.
+// Standby operations: the plugin's operations of docs/internals/protocol.md, "Standby", with types.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

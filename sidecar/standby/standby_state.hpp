@@ -52,7 +52,7 @@ struct StandbyState {
 
 std::string_view name_of(StandbyState::Phase phase);
 
-// The plugin reads some of its keys: docs/protocol.md, "Standby".
+// The plugin reads some of its keys: docs/internals/protocol.md, "Standby".
 std::string to_text(const StandbyState& state);
 // Error failed: somebody has changed the parameter, or a later version has written it.
 StandbyState standby_state_of(std::string_view text);

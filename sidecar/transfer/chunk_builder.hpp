@@ -15,7 +15,7 @@
 
 namespace hot_backup {
 
-// docs/protocol.md, "Streams".
+// docs/internals/protocol.md, "Streams".
 struct TrackingEntry {
     std::string type;  // "offset", "sequence" or "note"
     std::string name;

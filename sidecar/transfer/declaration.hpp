@@ -1,5 +1,6 @@
-// What a broker is asked to declare: `Definition` in docs/protocol.md. It has what the record in
-// the backup has, the types of arguments included, which definitions JSON has no place for.
+// What a broker is asked to declare: `Definition` in docs/internals/protocol.md. It has what the
+// record in the backup has, the types of arguments included, which definitions JSON has no place
+// for.
 #pragma once
 
 #include <functional>

@@ -14,8 +14,8 @@ namespace {
 using erlang::Term;
 using namespace std::chrono_literals;
 
-// A request to the plugin is at most 1 MiB long (docs/protocol.md): what the terms add to the
-// messages has to fit, too.
+// A request to the plugin is at most 1 MiB long (docs/internals/protocol.md): what the terms add to
+// the messages has to fit, too.
 constexpr std::size_t batch_limit = 768 * 1024;
 // A longer body goes in parts.
 constexpr std::size_t part_size = batch_limit / 2;

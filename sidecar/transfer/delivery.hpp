@@ -1,5 +1,5 @@
 // Brings messages into one queue of a live broker, in order, through the plugin's operations:
-// docs/protocol.md, "Delivering".
+// docs/internals/protocol.md, "Delivering".
 #pragma once
 
 #include "erlang_port/term.hpp"

@@ -11,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A request to the plugin is at most 1 MiB long (docs/protocol.md).
+// A request to the plugin is at most 1 MiB long (docs/internals/protocol.md).
 constexpr std::size_t portion = 512 * 1024;
 // Queues take RabbitMQ milliseconds each, on a slow disk many.
 constexpr std::size_t at_once = 500;

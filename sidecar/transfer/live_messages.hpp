@@ -1,5 +1,5 @@
-// Live messages: asks the target what one of its queues holds now: docs/protocol.md, "Reading a
-// live queue".
+// Live messages: asks the target what one of its queues holds now: docs/internals/protocol.md,
+// "Reading a live queue".
 #pragma once
 
 #include "sidecar/transfer/fingerprint.hpp"

@@ -1,5 +1,5 @@
-// Live stream: reads the offsets of a target's stream, and writes its tracking. docs/protocol.md,
-// `stream_info` and `store_tracking`.
+// Live stream: reads the offsets of a target's stream, and writes its tracking.
+// docs/internals/protocol.md, `stream_info` and `store_tracking`.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

@@ -16,7 +16,8 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::size_t longest_body = std::size_t{512} << 20U;  // docs/protocol.md, "Delivering"
+constexpr std::size_t longest_body = std::size_t{512}
+                                     << 20U;  // docs/internals/protocol.md, "Delivering"
 
 // The properties in their order: the first one has the highest flag (amq0-9-1.xml, class basic).
 enum class PropertyType { text, headers, octet, timestamp };

@@ -1,4 +1,5 @@
-// Plugin target: a node that is reached through the plugin's operations (docs/protocol.md).
+// Plugin target: a node that is reached through the plugin's operations
+// (docs/internals/protocol.md).
 #pragma once
 
 #include "sidecar/transfer/transfer_target.hpp"

@@ -12,7 +12,7 @@
 namespace hot_backup {
 namespace {
 
-// A request to the plugin is at most 1 MiB long (docs/protocol.md).
+// A request to the plugin is at most 1 MiB long (docs/internals/protocol.md).
 constexpr std::size_t retained_batch_bytes = 1000 * 1024;
 constexpr std::size_t retained_batch_messages = 1000;
 constexpr std::chrono::minutes retaining_time{2};

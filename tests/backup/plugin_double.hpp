@@ -1,7 +1,7 @@
 // The plugin's half of the protocol without a broker, so that faults can be put at exact places.
 //
-// A channel whose other end answers as docs/protocol.md says, until its Fault strikes. What the
-// real plugin does is tested on real brokers in tests/integration.
+// A channel whose other end answers as docs/internals/protocol.md says, until its Fault strikes.
+// What the real plugin does is tested on real brokers in tests/integration.
 #pragma once
 
 #include "erlang_port/channel.hpp"

@@ -1,5 +1,5 @@
 // Repositories that released programs have written, tests/cli/released/COMMIT.tar.xz, as today's
-// program finds them. What is in them was read out of their files, by docs/format.md.
+// program finds them. What is in them was read out of their files, by docs/internals/format.md.
 //
 // 1edb369: a node's backup (verified, booted, protected) and one of a cluster of two nodes.
 // format-2: three backups of a node that build upon each other, of which one between them was

@@ -283,7 +283,7 @@ change(changes) ->
     ok = rabbit_vhost:add(<<"later">>, ?ACTOR),
     ok.
 
-%% Mnesia's backup callbacks: each batch is a chunk, docs/format.md.
+%% Mnesia's backup callbacks: each batch is a chunk, docs/internals/format.md.
 open_write(File) -> file:open(File, [write, raw, binary, delayed_write]).
 
 write(File, Items) ->

@@ -1,5 +1,5 @@
-// Both directions of docs/protocol.md against the recorded messages that the plugin is tested
-// with too: the engine makes exactly these bytes, and understands these.
+// Both directions of docs/internals/protocol.md against the recorded messages that the plugin is
+// tested with too: the engine makes exactly these bytes, and understands these.
 #include "erlang_port/connection.hpp"
 
 #include "tests/erlang_port/recorded.hpp"

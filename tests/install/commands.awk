@@ -2,14 +2,14 @@
 #
 # A command is a line of a fenced block that begins, at the margin, with a word in lower-case letters or with a parenthesis. The next line
 # belongs to it when it ends in a backslash or a pipe. A block that begins with "#!" is one command as a whole. The first line of each file
-# says where it was found.
+# says where it was found. A block of type `text` is output, and has no commands.
 function begin(text) {
     close(file)
     file = sprintf("%s/%03d", directory, ++count)
     printf "# %s:%d\n%s\n", FILENAME, FNR, text > file
 }
-/^```/ { inside = !inside; first = inside; script = continued = 0; next }
-!inside { next }
+/^```/ { inside = !inside; first = inside; output = /^```text/; script = continued = 0; next }
+!inside || output { next }
 first && /^#!/ { script = 1; first = 0; begin($0); next }
 { first = 0 }
 script || continued { print > file; continued = /(\\|\|)$/; next }

@@ -25,7 +25,7 @@ is_file "lib/erlang/lib/rabbitmq_hot_backup-$version/ebin/rabbitmq_hot_backup.ap
 is_file share/man/man1/rabbitmq-hot-backup.1.gz
 is_file share/doc/rabbitmq-hot-backup/examples/advanced.config
 is_file share/doc/rabbitmq-hot-backup/examples/hot-backup.conf
-is_file share/doc/rabbitmq-hot-backup/operations.md
+is_file share/doc/rabbitmq-hot-backup/restore.md
 is_file share/doc/rabbitmq-hot-backup/prometheus-alerts.yml
 is_file share/doc/rabbitmq-hot-backup/grafana/rabbitmq-hot-backup.json
 is_file share/doc/rabbitmq-hot-backup/copyright

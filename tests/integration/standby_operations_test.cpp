@@ -1,5 +1,5 @@
 // The plugin's operations for a standby's follower, with the queues on another node than the
-// session: docs/protocol.md, "Standby".
+// session: docs/internals/protocol.md, "Standby".
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/broker/fields.hpp"

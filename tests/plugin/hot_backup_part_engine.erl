@@ -89,7 +89,7 @@ behaviour(#engine{directory = Directory}) ->
         {error, enoent} -> #{}
     end.
 
-%% As an engine does: docs/protocol.md.
+%% As an engine does: docs/internals/protocol.md.
 make(#{repository := Repository, part := #{cluster_backup := Id}}, #engine{job = Job} = Engine) ->
     try
         {_, Begun} = ask(job_begin, #{kind => backup, repository => Repository, job => Job},

@@ -6,7 +6,7 @@
 %% But for types, no modules refer to each other in a circle. A supervisor may name what it starts.
 -mode(compile).
 
-%% From the top; docs/architecture.md says what each is for. src/offline never runs in the
+%% From the top; docs/internals/architecture.md says what each is for. src/offline never runs in the
 %% operator's broker, so only the loader may refer to it.
 folders() ->
     ["src/offline", "src", "cli", "management", "src/schedule", "src/monitoring", "src/api",

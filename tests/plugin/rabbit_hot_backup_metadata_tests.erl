@@ -510,7 +510,7 @@ stream(Session, Stream, Pause, Next, Lists) ->
             error({nothing_after, Next, mailbox()})
     end.
 
-%% What the items amount to, in order: docs/format.md, "metadata/snapshot".
+%% What the items amount to, in order: docs/internals/format.md, "metadata/snapshot".
 replay(Items) ->
     Final = lists:foldl(fun replay/2, #{}, Items),
     maps:fold(fun({Table, _}, Records, Tables) ->

@@ -1,4 +1,4 @@
-%% The plugin's side of docs/protocol.md, against the same recorded bytes as the C++ side.
+%% The plugin's side of docs/internals/protocol.md, against the same recorded bytes as the C++ side.
 -module(rabbit_hot_backup_protocol_tests).
 
 -include_lib("eunit/include/eunit.hrl").

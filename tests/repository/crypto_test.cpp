@@ -110,7 +110,7 @@ TEST_CASE("a block is what the format says, and opens only in its place") {
     CHECK(head->last);
     CHECK(head->key == cipher.key());
 
-    // By docs/format.md, without our code but for the primitives.
+    // By docs/internals/format.md, without our code but for the primitives.
     const std::string_view block = stored;
     const Digest digest = checksum(block.substr(0, block.size() - 16));
     CHECK(block.substr(block.size() - 16) == std::string(digest.bytes.begin(), digest.bytes.end()));

@@ -1,5 +1,5 @@
-// The bytes on disk, spelled out: docs/format.md. When a test here has to change, so has the
-// version of the format.
+// The bytes on disk, spelled out: docs/internals/format.md. When a test here has to change, so has
+// the version of the format.
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
 

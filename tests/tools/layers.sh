@@ -1,17 +1,17 @@
 #!/bin/sh
 # Each C++ file includes only headers of its own folder and of the layers below it. The layers are
-# the rows of the table in docs/architecture.md, from the bottom up.
+# the rows of the table in docs/internals/architecture.md, from the bottom up.
 set -eu
 cd "$(dirname "$0")/../.."
 
-layers=$(sed -nE 's#^\| `((sidecar|erlang_port)[a-z0-9_/]*)/` \|.*#\1#p' docs/architecture.md | paste -sd ' ')
+layers=$(sed -nE 's#^\| `((sidecar|erlang_port)[a-z0-9_/]*)/` \|.*#\1#p' docs/internals/architecture.md | paste -sd ' ')
 find sidecar erlang_port -name '*.[ch]' -o -name '*.[ch]pp' | sort | xargs awk -v layers="$layers" '
 function folder_of(path) { sub("/[^/]*$", "", path); return path }
 function fail(text) { print FILENAME ":" FNR ": " text; failed = 1 }
 BEGIN { for (n = split(layers, names); n > 0; --n) level[names[n]] = n }
 FNR == 1 {
     own = folder_of(FILENAME)
-    if (!(own in level)) fail(own "/ is not a layer in docs/architecture.md")
+    if (!(own in level)) fail(own "/ is not a layer in docs/internals/architecture.md")
 }
 /^#include "/ {
     split($0, quoted, "\"")

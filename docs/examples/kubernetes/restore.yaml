@@ -18,7 +18,7 @@ spec:
           spec:
             initContainers:
               - name: hot-backup-plugin
-                image: registry.example.com/rabbitmq-hot-backup:0.1.0
+                image: registry.example.com/rabbitmq-hot-backup:1.0.0
                 command: [cp, -R, /opt/hot-backup/., /plugin/]
                 securityContext:
                   allowPrivilegeEscalation: false
@@ -29,7 +29,7 @@ spec:
                   - name: hot-backup-plugin
                     mountPath: /plugin
               - name: hot-backup-restore
-                image: registry.example.com/rabbitmq-hot-backup:0.1.0
+                image: registry.example.com/rabbitmq-hot-backup:1.0.0
                 env:
                   - name: POD
                     valueFrom:

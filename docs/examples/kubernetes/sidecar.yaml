@@ -18,7 +18,7 @@ spec:
           spec:
             initContainers:
               - name: hot-backup-plugin
-                image: registry.example.com/rabbitmq-hot-backup:0.1.0
+                image: registry.example.com/rabbitmq-hot-backup:1.0.0
                 command: [cp, -R, /opt/hot-backup/., /plugin/]
                 securityContext:
                   allowPrivilegeEscalation: false
@@ -34,7 +34,7 @@ spec:
                   - name: hot-backup-plugin
                     mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
               - name: hot-backup
-                image: registry.example.com/rabbitmq-hot-backup:0.1.0
+                image: registry.example.com/rabbitmq-hot-backup:1.0.0
                 env:
                   - name: POD
                     valueFrom:

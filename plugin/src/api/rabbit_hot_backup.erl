@@ -1,6 +1,6 @@
 %% RabbitMQ Hot Backup, as the rest of the node sees it: the management pages, commands, a schedule.
 %%
-%% A backup is made by a program outside the VM (see docs/architecture.md). The functions here ask
+%% A backup is made by a program outside the VM (see docs/internals/architecture.md). The functions here ask
 %% for one and tell how it is getting on; none of them waits for a backup to finish.
 %%
 %% Every function that can fail returns `{error, Error}` with a map that names a code, a message

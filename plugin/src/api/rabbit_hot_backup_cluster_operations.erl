@@ -1,5 +1,5 @@
 %% What an engine may ask for whose backup is a part of a cluster's, and a client that wants one:
-%% docs/protocol.md, "Backups of a cluster".
+%% docs/internals/protocol.md, "Backups of a cluster".
 -module(rabbit_hot_backup_cluster_operations).
 
 -export([plan/3]).

@@ -1,4 +1,4 @@
-%% What an engine may ask for: docs/protocol.md, "Engine to plugin".
+%% What an engine may ask for: docs/internals/protocol.md, "Engine to plugin".
 %%
 %% Each operation becomes a plan, which the session carries out: an answer at once, work for a
 %% worker because it may take a while, or a stream. The arguments are checked here.

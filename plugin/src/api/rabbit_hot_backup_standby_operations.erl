@@ -1,4 +1,4 @@
-%% The operations of a standby's follower: docs/protocol.md, "Standby".
+%% The operations of a standby's follower: docs/internals/protocol.md, "Standby".
 -module(rabbit_hot_backup_standby_operations).
 
 -export([plan/3]).

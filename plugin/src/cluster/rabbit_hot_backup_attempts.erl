@@ -24,7 +24,7 @@
                   overlap_us := non_neg_integer(), window_us := non_neg_integer(),
                   round_trip_us := non_neg_integer(), proof := binary(), instant := integer(),
                   nodes := [#{node := binary(), began_us := integer(), ended_us := integer()}]}.
-%% As it is written down: docs/protocol.md, `part_prepared`.
+%% As it is written down: docs/internals/protocol.md, `part_prepared`.
 
 -record(attempts, {number = 0 :: non_neg_integer(),
                    window :: pos_integer(),

@@ -1,4 +1,4 @@
-%% Conducts the backup of a whole cluster, on the node that was asked for it: docs/protocol.md,
+%% Conducts the backup of a whole cluster, on the node that was asked for it: docs/internals/protocol.md,
 %% "Backups of a cluster".
 %%
 %% Each node makes its own part (rabbit_hot_backup_part). What is done here is to wait until all of
@@ -96,7 +96,7 @@ init(Options) ->
                             pause_until = erlang:monotonic_time(millisecond)}}.
 
 -spec new_id() -> rabbit_hot_backup_part:id().
-%% As those of all backups: docs/format.md.
+%% As those of all backups: docs/internals/format.md.
 new_id() ->
     Now = os:system_time(millisecond),
     Text = calendar:system_time_to_rfc3339(Now, [{unit, millisecond}, {offset, "Z"}]),

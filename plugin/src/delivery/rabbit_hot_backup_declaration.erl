@@ -1,4 +1,4 @@
-%% Declares what a backup has and this broker lacks, each definition as it was: docs/protocol.md,
+%% Declares what a backup has and this broker lacks, each definition as it was: docs/internals/protocol.md,
 %% `declare`.
 %%
 %% RabbitMQ's own import reads JSON. That has no types for arguments, gives queues the type that is

@@ -1,4 +1,4 @@
-%% Brings the messages of one transfer into one queue: docs/protocol.md, "Delivering".
+%% Brings the messages of one transfer into one queue: docs/internals/protocol.md, "Delivering".
 %%
 %% An engine hands over batches, each with the position of its first message; the messages go to
 %% the queue as fast as it takes them, and what it confirms is counted here. A batch is answered

@@ -1,4 +1,4 @@
-%% Reads and reorders the ring of a consistent hash exchange: docs/protocol.md, `hash_ring`.
+%% Reads and reorders the ring of a consistent hash exchange: docs/internals/protocol.md, `hash_ring`.
 %%
 %% The ring is `{chx_hash_ring, Exchange, #{Bucket => Destination}, NextBucket}`. A reorder is one
 %% atomic update of that record and touches no binding, so no message becomes unroutable.

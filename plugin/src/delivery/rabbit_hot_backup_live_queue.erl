@@ -1,4 +1,4 @@
-%% Streams the fingerprints of the messages that a queue holds now: docs/protocol.md, "Reading a
+%% Streams the fingerprints of the messages that a queue holds now: docs/internals/protocol.md, "Reading a
 %% live queue".
 %%
 %% The program reads them from the queue's files, on the node of its leader. This module brings the

@@ -1,5 +1,5 @@
 %% Writes chunks and tracking to a stream through its Osiris writer, on whichever node that runs:
-%% docs/protocol.md, "Streams".
+%% docs/internals/protocol.md, "Streams".
 %%
 %% The writer makes one chunk of all commands that it finds in its mailbox. So the commands of a
 %% chunk go in one message, and a call follows them, which returns when that chunk is written.

@@ -1,4 +1,4 @@
-%% Gives retained MQTT messages to the retainers of all running nodes: docs/protocol.md,
+%% Gives retained MQTT messages to the retainers of all running nodes: docs/internals/protocol.md,
 %% `retain_messages`. Nothing is published, and a topic that has a retained message keeps it.
 %%
 %% The messages come from a backup, and a malformed one would crash each subscriber's connection, so

@@ -1,5 +1,5 @@
 %% Turns the bytes in which a broker stored a message into a message container of this broker:
-%% docs/protocol.md, "Stored forms".
+%% docs/internals/protocol.md, "Stored forms".
 %%
 %% The bytes come from a backup or from a user's file. A queue accepts any term and fails only when
 %% a consumer arrives, and the broker calls the modules that a container names, so each one is

@@ -1,4 +1,4 @@
-%% What each queue of this node holds now: docs/protocol.md, `inventory_stream`.
+%% What each queue of this node holds now: docs/internals/protocol.md, `inventory_stream`.
 %%
 %% Unlike the statistics, it asks every queue itself, so the numbers are exact when nobody publishes
 %% or consumes. Each queue has a bounded time to answer, whatever it does; some are asked at once.

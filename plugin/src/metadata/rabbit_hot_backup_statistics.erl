@@ -1,4 +1,4 @@
-%% How many messages each queue of this node has: docs/protocol.md, `statistics_stream`.
+%% How many messages each queue of this node has: docs/internals/protocol.md, `statistics_stream`.
 %%
 %% Read from the tables in which the node keeps what its queues report of themselves now and then.
 %% So the numbers are a few seconds old, and there are none while nobody has asked RabbitMQ to

@@ -1,4 +1,4 @@
-%% What carries messages between the plugin and an engine: docs/protocol.md, "Carriers".
+%% What carries messages between the plugin and an engine: docs/internals/protocol.md, "Carriers".
 %%
 %% A carrier belongs to the process that opened it (rabbit_hot_backup_holder): what the peer sends
 %% arrives there, and with its end the connection ends. Others may use it too. send/2 blocks while

@@ -1,4 +1,4 @@
-%% The messages of docs/protocol.md: their shapes, their bytes, and the errors they carry.
+%% The messages of docs/internals/protocol.md: their shapes, their bytes, and the errors they carry.
 %%
 %% Nothing else in the plugin knows what a message looks like on the wire. What a peer sends is
 %% checked here, once: a session only ever sees messages of the grammar.

@@ -6,7 +6,7 @@
 %% invents stays in the node's atom table for ever. This reader creates no atom: an unknown one
 %% becomes `{unknown, Name}`.
 %%
-%% It reads what docs/protocol.md lets an engine send: integers, floats, atoms, binaries, lists,
+%% It reads what docs/internals/protocol.md lets an engine send: integers, floats, atoms, binaries, lists,
 %% tuples and maps. Identifiers, funs, bit strings and compressed terms are refused.
 -module(rabbit_hot_backup_term).
 

@@ -1,4 +1,4 @@
-%% One conversation with an engine: docs/protocol.md from the plugin's side.
+%% One conversation with an engine: docs/internals/protocol.md from the plugin's side.
 %%
 %% What the engine sends arrives at the holder, which hands it on. The session is always ready to
 %% hear: the writer sends for it, and workers do what takes long. Requests of the engine are taken one

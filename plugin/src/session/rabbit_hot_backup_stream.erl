@@ -1,4 +1,4 @@
-%% The sending half of a stream: docs/protocol.md, "Streams and back-pressure". A value, without
+%% The sending half of a stream: docs/internals/protocol.md, "Streams and back-pressure". A value, without
 %% effects.
 %%
 %% Payloads are taken in at one end. They leave at the other, numbered, as long as what is sent

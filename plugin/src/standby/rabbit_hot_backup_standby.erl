@@ -1,5 +1,5 @@
 %% The guards of a standby: one follower at a time, and nothing is removed once clients have used
-%% the broker. docs/protocol.md, "Standby".
+%% the broker. docs/internals/protocol.md, "Standby".
 -module(rabbit_hot_backup_standby).
 
 -export([look/0, lock/2, write/3, has_lock/1, may_remove/1, follower/0]).

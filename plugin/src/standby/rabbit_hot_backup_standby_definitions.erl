@@ -1,4 +1,4 @@
-%% Removes definitions from a standby, and says which ones it declares by itself: docs/protocol.md,
+%% Removes definitions from a standby, and says which ones it declares by itself: docs/internals/protocol.md,
 %% `standby_remove` and `standby_rules`. RabbitMQ 3.10 or later.
 -module(rabbit_hot_backup_standby_definitions).
 

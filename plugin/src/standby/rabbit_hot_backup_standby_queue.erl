@@ -1,4 +1,4 @@
-%% Counts, takes, acknowledges and purges the messages of a standby's queue: docs/protocol.md,
+%% Counts, takes, acknowledges and purges the messages of a standby's queue: docs/internals/protocol.md,
 %% "Standby".
 %%
 %% A process holds the messages that were taken from one queue. It ends when it holds none, and with

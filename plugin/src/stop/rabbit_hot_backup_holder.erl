@@ -1,4 +1,4 @@
-%% Holds the whole VM still for some milliseconds: docs/protocol.md, "The stop".
+%% Holds the whole VM still for some milliseconds: docs/internals/protocol.md, "The stop".
 %%
 %% Each session has one holder, the process that the engine's messages arrive at: it owns the
 %% carrier and hands everything that comes on to the session, in order, as `{carried, Message}`.

@@ -1,5 +1,5 @@
 // `fingerprint`: what the plugin runs on the node of a queue's leader. It reads a description of
-// the queue from standard input: docs/protocol.md, "Reading a live queue".
+// the queue from standard input: docs/internals/protocol.md, "Reading a live queue".
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/contents/live_queue.hpp"

@@ -1,4 +1,4 @@
-// Backup copy: copies backups from one repository to another. docs/format.md, "Copies".
+// Backup copy: copies backups from one repository to another. docs/internals/format.md, "Copies".
 //
 //     BackupCopy copy(source, target, lock);
 //     for (id : ids) copy.add(id);   // oldest first, so that each pack is written once

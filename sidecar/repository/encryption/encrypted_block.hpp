@@ -1,4 +1,5 @@
-// Encrypted block: the unit that encrypted files consist of. docs/format.md, "Encrypted files".
+// Encrypted block: the unit that encrypted files consist of. docs/internals/format.md, "Encrypted
+// files".
 //
 // Each block is self-describing, so damage to one affects no other. Its integrity can be checked
 // without a key. The key is needed to read it, and proves that a key holder wrote it for this

@@ -1,4 +1,4 @@
-// The keys that open an encrypted repository: docs/format.md, "keys/ring".
+// The keys that open an encrypted repository: docs/internals/format.md, "keys/ring".
 //
 // The files are encrypted with master keys. Each key that opens the repository, a key file's or a
 // password, has them here in a form that only it can read. What is written here is no secret.

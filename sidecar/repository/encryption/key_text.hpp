@@ -1,5 +1,5 @@
-// A key as text: what a key file holds, and what is printed to be kept on paper. docs/format.md,
-// "Key files".
+// A key as text: what a key file holds, and what is printed to be kept on paper.
+// docs/internals/format.md, "Key files".
 //
 // Four lines of sixteen letters and digits, each with check characters of its own, so that who
 // types it in again is told which line is wrong.

@@ -1,4 +1,4 @@
-// How a key has the master keys in the ring: docs/format.md, "keys/ring".
+// How a key has the master keys in the ring: docs/internals/format.md, "keys/ring".
 #pragma once
 
 #include "sidecar/repository/encryption/key_ring.hpp"

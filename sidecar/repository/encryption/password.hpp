@@ -1,4 +1,4 @@
-// Passwords: the bytes that are stretched into a key. docs/format.md, "Key files".
+// Passwords: the bytes that are stretched into a key. docs/internals/format.md, "Key files".
 //
 // `input` is what a file, a command or a terminal delivered. The password is its first line.
 #pragma once

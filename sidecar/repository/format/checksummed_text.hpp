@@ -1,5 +1,5 @@
-// Checksummed text: lines whose last one holds the digest of all before it. docs/format.md,
-// "Sealed text".
+// Checksummed text: lines whose last one holds the digest of all before it.
+// docs/internals/format.md, "Sealed text".
 //
 // Reader and writer hold at most a line and a buffer. The reader verifies the checksum before it
 // returns the first line, so corrupt bytes are never parsed.

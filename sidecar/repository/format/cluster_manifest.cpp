@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view cluster_format = "rabbitmq-hot-backup cluster";
 constexpr unsigned version = 1;
 
-// Writing. Keys appear in the order of docs/format.md.
+// Writing. Keys appear in the order of docs/internals/format.md.
 
 OrderedJson to_json(const StopSummary& stop) {
     return {{"attempts", stop.attempts},     {"pause_us", stop.pause_us},

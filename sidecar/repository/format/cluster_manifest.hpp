@@ -1,5 +1,5 @@
 // Cluster manifest: lists the nodes' parts that form one point-in-time backup of a cluster, and the
-// location of each. docs/format.md, "CID.cluster".
+// location of each. docs/internals/format.md, "CID.cluster".
 //
 // Each repository that holds a part has a copy. It is written when all parts are durable, so the
 // parts are a backup if and only if it exists. The reader is as strict as the manifest reader.
@@ -86,7 +86,7 @@ struct AffectedQueue {
     std::string leader;  // its node
     std::vector<std::string> members;
     std::uint64_t present = 0;  // how many of these are in the backup
-    std::string effect;         // "lost", "no_quorum", "degraded": docs/format.md
+    std::string effect;         // "lost", "no_quorum", "degraded": docs/internals/format.md
     bool operator==(const AffectedQueue&) const = default;
 };
 

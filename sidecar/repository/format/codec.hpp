@@ -1,5 +1,5 @@
-// Extent codec: compresses an extent if that makes it smaller. docs/format.md, "Extents". The only
-// place that uses zstd.
+// Extent codec: compresses an extent if that makes it smaller. docs/internals/format.md, "Extents".
+// The only place that uses zstd.
 //
 // Thread-safe: each thread keeps its own library context and one buffer for all of its extents.
 #pragma once

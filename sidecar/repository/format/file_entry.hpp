@@ -1,4 +1,5 @@
-// File entry: the attributes and extents of one file of a backup. docs/format.md, "ID.manifest".
+// File entry: the attributes and extents of one file of a backup. docs/internals/format.md,
+// "ID.manifest".
 #pragma once
 
 #include "sidecar/base/checksum.hpp"

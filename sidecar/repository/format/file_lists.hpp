@@ -1,4 +1,4 @@
-// File lists: record the files of a backup. docs/format.md, "Lists of files".
+// File lists: record the files of a backup. docs/internals/format.md, "Lists of files".
 //
 // A list has file lines sorted by path. A backup names several lists, oldest first, and the last
 // line for a path wins. So a backup records what changed and shares the rest with its parent. No

@@ -1,5 +1,5 @@
 // Backup IDs: names such as 20261122T073241.512Z, whose lexical order is chronological.
-// docs/format.md, "Names".
+// docs/internals/format.md, "Names".
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"

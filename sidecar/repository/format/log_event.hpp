@@ -1,5 +1,5 @@
-// Log event: one line of a backup's log, as manifests and annotations store it. docs/format.md,
-// "The log".
+// Log event: one line of a backup's log, as manifests and annotations store it.
+// docs/internals/format.md, "The log".
 #pragma once
 
 #include "sidecar/base/json.hpp"
@@ -13,7 +13,7 @@ class Fields;
 
 struct LogEvent {
     Timestamp when;
-    std::string event;  // a word that says of what sort it is: docs/format.md, "The log"
+    std::string event;  // a word that says of what sort it is: docs/internals/format.md, "The log"
     std::string text;
     bool operator==(const LogEvent&) const = default;
 };

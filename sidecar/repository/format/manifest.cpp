@@ -17,7 +17,7 @@ constexpr std::string_view format = "rabbitmq-hot-backup manifest";
 constexpr unsigned version_of_part = 2;
 constexpr unsigned version_with_lists = 3;
 
-// Writing. Keys appear in the order of docs/format.md.
+// Writing. Keys appear in the order of docs/internals/format.md.
 
 OrderedJson to_json(const std::vector<Extent>& extents) {
     OrderedJson json = OrderedJson::array();

@@ -1,5 +1,5 @@
-// Manifest: describes the contents of one backup and where they are stored. docs/format.md,
-// "ID.manifest".
+// Manifest: describes the contents of one backup and where they are stored.
+// docs/internals/format.md, "ID.manifest".
 //
 // The reader is strict: it accepts only what the format allows, except that it ignores unknown
 // keys. Reader and writer hold one file's line at a time.

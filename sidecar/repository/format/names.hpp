@@ -1,4 +1,4 @@
-// Repository names: the names of a repository and of the files in it. docs/format.md.
+// Repository names: the names of a repository and of the files in it. docs/internals/format.md.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"

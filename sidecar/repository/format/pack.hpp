@@ -1,4 +1,4 @@
-// Packs: large files that store the extents of a backup contiguously. docs/format.md,
+// Packs: large files that store the extents of a backup contiguously. docs/internals/format.md,
 // "ID.NNNN.pack".
 #pragma once
 

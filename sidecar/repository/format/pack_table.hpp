@@ -1,5 +1,5 @@
-// Pack table: records which of its original bytes a trimmed pack still has. docs/format.md,
-// "Packs that were cut down".
+// Pack table: records which of its original bytes a trimmed pack still has.
+// docs/internals/format.md, "Packs that were cut down".
 //
 // An archive includes only the extents that one backup needs. The rest of a pack is omitted and
 // each extent keeps its offset, so manifests stay unchanged.

@@ -1,5 +1,5 @@
 // Summary fields: the JSON fields common to a backup's manifest and a cluster manifest.
-// docs/format.md, "ID.manifest".
+// docs/internals/format.md, "ID.manifest".
 #pragma once
 
 #include "sidecar/base/json.hpp"
@@ -8,7 +8,7 @@
 
 namespace hot_backup {
 
-// Keys appear in the order of docs/format.md.
+// Keys appear in the order of docs/internals/format.md.
 OrderedJson to_json(const MetadataSummary& metadata);
 OrderedJson to_json(const Counts& counts);
 OrderedJson to_json(const MessageTotals& messages);

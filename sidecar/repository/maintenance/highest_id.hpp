@@ -1,4 +1,5 @@
-// Highest ID: keeps the ID of a deleted backup from being given again. docs/format.md, "Names".
+// Highest ID: keeps the ID of a deleted backup from being given again. docs/internals/format.md,
+// "Names".
 //
 // Packs are known by their ID alone, and a copy or a mirror may still hold those of the deleted
 // one.

@@ -23,7 +23,7 @@ struct TrustedCheck {
 };
 
 // Of the node's backup before this one, if it was found intact since then. That backup names all
-// that this one has of its packs and earlier ones (docs/format.md, invariant 4).
+// that this one has of its packs and earlier ones (docs/internals/format.md, invariant 4).
 TrustedCheck intact_before(const Repository& repository, const std::string& backup_id,
                            Timestamp since) {
     if (repository.version() > usual_repository_version ||

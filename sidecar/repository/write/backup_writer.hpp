@@ -1,5 +1,5 @@
 // Backup writer: writes one backup to a repository, files into packs and the manifest last.
-// docs/format.md, "Invariants".
+// docs/internals/format.md, "Invariants".
 //
 //     Lock lock(repository.file_system(), repository.directory(), "create");
 //     BackupWriter writer(repository, lock);

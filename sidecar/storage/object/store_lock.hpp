@@ -1,4 +1,4 @@
-// Store lock: mutual exclusion on object storage, which has no locks. docs/format.md,
+// Store lock: mutual exclusion on object storage, which has no locks. docs/internals/format.md,
 // "Locks in a store".
 //
 // Each contender puts its own object beside those of the others, then lists them. A listing

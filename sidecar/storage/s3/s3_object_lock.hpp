@@ -2,7 +2,7 @@
 //
 // A store that does not know `?retention` takes that request for new content of the object. So
 // before the first real object gets a retention, both ways to set one are tried on a probe object:
-// docs/format.md, "Object lock".
+// docs/internals/format.md, "Object lock".
 //
 // Thread-safe.
 #pragma once
