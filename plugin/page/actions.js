@@ -6,19 +6,23 @@
 var actions = {
     create: function() {
         page.without = [];
-        return send('POST', '/backups');
+        var field = document.getElementById('hb-tags');
+        page.tags = field.value.split(',').map(function(tag) { return tag.trim(); }).filter(Boolean);
+        return start_backup({}).then(function(answer) {
+            if (answer.ok) field.value = '';
+        });
     },
     // One node after the other is found missing, and was agreed to.
     create_without: function(button) {
         var node = button.getAttribute('data-node');
-        if (!confirm('Back up without ' + node + '? What only that node has is not in the backup ' +
-                     'then.')) return undefined;
+        if (!confirm('Back up without ' + node + '? Data that exists only on that node will not ' +
+                     'be in the backup.')) return undefined;
         page.without = (page.without || []).concat(node);
-        return send('POST', '/backups', {allow_missing: page.without});
+        return start_backup({allow_missing: page.without});
     },
     create_repository: function() {
-        return confirm('Begin a new repository? The backups of the old one are not in it.') ?
-            send('POST', '/backups', {new_repository: true}) : undefined;
+        return confirm('Initialize a new repository? It will not contain the previous backups.') ?
+            start_backup({new_repository: true}) : undefined;
     },
     cancel: function(button) {
         var kind = job_titles[button.getAttribute('data-kind')].toLowerCase();
@@ -56,18 +60,17 @@ var actions = {
         });
     },
     protect: function(button) {
-        var reason = prompt('Why is this backup to be kept? A protected backup is neither ' +
-                            'deleted nor pruned.', '');
+        var reason = prompt('A protected backup cannot be deleted or pruned. Reason (optional):', '');
         return reason === null ? undefined :
             send('PUT', path_of(id_of(button), '/protection'), {reason: reason});
     },
     unprotect: function(button) {
-        return confirm('Remove the protection of backup ' + id_of(button) + '?') ?
+        return confirm('Remove protection from backup ' + id_of(button) + '?') ?
             send('DELETE', path_of(id_of(button), '/protection')) : undefined;
     },
     remove: function(button) {
         var id = id_of(button);
-        if (!confirm('Delete backup ' + id + '? It cannot be recovered.')) return undefined;
+        if (!confirm('Delete backup ' + id + '? This cannot be undone.')) return undefined;
         return send('DELETE', path_of(id)).then(function(answer) {
             if (answer.ok && page.id === id) location.hash = '#/hot-backup';
         });
@@ -75,7 +78,7 @@ var actions = {
     plan_prune: function() {
         var rules = read_rules();
         if (!rules) return undefined;
-        page.prune = undefined;
+        page.prune = page.pruned = undefined;
         return send('POST', '/prune', Object.assign({dry_run: true}, rules))
             .then(function(answer) {
                 if (!answer.ok) return;
@@ -86,10 +89,12 @@ var actions = {
     prune: function() {
         var count = page.prune.decisions.filter(function(one) { return !one.keep; }).length;
         if (!confirm('Delete ' + fmt_plural(count, 'backup', 'backups') +
-                     '? They cannot be recovered.')) return undefined;
+                     '? This cannot be undone.')) return undefined;
         var rules = page.prune.rules;
         page.prune = undefined;
-        return send('POST', '/prune', rules);
+        return send('POST', '/prune', rules).then(function(answer) {
+            if (answer.ok) page.pruned = answer.body.result;
+        });
     },
     save_settings: function() {
         return save_settings();
@@ -101,7 +106,7 @@ var actions = {
         return send('POST', '/failure/seen', {when: button.getAttribute('data-when')});
     },
     acknowledge_identity: function() {
-        return confirm('Was the data of this node replaced on purpose? No backup is deleted.') ?
+        return confirm('Was the data of this node replaced intentionally? No backup is deleted.') ?
             send('POST', '/identity/acknowledge', {}) : undefined;
     },
     toggle: function(button) {
@@ -168,6 +173,12 @@ function id_of(button) {
     return button.getAttribute('data-id');
 }
 
+// A retry after an error keeps the tags of the first attempt.
+function start_backup(options) {
+    var tags = page.tags || [];
+    return send('POST', '/backups', Object.assign(tags.length > 0 ? {tags: tags} : {}, options));
+}
+
 // An error is shown; the answer says whether there was one.
 function send(method, path, body) {
     return request(method, path, body).then(function(answer) {
@@ -210,7 +221,8 @@ function read_rules() {
         }
     });
     if (senseless.length === 0) return rules;
-    show_error({message: 'a rule is a whole number from 1, not ' + senseless.join(', ')});
+    show_error({message: 'invalid number of backups "' + senseless.join('", "') + '"',
+                hint: 'Enter a whole number from 1 to 999999.'});
     return undefined;
 }
 

@@ -4,14 +4,14 @@
 // an option does, that is what is named.
 
 var page_words = [
-    [/was (?:ended|killed) by (?:signal 9\b|SIGKILL)/g,
-     'was ended by the system, perhaps because memory ran out'],
-    [/was (?:ended|killed) by (?:signal (?:1|2|15)\b|SIG(?:HUP|INT|TERM))/g, 'was told to end'],
-    [/was (?:ended|killed) by (?:signal \d+|SIG[A-Z]+)/g, 'has crashed'],
+    [/was (?:ended|killed|terminated) by (?:signal 9\b|SIGKILL)/g,
+     'was killed, possibly because the system ran out of memory'],
+    [/was (?:ended|killed|terminated) by (?:signal (?:1|2|15)\b|SIG(?:HUP|INT|TERM))/g, 'was terminated'],
+    [/was (?:ended|killed|terminated) by (?:signal \d+|SIG[A-Z]+)/g, 'crashed'],
     [/interrupted by signal \d+/g, 'interrupted'],
-    [/ \((?:--)?max[-_]pause\)/g, ' ("Longest pause" under Settings)'],
-    [/within max_pause\b/g, 'within the longest pause that is allowed'],
-    [/ \((?:--)?rate[-_]limit\)/g, ' ("Speed limit" under Settings)'],
+    [/ \((?:--)?max[-_]pause\)/g, ' ("Maximum pause" under Settings)'],
+    [/within max_pause\b/g, 'within the maximum pause'],
+    [/ \((?:--)?rate[-_]limit\)/g, ' ("Rate limit" under Settings)'],
     [/, by one backup with --new-repository: .*$/, '.'],
     [/, or say --allow-missing \S+ and/g, ', or back up without it and'],
     [/`show ID --all` lists the queues; .*$/, 'The page of the backup lists its queues.'],
@@ -44,7 +44,7 @@ function remedies_of(error) {
                        text: 'Back up without ' + missing[1]});
     }
     if (/--new-repository/.test(said)) {
-        remedies.push({action: 'create_repository', text: 'Begin a new repository'});
+        remedies.push({action: 'create_repository', text: 'Initialize a new repository'});
     }
     return remedies;
 }
@@ -60,6 +60,6 @@ function repository_error(status) {
     if (!error || awaits_first_backup(error)) return undefined;
     if (error.code !== 'not_found' || !/^there is no repository at/.test(error.message)) return error;
     return {message: 'the repository ' + status.body.repository.path + ' does not exist',
-            hint: 'Look whether its disk is mounted and whether the path is right. If this is a ' +
-                  'new place for backups, the first one makes the directory.'};
+            hint: 'Check that its disk is mounted and that the path is correct. For a new ' +
+                  'repository, the first backup creates the directory.'};
 }

@@ -62,7 +62,7 @@ function spans_of(backups) {
     return spans.map(function(some) {
         if (some.length < 2) return some.length === 1 ? one_column(some[0]) : {};
         return {title: fmt_time(some[0].instant) + ' to ' + fmt_time(some[some.length - 1].instant) +
-                       ', ' + fmt_plural(some.length, 'backup', 'backups') + ', at most',
+                       ', ' + fmt_plural(some.length, 'backup', 'backups') + ', maximum',
                 bytes: largest(some.map(function(backup) { return backup.bytes; })),
                 pause: longest_of(some)};
     });

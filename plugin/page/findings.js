@@ -33,13 +33,13 @@ function finding_text(finding) {
     case 'not_compared':
         return 'the contents of ' + queue_text(finding) + ' were not compared: ' + finding.reason;
     case 'left_out':
-        return queue_text(finding) + ' is left out: ' + finding.reason;
+        return queue_text(finding) + ' is skipped: ' + finding.reason;
     case 'changed':
     case 'short_lived':
         return queue_text(finding) + ': ' + finding.reason;
     case 'definition':
         return thing_text(finding.kind, finding.name, finding.vhost) +
-            (finding.state === 'refused' ? ' was refused' : '') +
+            (finding.state === 'refused' ? ' was rejected' : '') +
             (finding.detail ? ': ' + finding.detail : '');
     case 'queue':
     case 'exchange':
@@ -47,18 +47,18 @@ function finding_text(finding) {
     case 'delayed':
         return delayed_text(finding);
     case 'occupied':
-        return queue_text(finding) + ' had ' +
+        return queue_text(finding) + ' already had ' +
             fmt_plural(finding.messages, 'message', 'messages') +
-            ' already: those of the backup are behind them';
+            ': the restored messages were appended';
     case 'other_identity':
-        return 'the node was also backed up with other data, last in ' + origin_text(finding);
+        return 'this node also has backups with a different data identity; the newest is ' + origin_text(finding);
     case 'candidate':
-        return 'may be meant: ' + origin_text(finding);
+        return 'possible match: ' + origin_text(finding);
     case 'blocked':
-        return 'the broker took no messages for a while: its alarm for ' +
-            fmt_value(finding.alarms) + ' was on';
+        return 'the broker temporarily blocked publishing because of an alarm: ' +
+            fmt_value(finding.alarms);
     }
-    return page_text(finding.message || finding.reason || finding.text || 'something else');
+    return page_text(finding.message || finding.reason || finding.text || 'unknown finding');
 }
 
 function origin_text(origin) {
@@ -84,23 +84,23 @@ function how_it_differs(finding) {
         return 'has ' + fmt_value(found) + ' in the booted broker, and ' + fmt_value(expected) +
             ' in the backup';
     case 'state':
-        return 'does not run in the booted broker: its state is ' + fmt_value(found);
+        return 'is not running in the booted broker: its state is ' + fmt_value(found);
     case 'messages':
         return 'has ' + fmt_plural(found, 'message', 'messages') + ' in the booted broker; ' +
-            fmt_count(expected) + ' had been counted';
+            fmt_count(expected) + ' expected';
     case 'contents':
-        if (!found) return 'lacks message ' + fmt_count(expected.number) + ' in the booted broker';
-        return 'has another message ' + fmt_count(found.number) +
+        if (!found) return 'is missing message ' + fmt_count(expected.number) + ' in the booted broker';
+        return 'has a different message ' + fmt_count(found.number) +
             ' in the booted broker than in the backup';
     case 'directory':
         return 'has no files in the backup';
     case 'first_offset':
-        return 'begins at ' + offset_text(found) + ', not at ' + offset_text(expected);
+        return 'starts at ' + offset_text(found) + ', not at ' + offset_text(expected);
     case 'last_offset':
         return 'ends at ' + offset_text(found) + ', not at ' + offset_text(expected);
     }
-    return 'has ' + fmt_value(found) + ' in the place of ' + fmt_value(expected) + ' as its ' +
-        fmt_label(finding.aspect);
+    return 'has ' + fmt_label(finding.aspect) + ' ' + fmt_value(found) + ' instead of ' +
+        fmt_value(expected);
 }
 
 function offset_text(offset) {
@@ -109,12 +109,12 @@ function offset_text(offset) {
 
 // What became of one queue.
 function delivery_text(queue) {
-    return fmt_plural(queue.messages, 'message', 'messages') + ' delivered into ' +
+    return fmt_plural(queue.messages, 'message', 'messages') + ' delivered to ' +
         queue_text(queue) +
-        (queue.earlier > 0 ? ', ' + fmt_count(queue.earlier) + ' of them by an earlier run' : '') +
+        (queue.earlier > 0 ? ', ' + fmt_count(queue.earlier) + ' of them by a previous run' : '') +
         (queue.doubtful_end > queue.doubtful_begin ?
             '; ' + fmt_count(queue.doubtful_end - queue.doubtful_begin) +
-            ' of them may be there twice' : '');
+            ' of them may be duplicates' : '');
 }
 
 // What waits in an exchange of the backup until it is due.
@@ -122,15 +122,15 @@ function delayed_text(delayed) {
     return (is_number(delayed.expected_messages) ?
         fmt_plural(delayed.expected_messages, 'delayed message', 'delayed messages') :
         'delayed messages') + ' in ' + queue_text(delayed) +
-        (!delayed.wanted ? ', not brought: they come with a whole virtual host' :
-            delayed.obstacle ? ', cannot be brought: ' + delayed.obstacle : '');
+        (!delayed.wanted ? ', not restored: select the whole virtual host to include them' :
+            delayed.obstacle ? ', cannot be restored: ' + delayed.obstacle : '');
 }
 
 // What a queue of a dry run has now.
 function presence_text(queue) {
     if (!is_number(queue.present_messages)) return '';
-    return ', which has ' + fmt_plural(queue.present_messages, 'message', 'messages') + ' and ' +
-        fmt_plural(queue.present_consumers, 'consumer', 'consumers') + ' now';
+    return ', which currently has ' + fmt_plural(queue.present_messages, 'message', 'messages') + ' and ' +
+        fmt_plural(queue.present_consumers, 'consumer', 'consumers');
 }
 
 // What a dry run says, sorted by what it means.
@@ -151,15 +151,15 @@ function plan_of(lines) {
 
 // Why a backup outlives a pruning.
 var keep_reasons = {
-    within: 'younger than the rule says',
-    last: 'one of the last', hourly: 'hourly', daily: 'daily', weekly: 'weekly',
+    within: 'within the retention period',
+    last: 'among the last backups', hourly: 'hourly', daily: 'daily', weekly: 'weekly',
     monthly: 'monthly', yearly: 'yearly', protected: 'protected',
-    other_node: 'of another node', other_identity: 'of other data than this node has now',
-    locked: 'under object lock in the store',
-    newest_intact: 'the newest that is known to be intact',
-    newest_readable: 'the newest that may be intact',
-    no_intact_is_kept: 'damaged, but no newer one that is intact stays',
-    unreadable: 'it cannot be read, so nobody knows what it is'
+    other_node: 'belongs to another node', other_identity: 'different data identity',
+    locked: 'under object lock',
+    newest_intact: 'newest verified backup',
+    newest_readable: 'newest backup not known to be corrupt',
+    no_intact_is_kept: 'corrupt, but no newer intact backup is kept',
+    unreadable: 'unreadable, so no rule can be applied'
 };
 
 function keep_text(reasons) {

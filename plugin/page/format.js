@@ -54,7 +54,7 @@ function fmt_size(bytes) {
 function fmt_stored(backup) {
     var ratio = backup.compression_ratio;
     return fmt_size(backup.stored_bytes) + ' stored' +
-        (ratio > 1 ? ' (' + ratio.toFixed(1) + ' to 1)' : '') +
+        (ratio > 1 ? ' (' + ratio.toFixed(1) + ':1)' : '') +
         (is_number(backup.new_bytes) ? ', ' + fmt_size(backup.new_bytes) + ' new' : '');
 }
 
@@ -86,19 +86,51 @@ function two_digits(number) {
     return (number < 10 ? '0' : '') + number;
 }
 
-// In the browser's time zone, as the rest of the management UI.
-function fmt_time(iso) {
-    var date = new Date(iso);
-    if (!iso || isNaN(date)) return text_or_dash(iso);
-    return date.getFullYear() + '-' + two_digits(date.getMonth() + 1) + '-' +
-        two_digits(date.getDate()) + ' ' + two_digits(date.getHours()) + ':' +
-        two_digits(date.getMinutes()) + ':' + two_digits(date.getSeconds());
+// "UTC", "UTC+05:30". Offsets are in minutes east of Greenwich.
+function fmt_offset(offset) {
+    var minutes = Math.abs(offset);
+    return offset === 0 ? 'UTC' : 'UTC' + (offset < 0 ? '-' : '+') +
+        two_digits(Math.floor(minutes / 60)) + ':' + two_digits(minutes % 60);
 }
 
-// When something is due: with the day of the week, by which people plan.
+// The offset with which an RFC 3339 timestamp is written.
+function written_offset(iso) {
+    var parts = /([+-])(\d\d):(\d\d)$/.exec(iso);
+    return parts ? Number(parts[1] + '1') * (parts[2] * 60 + Number(parts[3])) : 0;
+}
+
+function browser_offset(iso) {
+    return -Math.round(new Date(iso).getTimezoneOffset());
+}
+
+function browser_zone() {
+    return Intl.DateTimeFormat().resolvedOptions().timeZone || 'browser time';
+}
+
+// "2026-12-18 14:30:00", as a clock at this offset shows it.
+function clock_time(iso, offset) {
+    return new Date(new Date(iso).getTime() + offset * 60000).toISOString().slice(0, 19).replace('T', ' ');
+}
+
+// In the browser's time zone, like the rest of the management UI, and with its offset.
+function fmt_time(iso) {
+    if (!iso || isNaN(new Date(iso))) return text_or_dash(iso);
+    return clock_time(iso, browser_offset(iso)) + ' ' + fmt_offset(browser_offset(iso));
+}
+
+// "Fri 2026-12-18".
+function fmt_day(day) {
+    return ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'][new Date(day).getUTCDay()] + ' ' + day;
+}
+
+function fmt_run_at(iso, offset) {
+    var time = clock_time(iso, offset);
+    return fmt_day(time.slice(0, 10)) + time.slice(10).replace(/:00$/, '') + ' ' + fmt_offset(offset);
+}
+
+// A scheduled run, at the offset that the broker wrote it with: "30 2 * * *" reads 02:30 in any browser.
 function fmt_run(iso) {
-    var days = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
-    return days[new Date(iso).getDay()] + ' ' + fmt_time(iso).replace(/:00$/, '');
+    return fmt_run_at(iso, written_offset(iso));
 }
 
 function seconds_since(iso) {

@@ -141,14 +141,14 @@ function depth_text(depth) {
     if (!depth.present) return 'deleted';
     return (is_number(depth.messages) ?
         fmt_estimate(depth.estimated, fmt_plural(depth.messages, 'message', 'messages')) :
-        'not counted') + (depth.damaged ? ' (damaged)' : '');
+        'not counted') + (depth.damaged ? ' (corrupt)' : '');
 }
 
 function fall_text(history, fall) {
     var before = depth_in(history, fall.before);
     var after = depth_in(history, fall.after) ||
         {present: true, messages: history.present_messages};
-    return (after.present ? 'Fell from ' + depth_text(before) + ' to ' + fmt_count(after.messages) :
+    return (after.present ? 'Dropped from ' + depth_text(before) + ' to ' + fmt_count(after.messages) :
         'Deleted with ' + depth_text(before)) +
         (fall.after ? ' between ' + fmt_time(before.instant) + ' and ' + fmt_time(after.instant) :
             ' since the last backup') + '.';

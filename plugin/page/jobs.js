@@ -8,7 +8,7 @@ function is_over(job) {
 }
 
 function progress_text(job) {
-    if (job.state === 'requested') return 'about to begin';
+    if (job.state === 'requested') return 'starting';
     var parts = [(job.phase || 'running').replace(' ' + job.backup, '')];
     if (copied_text(job)) parts.push(copied_text(job));
     if (job.bytes_per_second > 0) parts.push(fmt_size(job.bytes_per_second) + '/s');
@@ -32,7 +32,7 @@ function is_here(backup) {
 // What missing nodes mean for a queue: docs/internals/format.md, `affected`.
 function effect_text(effect) {
     return {lost: 'lost: no member is in the backup',
-            no_quorum: 'no quorum: it may lack messages, and starts only when it is shrunk',
+            no_quorum: 'no quorum: messages may be missing, and the queue starts only after it is shrunk',
             degraded: 'complete, with fewer members'}[effect] || effect;
 }
 
@@ -41,21 +41,28 @@ function space_text(backups) {
         fmt_plural(backups, 'more backup', 'more backups');
 }
 
+// In the schedule's time zone, whose offset comes with the settings.
+function next_backup_text(next, settings) {
+    var runs = settings.ok ? settings.body.next_runs_local.schedule : [];
+    return fmt_run_at(next, runs.length > 0 ? written_offset(runs[0]) : browser_offset(next));
+}
+
 // How the node stands with its backups, in sentences.
-function standing_text(status) {
+function standing_text(status, settings) {
     var last = status.last_success;
     var next = status.schedule.next_backup;
     var space = status.repository;
     return [
-        last ? 'The newest backup is ' + fmt_age(seconds_since(last.instant)) + ' old.' : 'There is no backup yet.',
-        next ? 'The next one is due on ' + fmt_run(next) + '.' :
-            status.schedule.suspended ? 'The schedule is off until the standby is promoted.' :
-            'None is scheduled.',
+        last ? 'The newest backup is ' + fmt_age(seconds_since(last.instant)) + ' old.' : 'There are no backups yet.',
+        next ? 'The next backup is scheduled for ' + next_backup_text(next, settings) + '.' :
+            status.schedule.suspended ? 'The schedule is suspended until the standby is promoted.' :
+            'No backup is scheduled.',
         is_number(space.free_bytes) ? fmt_size(space.free_bytes) + ' of ' +
-            fmt_size(space.total_bytes) + ' are free' +
+            fmt_size(space.total_bytes) + ' free' +
             (is_number(status.backups_left) ? ', enough for ' +
                 space_text(status.backups_left) : '') + '.' : '',
-        space.encrypted ? 'The repository is encrypted.' : ''
+        space.encrypted ? 'The repository is encrypted.' :
+            space.encrypted === false ? 'The repository is not encrypted.' : ''
     ].filter(Boolean).join(' ');
 }
 
@@ -104,37 +111,52 @@ function routine_text(jobs) {
     }).filter(Boolean).join(', ');
 }
 
+// A cancelled job reports the interruption as an error, with a hint that is meant for a terminal.
+function error_of(job) {
+    return job.state === 'cancelled' ? undefined : job.error;
+}
+
+var cancelled_texts = {
+    backup: 'The backup was cancelled.',
+    verify: 'The verification was cancelled before it finished.',
+    drill: 'The restore drill was cancelled before it finished. The backup is unchanged.',
+    restore: 'The restore was cancelled. Messages that were already delivered remain in their ' +
+        'queues. Start the same restore again to resume.',
+    copy: 'The copy was cancelled. The next copy resumes it.'
+};
+
 // What came of one that is over, besides an error.
 function outcome_text(job, backups) {
+    if (job.state === 'cancelled') return cancelled_texts[job.kind] || '';
     var result = job.result || {};
     switch (job.kind) {
     case 'backup':
         var made = backups.filter(function(backup) { return backup.backup === job.backup; })[0];
         if (made && made.stop) {
-            return fmt_plural(made.parts.length, 'node', 'nodes') + ' stood still together, none for longer than ' +
+            return fmt_plural(made.parts.length, 'node', 'nodes') + ' paused simultaneously, for at most ' +
                 fmt_pause(made.stop.pause_us) + '.';
         }
         return made && made.cut ?
-            'The node stood still for ' + fmt_pause(made.cut.pause_us) + '.' : '';
+            'The node was paused for ' + fmt_pause(made.cut.pause_us) + '.' : '';
     case 'verify':
-        return result.whole ? fmt_plural(result.files, 'file', 'files') + ', ' +
-            fmt_size(result.bytes) + ' read again: every byte is as it was.' : '';
+        return result.whole ? 'Verified ' + fmt_plural(result.files, 'file', 'files') + ' (' +
+            fmt_size(result.bytes) + '): no corruption found.' : '';
     case 'drill':
         return is_number(result.differences) ?
-            'Booted RabbitMQ ' + text_or_dash(result.rabbitmq_version) + ' from it: ' +
+            'Booted RabbitMQ ' + text_or_dash(result.rabbitmq_version) + ' from the backup: ' +
             fmt_plural(result.differences, 'difference', 'differences') +
-            (result.not_proven > 0 ? ', ' + fmt_count(result.not_proven) + ' not proven' : '') +
+            (result.not_proven > 0 ? ', ' + fmt_count(result.not_proven) + ' not verified' : '') +
             '.' : '';
     case 'restore':
         return is_number(result.messages) ?
             fmt_plural(result.messages, 'message', 'messages') + ' delivered' +
             (result.already_present > 0 ? ', ' + fmt_count(result.already_present) + ' already in the queue' : '') +
-            (result.earlier > 0 ? ', ' + fmt_count(result.earlier) + ' of an earlier run' : '') +
-            (result.doubtful > 0 ? ', ' + fmt_count(result.doubtful) + ' may be there twice' : '') +
+            (result.earlier > 0 ? ', ' + fmt_count(result.earlier) + ' from a previous run' : '') +
+            (result.doubtful > 0 ? ', ' + fmt_count(result.doubtful) + ' possibly duplicated' : '') +
             '; ' + fmt_plural(result.declared, 'definition', 'definitions') + ' declared.' : '';
     case 'copy':
-        return result.copied ? fmt_plural(result.copied.length, 'backup', 'backups') + ', ' +
-            fmt_size(result.bytes) + ', copied to ' + result.to + '.' : '';
+        return result.copied ? 'Copied ' + fmt_plural(result.copied.length, 'backup', 'backups') + ' (' +
+            fmt_size(result.bytes) + ') to ' + result.to + '.' : '';
     }
     return '';
 }
@@ -166,20 +188,20 @@ function checks_of(backup) {
     }
     var verified = backup.verified;
     var booted = backup.booted;
-    add(verified, 'intact', verified && (verified.outcome === 'intact' ? 'checksums' : 'damaged'));
+    add(verified, 'intact', verified && (verified.outcome === 'intact' ? 'checksums' : 'corrupt'));
     add(booted, 'same', booted && mark_text(booted));
     return checks;
 }
 
 // What a verification or a restore drill has come to.
 function mark_text(mark) {
-    return {same: 'booted', differs: 'boots, but differs'}[mark.outcome] || mark.outcome;
+    return {same: 'booted', differs: 'booted with differences', damaged: 'corrupt'}[mark.outcome] || mark.outcome;
 }
 
 // Of a backup's log: docs/internals/format.md.
 var event_titles = {
-    begin: 'Begun', wait: 'Waited', configuration: 'Configuration', count: 'Counted',
-    metadata: 'Metadata', pass: 'Copied', checkpoint: 'Checkpoint', stop: 'Stood still',
-    warning: 'Warning', publish: 'Complete', verified: 'Verified', booted: 'Restore drill',
+    begin: 'Started', wait: 'Waited', configuration: 'Configuration', count: 'Counted',
+    metadata: 'Metadata', pass: 'Copied', checkpoint: 'Checkpoint', stop: 'Paused',
+    warning: 'Warning', publish: 'Completed', verified: 'Verified', booted: 'Restore drill',
     protected: 'Protected', unprotected: 'Unprotected', note: 'Note'
 };

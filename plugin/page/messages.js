@@ -37,7 +37,7 @@ function ask_for_messages(look, question) {
 function look_from(look, from) {
     var first = from || document.getElementById('hb-from').value.trim() || '1';
     if (!/^[1-9]\d{0,14}$/.test(first)) {
-        show_error({message: 'messages have numbers from 1, not ' + first});
+        show_error({message: 'invalid message number "' + first + '"', hint: 'Messages are numbered from 1.'});
         return;
     }
     ask_for_messages(look, {
@@ -48,7 +48,7 @@ function look_from(look, from) {
 
 function plan_ticked(look) {
     if (look.ticked.length > 0) return plan_messages(look, {messages: look.ticked.join(',')});
-    show_error({message: 'no message is ticked', hint: 'Tick those that are to be restored.'});
+    show_error({message: 'no messages selected', hint: 'Select the messages to restore.'});
     return undefined;
 }
 
@@ -64,15 +64,42 @@ function bytes_text(value) {
     return typeof value === 'string' ? value : 'base64: ' + value.$base64;
 }
 
+// The type of a value that JSON lacks, such as {"$int64": 7}: docs/messages.md.
+function amqp_type(value) {
+    var keys = Object.keys(value);
+    return keys.length === 1 && keys[0].charAt(0) === '$' ? keys[0].slice(1) : undefined;
+}
+
+// A line for each [name, value] of an AMQP table.
+function table_lines(table) {
+    var entries = amqp_type(table) === 'table' ? table.$table :
+        Object.keys(table).map(function(name) { return [name, table[name]]; });
+    return entries.map(function(entry) { return bytes_text(entry[0]) + ': ' + field_text(entry[1]); });
+}
+
+// A value beyond the range of dates is shown as a number.
+function timestamp_text(seconds) {
+    return seconds >= 0 && seconds < 1e11 ? seconds + ' (' + fmt_time(new Date(seconds * 1000)) + ')' :
+        seconds + ' (timestamp)';
+}
+
+// "text", 7, 7 (int64). Strings keep their quotes, so that none is mistaken for another type.
+function field_text(value) {
+    if (value === null || typeof value !== 'object') return JSON.stringify(value);
+    if (Array.isArray(value)) return '[' + value.map(field_text).join(', ') + ']';
+    var type = amqp_type(value);
+    if (type === undefined || type === 'table') return '{' + table_lines(value).join(', ') + '}';
+    if (type === 'timestamp') return timestamp_text(value.$timestamp);
+    return value['$' + type] + ' (' + (type === 'binary' ? 'binary, base64' : type) + ')';
+}
+
 // A line for each property and each header.
 function properties_text(properties) {
-    function lines(object, indent) {
-        return Object.keys(object).map(function(name) {
-            return indent + name + ':' + (object === properties && name === 'headers' ?
-                '\n' + lines(object.headers, '  ') : ' ' + JSON.stringify(object[name]));
-        }).join('\n');
-    }
-    return lines(properties, '');
+    return Object.keys(properties).map(function(name) {
+        var value = properties[name];
+        if (name === 'headers') return ['headers:'].concat(table_lines(value)).join('\n  ');
+        return name + ': ' + (name === 'timestamp' ? timestamp_text(value) : field_text(value));
+    }).join('\n');
 }
 
 function listen_to_messages() {

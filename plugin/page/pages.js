@@ -135,8 +135,9 @@ function load_list(list) {
             groups: answers[1][0], backups: answers[1][1] || answers[0].latest,
             moment: list.moment, then: answers[1][2],
             timeline: list.timeline.backups, range: list.range,
-            prune: list.prune, deleted: list.deleted,
-            settings: answers[0].settings, checked: list.checked
+            prune: list.prune, pruned: list.pruned, deleted: list.deleted,
+            settings: answers[0].settings, checked: list.checked,
+            settings_notice: list.settings_notice
         });
     });
 }
@@ -175,7 +176,7 @@ function last_check(id, jobs) {
     })[0];
 }
 
-var mark_names = ['protected', 'protection', 'verified', 'booted'];
+var mark_names = ['protected', 'protection', 'verified', 'booted', 'tags'];
 
 // The description as it was loaded, with the marks as they are.
 function with_marks(answer, listed) {

@@ -26,7 +26,7 @@ function read_answer(response) {
         return response.ok ? {ok: true, status: response.status, body: body, text: text} :
             failure(response.status, body);
     }, function() {
-        return failure(0, {reason: 'the broker\'s answer was cut off'});
+        return failure(0, {reason: 'the response from the broker was interrupted'});
     });
 }
 
@@ -39,7 +39,7 @@ function parse_json(text) {
 }
 
 function failure(status, body) {
-    var message = body && (body.reason || body.error) || 'the broker answered with ' + status;
+    var message = body && (body.reason || body.error) || 'the broker responded with HTTP status ' + status;
     return {
         ok: false, status: status, body: body,
         error: {message: fmt_value(message), hint: body && body.hint || ''}

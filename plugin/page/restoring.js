@@ -82,8 +82,8 @@ function chosen_queues(restore) {
             {queues: [vhost.replace(/[\\*?[]/g, '\\$&') + '/' + pattern]};
     }
     if (restore.chosen.length === 0) {
-        show_error({message: 'no queue is chosen',
-                    hint: 'Tick those that are to be restored, or take a whole virtual host.'});
+        show_error({message: 'no queues selected',
+                    hint: 'Select the queues to restore, or a whole virtual host.'});
         return undefined;
     }
     return {queues: restore.chosen.map(function(queue) { return queue.vhost + '/' + queue.name; })};
@@ -99,12 +99,8 @@ function read_selection(restore) {
     if (vhost !== '') selection.to_vhost = vhost;
     if (document.getElementById('hb-definitions-only').checked) selection.definitions_only = true;
     var rate = document.getElementById('hb-rate').value.trim();
-    if (rate === '') return selection;
-    if (!(Number(rate) > 0)) {
-        show_error({message: 'the rate limit is a number of MiB a second, not ' + rate});
-        return undefined;
-    }
-    selection.rate_limit = Math.ceil(Number(rate) * 1048576);
+    // The broker parses the size. The default unit of this field is MiB.
+    if (rate !== '') selection.rate_limit = isNaN(rate) ? rate : rate + 'MiB';
     return selection;
 }
 
@@ -117,10 +113,7 @@ function plan_selection(restore, selection) {
     restore.plan = undefined;
     restore.job = undefined;
     restore.duplicates = false;
-    // The rate makes no difference to what is restored.
-    var planned = Object.assign({}, selection);
-    delete planned.rate_limit;
-    return send('POST', path_of(restore.id, '/restore/plan'), planned).then(function(answer) {
+    return send('POST', path_of(restore.id, '/restore/plan'), selection).then(function(answer) {
         if (!answer.ok) return;
         restore.plan = answer.body.findings;
         restore.selection = selection;
@@ -133,7 +126,7 @@ function planned_text(queue, selection) {
     if (selection.messages) {
         return fmt_plural(selection.messages.split(',').length, 'message', 'messages');
     }
-    if (selection.grep) return 'all messages with "' + selection.grep + '"';
+    if (selection.grep) return 'all messages containing "' + selection.grep + '"';
     return is_number(queue.expected_messages) ?
         (queue.estimated ? 'about ' : '') + fmt_plural(queue.expected_messages, 'message', 'messages') :
         'an unknown number of messages';
@@ -152,9 +145,9 @@ function start_restore(restore) {
     var present = present_messages(plan_of(restore.plan).queues, selection);
     if (present > 0 && !restore.duplicates) {
         selection.missing = true;
-    } else if (present > 0 && !confirm('There are ' + fmt_plural(present, 'message', 'messages') +
-                                       ' already. What is restored comes behind them, and is ' +
-                                       'there twice if it is the same. Restore?')) {
+    } else if (present > 0 && !confirm(fmt_plural(present, 'message is', 'messages are') +
+                                       ' already queued. Restored messages are appended, which ' +
+                                       'can create duplicates. Restore anyway?')) {
         return undefined;
     }
     return send('POST', path_of(restore.id, '/restore'), selection).then(function(answer) {

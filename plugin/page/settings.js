@@ -77,9 +77,12 @@ function check_settings() {
     });
 }
 
-function put_settings(changed) {
+function put_settings(changed, notice) {
+    page.settings_notice = undefined;
     return send('PUT', '/settings', changed).then(function(answer) {
-        if (answer.ok) forget_changes();
+        if (!answer.ok) return;
+        forget_changes();
+        page.settings_notice = notice;
     });
 }
 
@@ -94,16 +97,50 @@ function forget_changes() {
 
 function save_settings() {
     var changed = changed_settings();
-    return Object.keys(changed).length > 0 ? put_settings(changed) : undefined;
+    if (Object.keys(changed).length > 0) return put_settings(changed, 'Settings saved.');
+    page.settings_notice = 'No changes to save.';
+    return undefined;
+}
+
+// Features that are on as long as one of their settings has a value.
+var features = {
+    'scheduled backups': /^schedule$/, 'scheduled restore drills': /^drill\.schedule$/,
+    'retention': /^retention\./, 'off-site copies': /^copy_to$/,
+    'off-site retention': /^copy_to\.retention\./
+};
+
+function is_on(value) {
+    return ['', '0', 'none'].indexOf(setting_text(value)) === -1;
+}
+
+// Names each value that a reset changes, and the features that it turns off.
+function reset_question(settings) {
+    var changes = settings.filter(is_overridden).map(function(setting) {
+        return setting.name + ': ' + (setting_text(setting.value) || 'none') + ' \u2192 ' +
+            (setting_text(setting.default) || 'none');
+    });
+    var turned_off = Object.keys(features).filter(function(feature) {
+        var own = settings.filter(function(setting) { return features[feature].test(setting.name); });
+        return own.some(function(setting) { return is_on(setting.value); }) &&
+            !own.some(function(setting) { return is_on(setting.default); });
+    });
+    return 'Reset these settings to the config file values on all nodes?\n\n' +
+        (turned_off.length > 0 ? 'This turns off: ' + turned_off.join(', ') + '.\n\n' : '') +
+        changes.join('\n');
+}
+
+function is_overridden(setting) {
+    return setting.source === 'parameter';
 }
 
 function reset_settings() {
     var changed = {};
-    page.view.settings.body.settings.forEach(function(setting) {
-        if (setting.source === 'parameter') changed[setting.name] = null;
+    var settings = page.view.settings.body.settings;
+    settings.filter(is_overridden).forEach(function(setting) {
+        changed[setting.name] = null;
     });
-    return confirm('Go back to what the configuration files say?') ?
-        put_settings(changed) : undefined;
+    return confirm(reset_question(settings)) ?
+        put_settings(changed, 'Settings reset to the config file values.') : undefined;
 }
 
 // What is wrong with a field's value, as it is typed or as it is.
@@ -117,17 +154,25 @@ function problem_text(problem) {
     var name = problem.name || '';
     var reason = problem.reason;
     if (reason.indexOf(name + ': ') === 0) return sentence(reason.slice(name.length + 2));
-    if (reason.indexOf(name + ' must ') === 0) return 'It' + sentence(reason.slice(name.length));
+    if (reason.indexOf(name + ' must ') === 0) return 'The value' + sentence(reason.slice(name.length));
     return sentence(reason);
 }
 
 function next_runs_of(view, name) {
-    return (view.checked || view.settings.body).next_runs[name] || [];
+    return (view.checked || view.settings.body).next_runs_local[name] || [];
+}
+
+// Suggestions for the time zone field. The broker decides which names are valid.
+function zone_names() {
+    var known = Intl.supportedValuesOf ? Intl.supportedValuesOf('timeZone') : [];
+    return Array.from(new Set(['local', 'UTC'].concat(known)));
 }
 
 function listen_to_settings() {
     var timeout;
     $(document).on('input', '#hb-settings [name]', function() {
+        page.settings_notice = undefined;
+        if (page.view) page.view.settings_notice = undefined;
         clearTimeout(timeout);
         timeout = setTimeout(check_settings, typing_pause);
     });

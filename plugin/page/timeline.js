@@ -141,12 +141,13 @@ function load_rows(list, group) {
 function group_text(group) {
     return fmt_plural(group.backups.length, 'backup', 'backups') + ', up to ' +
         fmt_size(group.most_bytes) + (group.longest > 0 ? ', pause up to ' + fmt_pause(group.longest) : '') +
-        (group.damaged > 0 ? ', ' + fmt_count(group.damaged) + ' damaged' : '');
+        (group.damaged > 0 ? ', ' + fmt_count(group.damaged) + ' corrupt' : '');
 }
 
-// "Fri 2026-12-18", "14:00".
-function group_title(key) {
-    return key.length > 10 ? key.slice(11) + ':00' : fmt_run(key + 'T00:00:00').slice(0, 14);
+// "Fri 2026-12-18", "14:00 UTC+01:00".
+function group_title(group) {
+    return group.key.length === 10 ? fmt_day(group.key) :
+        group.key.slice(11) + ':00 ' + fmt_offset(browser_offset(group.backups[0].instant));
 }
 
 // ---------------------------------------------------------------------------------------------
@@ -164,14 +165,14 @@ function find_moment(list) {
     var text = document.getElementById('hb-moment').value;
     var moment = new Date(text);
     if (text === '' || isNaN(moment)) {
-        show_error({message: 'no moment is filled in', hint: 'Fill in the date and the time.'});
+        show_error({message: 'no point in time given', hint: 'Enter a date and a time.'});
         return;
     }
     // Another node's backups count only where this one has none.
     var own = list.timeline.backups.filter(function(one) { return one.foreign !== 'node'; });
     var backup = backup_at(own.length > 0 ? own : list.timeline.backups, moment);
     if (!backup) {
-        show_error({message: 'there is no backup of ' + fmt_time(moment) + ' or before'});
+        show_error({message: 'no backup was taken at or before ' + fmt_time(moment)});
         return;
     }
     hide_popup_warn();

@@ -92,8 +92,8 @@ class Broker {
     }
 
     // A backup, without the page. Answers its ID when it is done.
-    async backUp() {
-        const {id} = await this.api('POST', '/hot-backup/backups', {});
+    async backUp(options = {}) {
+        const {id} = await this.api('POST', '/hot-backup/backups', options);
         return (await this.finished(id)).backup;
     }
 

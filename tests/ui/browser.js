@@ -17,12 +17,13 @@ function launch() {
 }
 
 class Session {
-    // Logs in through the form. `prepare` may change the page before it loads anything.
-    static async open(browser, broker, user, prepare = async () => {}) {
+    // Logs in through the form. `prepare` may change the page before it loads anything;
+    // `options` are those of the browser's context, such as its time zone.
+    static async open(browser, broker, user, prepare = async () => {}, options = {}) {
         const session = new Session();
         session.broker = broker;
         session.context = await browser.newContext({
-            viewport: {width: 1280, height: 800}, locale: 'en-GB', timezoneId: 'UTC'
+            viewport: {width: 1280, height: 800}, locale: 'en-GB', timezoneId: 'UTC', ...options
         });
         session.page = await session.context.newPage();
         session.page.setDefaultTimeout(patience);

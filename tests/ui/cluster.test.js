@@ -58,14 +58,14 @@ test('every page shows how far all nodes are', async () => {
 test('the backup of all is on every page, with the pause of each and their overlap', async () => {
     await admin.button('create').click();
     await admin.outcome('backup', 'done').waitFor();
-    await admin.see(/3 nodes stood still together, none for longer than \d+\.\d ms\./);
+    await admin.see(/3 nodes paused simultaneously, for at most \d+\.\d ms\./);
     const [{backup}] = await broker.backups();
     for (const session of [admin, elsewhere]) {
         await session.openList();
         await session.page.locator(`tr[data-backup="${backup}"]`).getByText(/cluster .*, 3 nodes/)
             .waitFor();
         await session.openBackup(backup);
-        await session.see(/^at most \d+\.\d ms, all together .*\(proven by .*\), \d+ attempt/);
+        await session.see(/^at most \d+\.\d ms, all nodes paused simultaneously.*\(confirmed by .*\), \d+ attempt/);
         const parts = await session.page.locator('.hb-parts tbody tr').allInnerTexts();
         assert.equal(parts.length, 3);
         for (const node of nodes) {
@@ -75,7 +75,7 @@ test('the backup of all is on every page, with the pause of each and their overl
         assert.equal(await session.page.locator('.hb-affected').count(), 0);
         // Each node shows its own files.
         await session.section('Files').click();
-        await session.see(new RegExp(`^Those of ${session.broker.settings.NODE}: `));
+        await session.see(new RegExp(`^Showing the files of ${session.broker.settings.NODE}\\. `));
         await session.page.locator('.hb-files tbody tr').first().waitFor();
         await session.section('Configuration').click();
         await session.page.locator('.hb-configuration').first().waitFor();
@@ -88,6 +88,7 @@ test('a node that is missing is named, with the queues that it matters for', asy
     await other.rabbitmqctl('stop_app');
     // The error brings what can be done about it, and no option of a command.
     await admin.openList();
+    await admin.page.fill('#hb-tags', 'partial');
     await admin.button('create').click();
     const remedy = admin.page.locator('button[data-action=create_without]').first();
     await remedy.waitFor();
@@ -99,6 +100,7 @@ test('a node that is missing is named, with the queues that it matters for', asy
         (await broker.backups()).map(each => each.backup).find(id => !known.includes(id)));
     await admin.openBackup(backup);
     await admin.see(other.settings.NODE);
+    assert.match(await admin.text(), /Tags\s+partial/);
     const row = name => admin.page.locator('.hb-affected tr', {hasText: name});
     assert.match(await row('far').innerText(), /0 of 1\s+lost/);
     assert.match(await row('both').innerText(), /1 of 2\s+no quorum/);

@@ -57,7 +57,7 @@ test('three clicks undo a purge, although the statistics of the backup after it 
     await open_queue(admin, 'orders');
 
     await admin.section('Backups').click();
-    await admin.see('Fell from 24 messages to 0 between');
+    await admin.see('Dropped from 24 messages to 0 between');
     assert.equal(await admin.page.inputValue('#hb-backup'), backups[2]);
     assert.equal(await admin.page.locator('#hb-queue path.hb-depth-fall').count(), 1);
     await admin.button('plan_queue').click();
@@ -98,7 +98,7 @@ test('a purge since the newest backup preselects that one', async () => {
     backups.push(await broker.backUp());
     await admin.page.click('#main h2:text-is("Purge")');
     await admin.page.click('#main input[value="Purge Messages"]');
-    await admin.see('Fell from 24 messages to 0 since the last backup');
+    await admin.see('Dropped from 24 messages to 0 since the last backup');
     assert.equal(await admin.page.inputValue('#hb-backup'), backups[4]);
     await admin.page.click('.form-popup-info span');
     assert_no_complaints(admin);

@@ -17,7 +17,7 @@ before(async () => {
     await broker.addQueue('/', 'odd', 0, 'quorum');
     for (const [payload, payload_encoding] of [[markup, 'string'], ['AP8B', 'base64']]) {
         await broker.api('POST', '/exchanges/%2F/amq.default/publish', {
-            properties: {headers: {[markup]: 'x'}}, routing_key: 'odd', payload, payload_encoding
+            properties: {headers: {[markup]: 'x', attempt: 7, route: {hops: [1, 'two']}}, timestamp: 1795332761}, routing_key: 'odd', payload, payload_encoding
         });
     }
     await add_queue_that_needs_boot();
@@ -86,6 +86,18 @@ test('whatever a message holds is shown as text', async () => {
     assert_no_complaints(admin);
 });
 
+test('typed values are readable, and the search says that it is case-sensitive', async () => {
+    const properties = await admin.text('.hb-messages pre');
+    assert.match(properties, /^ {2}attempt: 7 \(int64\)$/m);
+    assert.match(properties, /^ {2}route: \{hops: \[1 \(int64\), "two"\]\}$/m);
+    assert.match(properties, /^timestamp: 1795332761 \(2026-11-22 07:32:41 UTC\)$/m);
+    await admin.see('The search is case-sensitive.');
+    await admin.page.fill('#hb-grep', 'ONERROR');
+    await admin.button('look').first().click();
+    await admin.see('... no matching messages ...');
+    assert_no_complaints(admin);
+});
+
 test('a look boots no sandbox, outlives a typo, and keeps no backup waiting', async t => {
     await assert.rejects(look(backup, {queue: '//ordres'}), /400.*ordres/);
     await assert.rejects(look(backup, {queue: '//orders', count: 101}), /400.*1 to 100/);
@@ -104,7 +116,7 @@ test('messages that are ticked on several pages come back, and those that a text
     await admin.visit(`#/hot-backup/backups/${backup}/messages/%2F/orders`);
     await admin.page.check('[data-message="3"]');
     assert.equal(await admin.page.locator('.hb-messages tbody tr').count(), 20);
-    await admin.page.getByRole('button', {name: 'On from number 21'}).click();
+    await admin.page.getByRole('button', {name: 'Next page (from 21)'}).click();
     await admin.page.check('[data-message="22"]');
     await admin.page.fill('#hb-grep', 'message 4');
     await admin.page.press('#hb-grep', 'Enter');
@@ -134,7 +146,7 @@ test('the page says why a broker was booted, and what that does not give', async
                 () => broker.api('POST', `/hot-backup/backups/${backup}/messages`, {queue: '//twice'}));
     await admin.visit(`#/hot-backup/backups/${backup}/messages/%2F/twice`);
     await admin.see('still ready');
-    await admin.see(/A broker was booted.*a deleted queue of the same name/);
+    await admin.see(/A temporary broker was booted.*a deleted queue of the same name/);
     await admin.see('Not shown: 1 dead letter that');
     assert_no_complaints(admin);
 

@@ -59,8 +59,8 @@ test('the page is found by its tab, and is empty at first', async () => {
     await admin.button('create').waitFor();
     assert.equal(await admin.page.locator('.hb-chart').count(), 0);
     const text = await admin.text();
-    assert.match(text, /There is no backup yet\. None is scheduled\./);
-    assert.match(text, /[\d.]+ \wiB of [\d.]+ \wiB are free/);
+    assert.match(text, /There are no backups yet\. No backup is scheduled\./);
+    assert.match(text, /[\d.]+ \wiB of [\d.]+ \wiB free/);
     assert.equal(await admin.page.locator('[data-unseen]').count(), 0);
     assert_no_complaints(admin);
 });
@@ -92,19 +92,19 @@ test('a backup shows its progress and can be cancelled', () => slowly(async () =
 test('Back up now makes one, and says what pause it cost', async () => {
     await admin.button('create').click();
     await admin.outcome('backup', 'done').waitFor();
-    await admin.see(/The node stood still for \d+\.\d ms\./);
+    await admin.see(/The node was paused for \d+\.\d ms\./);
     // It is verified without being asked for.
     await admin.outcome('verify', 'done').waitFor();
     const [backup] = await broker.backups();
     const row = admin.page.locator(`tr[data-backup="${backup.backup}"]`);
     const cells = (await row.locator('td').allInnerTexts()).map(text => text.trim());
-    assert.match(cells[0], /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\s+\S+Z\s/);
+    assert.match(cells[0], /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC\s+\S+Z\s/);
     assert.match(cells[1], /^\d+ (s|min)$/);
     assert.match(cells[3], /iB\n.* new$/);
     assert.equal(cells[4], `${(backup.cut.pause_us / 1000).toFixed(1)} ms`);
     assert.equal(cells[5].replaceAll(',', ''), String(backup.counts.queues));
     assert.ok(cells[0].includes(broker.settings.NODE));
-    await admin.see(/^The newest backup is \d+ (s|min) old\. .* are free, enough for .* more backups?\./);
+    await admin.see(/^The newest backup is \d+ (s|min) old\. .* free, enough for .* more backups?\./);
     assert_no_complaints(admin);
 });
 
@@ -129,12 +129,24 @@ test('Verify and Restore drill say what they found', async () => {
     const [{backup}] = await broker.backups();
     const row = admin.page.locator(`tr[data-backup="${backup}"]`);
     await admin.button('verify', backup).click();
-    await admin.outcome('verify', 'done').getByText(/every byte is as it was/).waitFor();
+    await admin.outcome('verify', 'done').getByText(/no corruption found/).waitFor();
     await row.locator('.status-green', {hasText: /checksums\s+\d+ s ago/}).waitFor();
     await admin.button('drill', backup).click();
     await admin.page.locator('.hb-job[data-running=drill]').waitFor();
     await admin.outcome('drill', 'done').getByText(/Booted RabbitMQ .*: 0 differences/).waitFor();
     await row.locator('.status-green', {hasText: /booted\s+\d+ s ago/}).waitFor();
+    assert_no_complaints(admin);
+});
+
+test('a cancelled restore drill is not shown as an error', async () => {
+    const [{backup}] = await broker.backups();
+    await admin.button('drill', backup).click();
+    // Booting a broker takes seconds.
+    await admin.page.locator('.hb-job[data-running=drill] button').click();
+    const outcome = admin.outcome('drill', 'cancelled');
+    await outcome.getByText(/The restore drill was cancelled before it finished\./).waitFor();
+    assert.equal(await outcome.locator('.hb-error').count(), 0);
+    assert.doesNotMatch(await admin.page.locator('#main').textContent(), /interrupted|command again/);
     assert_no_complaints(admin);
 });
 
@@ -176,7 +188,7 @@ test('the page of a backup shows what is in it', async () => {
     await admin.page.waitForSelector(`h1:has-text("${backup}")`);
     const text = await admin.text();
     assert.match(text, /Pause\s+\d+\.\d ms \(/);
-    assert.match(text, /Verified by checksums\s+intact/);
+    assert.match(text, /Checksum verification\s+intact/);
     assert.match(text, /Restore drill\s+booted/);
     const vhosts = await admin.page.locator('.hb-vhosts tbody td:first-child').allInnerTexts();
     assert.ok(vhosts.includes(hostile_vhost));
@@ -187,7 +199,7 @@ test('the page of a backup shows what is in it', async () => {
     assert.equal(totals[1], String(hostile_queues.length));
     assert.equal(totals[2], String(2 * hostile_queues.length));
     const log = await admin.page.locator('.hb-log tbody tr').allInnerTexts();
-    for (const event of ['Begun', 'Copied', 'Stood still', 'Complete', 'Verified', 'Restore drill']) {
+    for (const event of ['Started', 'Copied', 'Paused', 'Completed', 'Verified', 'Restore drill']) {
         assert.ok(log.some(line => line.split('\t')[1] === event), `${event} in ${log.join('|')}`);
     }
     assert.ok(log.some(line => /stood still for \d+\.\d ms/.test(line)));
@@ -293,8 +305,14 @@ test('a restore of one queue leads through a dry run', async () => {
     await admin.page.fill('#hb-as', 'orders.rescue');
     await admin.page.fill('#hb-rate', 'much');
     await admin.button('plan').click();
-    await admin.page.locator('.form-popup-warn').getByText(/not much/).waitFor();
+    await admin.page.locator('.form-popup-warn').getByText(/much/).waitFor();
     await admin.page.fill('#hb-rate', '50');
+    const [planning] = await Promise.all([admin.page.waitForRequest(/\/restore\/plan$/),
+                                          admin.button('plan').click()]);
+    assert.equal(planning.postDataJSON().rate_limit, '50MiB');
+    await admin.button('restore').waitFor();
+    await admin.page.fill('#hb-rate', '50MB');
+    await admin.button('restore').waitFor({state: 'detached'});
     await admin.button('plan').click();
     await admin.see(/(?<!about )\b12 messages\s+into/);
     await admin.see(/queue orders\.rescue in virtual host \//);
@@ -313,7 +331,7 @@ test('a restore of one queue leads through a dry run', async () => {
     assert.equal(await broker.messagesIn('/', 'orders'), 12);
     assert_no_complaints(admin);
     // What RabbitMQ's own page then shows is not ours: its statistics may fail on a busy machine.
-    await admin.page.click('a:text-is("See the queue")');
+    await admin.page.click('a:text-is("Go to the queue")');
     await admin.page.waitForURL('**/#/queues/%2F/orders.rescue');
     await admin.openList();
     admin.complaints.length = 0;
@@ -329,7 +347,7 @@ test('several queues are restored from beside their backup', async () => {
     await admin.openList();
     await admin.button('open_restore', backup).click();
     await admin.button('plan').click();
-    await admin.page.locator('.form-popup-warn').getByText(/No queue is chosen\./).waitFor();
+    await admin.page.locator('.form-popup-warn').getByText(/No queues selected\./).waitFor();
     await close_popup();
     const filter = admin.page.locator('[data-control=filter]');
     await filter.fill('orders');
@@ -337,11 +355,11 @@ test('several queues are restored from beside their backup', async () => {
     const boxes = admin.page.locator('.hb-choose [data-choose]');
     await until('the filter', patience, async () => await boxes.count() === 2);
     await admin.page.check('[data-choose-all]');
-    await admin.see(/2 queues are chosen/);
+    await admin.see(/2 queues selected/);
     await admin.page.uncheck('[data-choose="%2F/orders.quorum"]');
-    await admin.see(/1 queue is chosen/);
+    await admin.see(/1 queue selected/);
     await admin.page.check('[data-choose="%2F/orders.quorum"]');
-    await admin.see(/2 queues are chosen/);
+    await admin.see(/2 queues selected/);
     await admin.button('plan').click();
     await admin.page.waitForSelector('.hb-plan');
     const lines = await planned();
@@ -441,18 +459,18 @@ test('Prune says what would go, and asks before it does', async () => {
     await close_popup();
     await admin.page.fill('#hb-keep-last', 'many');
     await admin.button('plan_prune').click();
-    await admin.page.locator('.form-popup-warn').getByText(/not many/).waitFor();
+    await admin.page.locator('.form-popup-warn').getByText(/Invalid number of backups "many"/).waitFor();
     await close_popup();
 
     const before = await broker.backups();
     await admin.page.fill('#hb-keep-last', String(before.length - 1));
     await admin.button('plan_prune').click();
-    await admin.see(/1 backup would go/);
+    await admin.see(/1 backup would be deleted/);
     const oldest = before.at(-1).backup;
     const rows = admin.page.locator('.hb-decisions tbody tr');
     assert.equal(await rows.count(), before.length);
-    assert.match(await rows.filter({hasText: oldest}).innerText(), /goes/);
-    assert.match(await rows.filter({hasText: before[0].backup}).innerText(), /stays: .*last/);
+    assert.match(await rows.filter({hasText: oldest}).innerText(), /\tdelete\t/);
+    assert.match(await rows.filter({hasText: before[0].backup}).innerText(), /keep: .*last/);
     admin.answer = null;
     await admin.button('prune').click();
     assert.match(admin.dialogs.pop(), /^Delete 1 backup\?/);
@@ -462,13 +480,46 @@ test('Prune says what would go, and asks before it does', async () => {
     await until('the oldest to be gone', patience, async () =>
         (await broker.backups()).every(({backup}) => backup !== oldest));
     await admin.button('prune').waitFor({state: 'detached'});
+    assert.match(await admin.text('[data-notice=prune]'),
+                 new RegExp(`^Deleted 1 backup and freed [\\d.]+ \\w*B\\. ${before.length - 1} backups kept\\.$`));
     assert_no_complaints(admin, refused(409));
+});
+
+test('a manual backup takes tags, which the list and its page show', async () => {
+    await admin.page.fill('#hb-tags', ' pre-upgrade, release-4.2 ,');
+    // The field survives a refresh while it does not have the focus.
+    await admin.page.locator('#hb-tags').blur();
+    await admin.page.waitForResponse(response => response.url().endsWith('/status'));
+    await admin.button('create').click();
+    const row = admin.page.locator('tr[data-backup]', {has: admin.page.locator('.hb-tag')});
+    await row.waitFor();
+    assert.deepEqual(await row.locator('.hb-tag').allInnerTexts(), ['pre-upgrade', 'release-4.2']);
+    assert.deepEqual((await broker.backups())[0].tags, ['pre-upgrade', 'release-4.2']);
+    assert.equal(await admin.page.inputValue('#hb-tags'), '');
+    await admin.see(/The repository is not encrypted\./);
+    await admin.openBackup(await row.getAttribute('data-backup'));
+    assert.match(await admin.text(), /Tags\s+pre-upgrade, release-4\.2/);
+    assert.match(await admin.text(), /Encrypted\s+no/);
+    assert_no_complaints(admin);
+});
+
+test('on a narrow dark screen the cells of a backup have no background of their own', async () => {
+    const phone = await Session.open(browser, broker, 'administrator', undefined,
+                                     {viewport: {width: 400, height: 800}, colorScheme: 'dark'});
+    await phone.page.waitForSelector('#tabs');
+    await phone.openList();
+    await until('plain cells', patience, () => phone.page.locator('tr[data-backup] > td').evaluateAll(
+        cells => cells.length > 0 && cells.every(cell => getComputedStyle(cell).backgroundImage === 'none')));
+    if (process.env.HOT_BACKUP_SCREENSHOTS) {
+        await phone.page.screenshot({path: `${process.env.HOT_BACKUP_SCREENSHOTS}/ui-phone.png`, fullPage: true});
+    }
+    await phone.close();
 });
 
 test('a collapsed section is reached and opened by keyboard', async () => {
     await admin.page.reload();
     await admin.openList();
-    const title = admin.section('Jobs since the plugin was started');
+    const title = admin.section('Job history');
     assert.equal(await title.getAttribute('aria-expanded'), 'false');
     for (let presses = 0; !await title.evaluate(each => each === document.activeElement); ++presses) {
         assert.ok(presses < 500);

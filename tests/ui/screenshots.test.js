@@ -21,7 +21,8 @@ let broker, browser, admin;
 before(async () => {
     broker = await Broker.start({configuration: [
         'hot_backup.schedule = 30 2 * * *', 'hot_backup.retention.keep_last = 7',
-        'hot_backup.retention.keep_daily = 30', 'hot_backup.retention.keep_monthly = 12'
+        'hot_backup.retention.keep_daily = 30', 'hot_backup.retention.keep_monthly = 12',
+        'hot_backup.time_zone = Europe/Berlin'
     ]});
     // Of what every throw-away broker has, only a little is to be seen.
     for (const {name} of await broker.api('GET', '/vhosts')) {
@@ -64,7 +65,7 @@ test('a list of backups', async () => {
             await broker.addQueue('shop', name, 5 + round * 3, type);
         }
         await counted(messages);
-        const id = await broker.backUp();
+        const id = await broker.backUp(round === 2 ? {tags: ['pre-upgrade']} : {});
         if (round === 2) {
             await broker.api('PUT', `/hot-backup/backups/${id}/protection`,
                              {reason: 'before the upgrade'});

@@ -50,7 +50,7 @@ test('the next runs are shown while one types, and nothing is changed by that', 
     await field('schedule').fill('15 5 * * *');
     await admin.page.locator('[data-next=schedule]').getByText(/05:15/).waitFor();
     await field('drill.schedule').fill('0 4 * * sun');
-    await admin.page.locator('[data-next="drill.schedule"]').getByText(/Next: Sun .* 04:00/).waitFor();
+    await admin.page.locator('[data-next="drill.schedule"]').getByText(/Next runs: Sun \S+ 04:00 UTC,/).waitFor();
     assert.equal((await setting('schedule')).value, '30 2 * * *');
     // What is typed stays while the page is loaded again.
     await admin.page.waitForResponse(response => response.url().endsWith('/status'));
@@ -92,12 +92,23 @@ test('Save sets what was changed, and no more', async () => {
     assert.ok(!((await setting('retention.keep_last')).value > 0));
     await until('the other\'s change', patience, async () =>
         await field('max_pause').inputValue() === '300ms');
-    await admin.see(/Set here\. In the configuration files: 30 2 \* \* \*/);
+    await admin.see(/Overrides the config file value: 30 2 \* \* \*/);
+    await admin.see('Settings saved.');
+    await admin.button('save_settings').click();
+    await admin.see('No changes to save.');
     assert_no_complaints(admin);
 });
 
 test('the way back is to what is configured', async () => {
+    admin.answer = null;
+    await admin.page.getByRole('button', {name: 'Reset to config file'}).click();
+    const question = admin.dialogs.pop();
+    assert.match(question, /^This turns off: scheduled restore drills, off-site copies, off-site retention\.$/m);
+    assert.match(question, /^schedule: 15 5 \* \* \* \u2192 30 2 \* \* \*$/m);
+    assert.equal((await setting('schedule')).value, '15 5 * * *');
+    admin.answer = '';
     await admin.button('reset_settings').click();
+    await admin.see('Settings reset to the config file values.');
     await until('the schedule', patience, async () =>
         (await setting('schedule')).value === '30 2 * * *');
     assert.equal((await setting('max_pause')).source, 'default');
@@ -105,6 +116,49 @@ test('the way back is to what is configured', async () => {
         await field('schedule').inputValue() === '30 2 * * *');
     assert.equal(await admin.button('reset_settings').count(), 0);
     assert_no_complaints(admin);
+});
+
+test('no empty field shows a placeholder that looks like a value', async () => {
+    assert.equal(await admin.page.locator('#main [placeholder]').count(), 0);
+});
+
+test('durations and sizes are sent as they are typed', async () => {
+    await field('retention.keep_within').fill('7 days');
+    await field('min_free_space').fill('20Gi');
+    const [saving] = await Promise.all([admin.page.waitForRequest(request => request.method() === 'PUT'),
+                                        admin.button('save_settings').click()]);
+    assert.deepEqual(saving.postDataJSON(), {'retention.keep_within': '7 days', min_free_space: '20Gi'});
+    await admin.page.locator('[data-period="retention.keep_within"]').getByText(/7 days|1 week/).waitFor();
+    await admin.button('reset_settings').click();
+    await admin.button('reset_settings').waitFor({state: 'detached'});
+    assert_no_complaints(admin);
+});
+
+// Neither zone has daylight saving time.
+test('next runs are in the zone of the schedule, other times in that of the browser', async () => {
+    const backup = await broker.backUp();
+    const away = await Session.open(browser, broker, 'administrator', undefined,
+                                    {timezoneId: 'Pacific/Honolulu'});
+    await away.page.waitForSelector('#tabs');
+    await away.openList();
+    await away.see('Point in time (Pacific/Honolulu):');
+    const local = new Date(new Date((await broker.backups())[0].instant) - 10 * 3600_000);
+    assert.equal(await away.text(`tr[data-backup="${backup}"] a`),
+                 `${local.toISOString().slice(0, 19).replace('T', ' ')} UTC-10:00`);
+    const runs = away.page.locator('[data-next=schedule]');
+    await runs.getByText(/^Next runs: \w+ \S+ 02:30 UTC,/).waitFor();
+
+    const zone = away.page.locator('#hb-settings [name=time_zone]');
+    await zone.fill('Europe/Atlantis');
+    await away.page.locator('[data-problem=time_zone]').getByText(/Europe\/Atlantis/).waitFor();
+    await zone.fill('Asia/Kolkata');
+    await runs.getByText(/^Next runs: \w+ \S+ 02:30 UTC\+05:30,/).waitFor();
+    await away.button('save_settings').click();
+    await away.see(/The next backup is scheduled for \w+ \S+ 02:30 UTC\+05:30\./);
+    assert.equal((await setting('time_zone')).value, 'Asia/Kolkata');
+    await broker.api('PUT', '/hot-backup/settings', {time_zone: null});
+    assert_no_complaints(away);
+    await away.close();
 });
 
 test('a failure stays until somebody has seen it, also after a success', async () => {

@@ -55,7 +55,7 @@ test('a backup is made, verified, looked at and protected', async () => {
     admin.answer = 'kept';
     await admin.button('protect', backup).click();
     await admin.button('unprotect', backup).waitFor();
-    await admin.section('Jobs since the plugin was started').click();
+    await admin.section('Job history').click();
     await admin.see('Verification');
     await admin.page.click(`tr[data-backup="${backup}"] td a`);
     await admin.page.waitForSelector(`h1:has-text("${backup}")`);

@@ -37,13 +37,13 @@ test('a queue as it was before it was purged is two clicks from its moment', asy
 
     await admin.openList();
     await admin.button('find_moment').click();
-    await admin.page.locator('.form-popup-warn').getByText(/No moment is filled in/).waitFor();
+    await admin.page.locator('.form-popup-warn').getByText(/No point in time given/).waitFor();
     await admin.page.fill('#hb-moment', '2020-01-01T00:00');
     await admin.button('find_moment').click();
-    await admin.page.locator('.form-popup-warn').getByText(/There is no backup of 2020/).waitFor();
+    await admin.page.locator('.form-popup-warn').getByText(/No backup was taken at or before 2020-01-01 00:00:00 UTC/).waitFor();
     await admin.page.fill('#hb-moment', in_field(purged));
     await admin.button('find_moment').click();
-    await admin.see(new RegExp(`shows .*, .* before that`));
+    await admin.see(/was taken at .* UTC, .* before the requested time/);
     const queue = admin.page.locator('.hb-then tr', {has: admin.page.locator('bdi:text-is("orders")')});
     assert.equal(await queue.locator('td').nth(3).innerText(), '12');
 

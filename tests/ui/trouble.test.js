@@ -52,10 +52,10 @@ test('a standby shows its lag, and why it has stopped', async () => {
     const standby = admin.page.locator('[data-standby="stopped"]');
     await standby.waitFor();
     const text = await standby.innerText();
-    assert.match(text, /standby of rabbit@primary\. Its lag is 2 h \d+ min, with a delay of 1 h 0 min/);
-    assert.match(text, /Following has stopped: <b>in use\./);
+    assert.match(text, /standby of rabbit@primary\. Its lag is 2 h \d+ min, with a configured delay of 1 h 0 min/);
+    assert.match(text, /The standby has stopped: <b>in use\./);
     assert.match(text, /Queue orders is behind\./);
-    await admin.see(/The schedule is off until the standby is promoted/);
+    await admin.see(/The schedule is suspended until the standby is promoted/);
 
     await become('promoted');
     await standby.waitFor({state: 'detached'});
@@ -82,7 +82,7 @@ test('damage is told with what is damaged', async () => {
     await admin.see(/Make a new backup now/);
     assert.ok(await admin.page.locator('.hb-findings li').count() > 0);
     await admin.openList();
-    await admin.page.locator(`tr[data-backup="${backup}"] .status-red`).getByText(/damaged/)
+    await admin.page.locator(`tr[data-backup="${backup}"] .status-red`).getByText(/corrupt/)
         .waitFor();
     await admin.page.locator('[data-unseen]').getByText(/damaged/).waitFor();
     assert_no_complaints(admin);
@@ -106,7 +106,7 @@ test('a repository that does not exist is an error', async () => {
     await admin.visit('#/');
     await admin.openList();
     await admin.page.locator('.hb-error', {hasText: `${path} does not exist.`})
-        .getByText(/Look whether its disk is mounted/).waitFor();
+        .getByText(/Check that its disk is mounted/).waitFor();
     assert.doesNotMatch(await admin.text(), /no backups/);
     // It has been made for backups, and has none.
     fs.mkdirSync(path);
@@ -134,7 +134,7 @@ test('a program that the system has killed is no matter of signals', async () =>
     const pid = await until('the drill', patience, () => program_of('--boot'));
     process.kill(Number(pid), 'SIGKILL');
     const outcome = admin.outcome('drill', 'failed');
-    await outcome.getByText(/was ended by the system, perhaps because memory ran out\./).waitFor();
+    await outcome.getByText(/was killed, possibly because the system ran out of memory\./).waitFor();
     assert.doesNotMatch(await admin.text(), /signal/i);
     assert_no_complaints(admin);
 });
@@ -152,9 +152,11 @@ test('a program that does not start is named, with its hint', async () => {
             await route.fulfill({response, json: status});
         }));
     await session.openList();
-    await session.see('The backup program does not run: cannot start <program>');
+    await session.see('The background process is not running: cannot start <program>');
     await session.see('Install it & try again.');
     await session.see(/The repository is encrypted\./);
+    await session.openBackup((await broker.backups())[0].backup);
+    assert.match(await session.text(), /Encrypted\s+yes/);
     assert_no_complaints(session);
     await session.close();
 });
