@@ -3,6 +3,7 @@ cmake_minimum_required(VERSION 3.18...3.25)
 
 # A plugin is compiled for one release of Erlang, the program once for all: so on a machine with another Erlang only the plugin is.
 set(HOT_BACKUP_PROGRAMS "" CACHE PATH "Directory of the programs when they were built elsewhere: then no C++ compiler is needed")
+set(HOT_BACKUP_PLUGIN "" CACHE PATH "Directory of the plugin when that was built elsewhere, too: then only the packages are made")
 
 # Said before anything is looked for: what is not found ends this with words that name a file, not a package. It may come from elsewhere, so
 # this is no error.
@@ -17,9 +18,11 @@ endif()
 project(rabbitmq_hot_backup VERSION 1.0.0 LANGUAGES NONE)
 
 if(HOT_BACKUP_PROGRAMS)
-    enable_testing()
-    add_subdirectory(plugin)
-    add_subdirectory(tests/plugin)
+    if(NOT HOT_BACKUP_PLUGIN)
+        enable_testing()
+        add_subdirectory(plugin)
+        add_subdirectory(tests/plugin)
+    endif()
     add_subdirectory(sidecar/debian)
     return()
 endif()

@@ -36,10 +36,6 @@ file(GLOB plugin_sources CONFIGURE_DEPENDS
     ${CMAKE_CURRENT_SOURCE_DIR}/src/*/*.erl
     ${CMAKE_CURRENT_SOURCE_DIR}/management/*.erl
     ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.erl)
-# A behaviour is compiled before the modules that have it.
-set(session_behaviour ${CMAKE_CURRENT_SOURCE_DIR}/src/session/rabbit_hot_backup_session.erl)
-list(REMOVE_ITEM plugin_sources ${session_behaviour})
-list(PREPEND plugin_sources ${session_behaviour})
 # The loader comes first in the application's list: rabbitmqctl has to meet it before the commands.
 file(GLOB loader_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/loader/*.erl)
 set(modules)
@@ -61,26 +57,23 @@ if(stale_beams)
     file(REMOVE ${stale_beams})
 endif()
 
-# All at once: erlc takes longer to start than to compile.
 file(MAKE_DIRECTORY ${plugin_ebin} ${loader_ebin} ${behaviour_ebin})
-set(erlc_options +debug_info +deterministic +warnings_as_errors +warn_missing_spec +warn_unused_import)
 add_custom_command(
     OUTPUT ${plugin_beams}
-    COMMAND ${ERLC_EXECUTABLE} +debug_info -o ${behaviour_ebin} ${behaviour_sources}
-    COMMAND ${ERLC_EXECUTABLE} ${erlc_options} -pa ${behaviour_ebin} -pa ${plugin_ebin} -o ${plugin_ebin} ${plugin_sources}
-    DEPENDS ${plugin_sources} ${behaviour_sources}
+    COMMAND ${CMAKE_COMMAND} -E env ERLC=${ERLC_EXECUTABLE} sh ${CMAKE_CURRENT_SOURCE_DIR}/modules.sh ${plugin_ebin} ${behaviour_ebin}
+    DEPENDS ${plugin_sources} ${behaviour_sources} modules.sh
     COMMENT "Compiling the plugin"
     VERBATIM)
 
 # It has to load on every release. Only newer ones read types in the code, and from OTP 28 on atoms and literals are written in another way.
 find_program(ESCRIPT_EXECUTABLE escript REQUIRED)
-set(loader_options +no_type_opt)
+set(loader_options +debug_info +deterministic +warnings_as_errors +warn_missing_spec +warn_unused_import +no_type_opt)
 if(HOT_BACKUP_ERLANG_RELEASE GREATER 27)
     list(APPEND loader_options +r27)
 endif()
 add_custom_command(
     OUTPUT ${loader_beams}
-    COMMAND ${ERLC_EXECUTABLE} ${erlc_options} ${loader_options} -o ${loader_ebin} ${loader_sources}
+    COMMAND ${ERLC_EXECUTABLE} ${loader_options} -o ${loader_ebin} ${loader_sources}
     COMMAND ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/loader/unbound.escript ${loader_beams}
     DEPENDS ${loader_sources} loader/unbound.escript
     COMMENT "Compiling the plugin's loader"

@@ -47,6 +47,7 @@ tests_of() {
         sidecar/sandbox/* | sidecar/drill/*) echo 'sandbox[.](parts|drill)' ;;
         sidecar/transfer/*) echo 'transfer[.](parts|messages)' ;;
         sidecar/standby/* | sidecar/cli/standby/* | plugin/src/standby/*) echo standby ;;
+        sidecar/debian/rpm.cmake | plugin/release.sh | plugin/packaging/*) echo 'install[.]release' ;;
         sidecar/debian/* | docs/man/*) echo 'install[.](layout|package)' ;;
         sidecar/*) echo cli 'integration[.]backup' ;;
         plugin/src/schedule/* | plugin/src/monitoring/*) echo plugin 'schedule[.](runs|copies|settings|metrics)' ;;
@@ -57,7 +58,7 @@ tests_of() {
         plugin/management/*) echo plugin 'management[.](api|openapi)' ;;
         plugin/cli/*) echo 'plugin[.](xref|dialyzer|layers)' 'management[.]commands' ;;
         plugin/page/*) echo 'ui[.](packages|compiler|page|messages)' ;;
-        plugin/archive.sh | docs/examples/docker/*) echo 'install[.]container' ;;
+        plugin/archive.sh | plugin/Dockerfile* | docs/examples/docker/*) echo 'install[.](container|release)' ;;
         plugin/*) echo plugin 'install[.]layout' ;;
         tests/ui/*.test.js) name=${1##*/}; printf 'ui[.](packages|%s)$\n' "${name%.test.js}" ;;
         tests/ui/*) echo 'ui[.](packages|compiler|page|trouble)' ;;

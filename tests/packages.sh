@@ -1,12 +1,15 @@
 #!/bin/sh
 # Installs Debian packages: as root, or with sudo. Does nothing when all are there. Where there is micromamba, testing also gets
-# RabbitMQ, SeaweedFS, MinIO and rclone from conda-forge.
+# RabbitMQ, Erlang, SeaweedFS, MinIO and rclone from conda-forge.
 #
 #   sh tests/packages.sh build         what `cmake --build` and `cpack` need
+#   sh tests/packages.sh release       these, and what plugin/release.sh needs
 #   sh tests/packages.sh arm64         these, and what builds for ARM64
 #   sh tests/packages.sh quickstart    these, and what tests/quickstart.sh shows them with
 #   sh tests/packages.sh [PACKAGE...]  these, what testing needs, and those that are named
 #   sh tests/packages.sh rabbitmq [VERSION]  only that RabbitMQ, from conda-forge; default: the one in tests/default_rabbitmq
+#   sh tests/packages.sh erlang RELEASE  only that Erlang/OTP release, from conda-forge; prints its directory
+#   sh tests/packages.sh busybox       only Debian's static BusyBox, unpacked into the cache; prints its directory
 #   sh tests/packages.sh azurite       only Azurite, from npm
 #   sh tests/packages.sh missing build    only prints those that are not installed; likewise for the others
 #   sh tests/packages.sh libraries        only prints what the program is linked with
@@ -50,6 +53,18 @@ install_azurite() (
         npm ci --ignore-scripts --no-audit --no-fund --loglevel=error < /dev/null && cp package-lock.json .complete
 )
 
+# For the container image. It is not installed, because it would replace the machine's package busybox.
+unpack_busybox() (
+    mkdir -p "$cache/busybox"
+    exec 9> "$cache/busybox.lock"
+    flock 9
+    cd "$cache/busybox" || exit
+    [ ! -e .complete ] || exit 0
+    rm -f ./*.deb
+    download() { apt-get download -q -o APT::Sandbox::User="$(id -un)" busybox-static; }
+    { download || { [ "$(id -u)" -eq 0 ] && apt-get update -q && download; }; } && dpkg-deb -x ./*.deb . && touch .complete
+)
+
 only_print=no
 if [ "${1:-}" = missing ]; then
     only_print=yes
@@ -58,8 +73,24 @@ fi
 libraries="erlang-dev libboost-dev libboost-filesystem-dev libcli11-dev liblz4-dev libpcre2-dev librabbitmq-dev libsnappy-dev libssl-dev
     libutf8proc-dev libxxhash-dev libzstd-dev nlohmann-json3-dev zlib1g-dev"
 packages="g++ cmake ninja-build $libraries"
+for_release="ca-certificates rpm"
 case ${1:-} in
     build) ;;
+    release) packages="$packages $for_release" ;;
+    erlang)
+        if [ "$only_print" = no ]; then
+            from_conda_forge "erlang-$2" "erlang=$2" >&2
+            echo "$cache/erlang-$2"
+        elif [ ! -e "$cache/erlang-$2/.complete" ]; then
+            echo "Erlang/OTP $2"
+        fi
+        exit
+        ;;
+    busybox)
+        unpack_busybox >&2
+        echo "$cache/busybox"
+        exit
+        ;;
     libraries) echo "$libraries"; exit ;;
     arm64) packages="$packages g++-aarch64-linux-gnu mmdebstrap" ;;
     rabbitmq)
@@ -80,7 +111,7 @@ case ${1:-} in
         packages="$packages rabbitmq-server erlang-eunit erlang-tools erlang-dialyzer
             clang-19 libclang-rt-19-dev ccache lld catch2 xxhash openssl chromium-headless-shell curl iproute2 jq yq
             python3-paho-mqtt python3-qpid-proton python3-stomp
-            clang-format cppcheck shellcheck lintian $*"
+            clang-format cppcheck shellcheck lintian git skopeo umoci $for_release $*"
         # For the tests of the management page. Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"
         # Not under sudo: the user's tests would not find them in root's cache. tests/run.sh says what it left out without them.
@@ -92,6 +123,10 @@ case ${1:-} in
             install_rabbitmq "$default_rabbitmq" || echo "packages.sh: RabbitMQ $default_rabbitmq was not installed" >&2
             # The primary in the test of a migration.
             install_rabbitmq 3.13.7 || echo "packages.sh: RabbitMQ 3.13.7 was not installed" >&2
+            # With Debian 12's own, these compile a release.
+            for release in 23 27; do
+                from_conda_forge "erlang-$release" "erlang=$release" || echo "packages.sh: Erlang/OTP $release was not installed" >&2
+            done
         fi
         if [ "$only_print" = no ] && [ -z "${SUDO_USER:-}" ] && command -v npm > /dev/null; then
             install_azurite || echo "packages.sh: Azurite was not installed" >&2

@@ -8,7 +8,7 @@ case "$#:${1:-}" in
     1:--keep) keep=yes ;;
     *)
         echo "usage: sh tests/quickstart.sh [--keep]" >&2
-        echo "  --keep  leaves the broker running at the end, until Enter or Ctrl-C, to look at its management page" >&2
+        echo "  --keep  keep the broker running until Enter or Ctrl-C, to see the management UI" >&2
         exit 2 ;;
 esac
 
@@ -44,7 +44,7 @@ logged() {
     if ! "$@" >> "$log" 2>&1 < /dev/null; then
         printf ' failed:\n'
         tail -n 40 "$log"
-        echo "All of it is in $log"
+        echo "The full log is in $log"
         exit 1
     fi
     echo " $(($(date +%s) - began)) s"
@@ -53,7 +53,7 @@ logged() {
 # expect_confirmed ANSWERS: of the broker, to what was published.
 expect_confirmed() {
     if grep -v '^{"routed":true}$' "$1"; then
-        echo "The broker did not take all that was sent to it."
+        echo "The broker did not confirm all messages."
         exit 1
     fi
 }
@@ -63,14 +63,14 @@ build() {
     cmake --build --preset release -j "$(nproc)"
 }
 
-say "Packages, program and plugin: minutes the first time, seconds from then on"
-echo "What apt and the compiler say is in $log"
-logged "Installing what is missing" sh tests/packages.sh quickstart
+say "Packages, program and plugin: the first build takes several minutes"
+echo "The output of apt and the compiler is in $log"
+logged "Installing missing packages" sh tests/packages.sh quickstart
 logged "Compiling" build
 
-say "A broker, and a shop that works with it"
+say "A temporary broker under load"
 orders=1000
-logged "Starting a broker of its own" start_broker "$PWD/build/release/sidecar/rabbitmq-hot-backup" "$PWD/build/release/plugins"
+logged "Starting the broker" start_broker "$PWD/build/release/sidecar/rabbitmq-hot-backup" "$PWD/build/release/plugins"
 PATH=$PWD/build/release/sidecar:$PATH
 api PUT queues/%2F/order '{"durable": true}'
 # Nobody wants parcels back: they are in no backup. From RabbitMQ 4.3 on all queues are durable.
@@ -80,48 +80,48 @@ expect_confirmed "$work/orders"
 open_shop
 # The drill compares with what the broker has counted, which it does every five seconds.
 until api GET queues/%2F/order '' | grep -q "\"messages\":$orders,"; do sleep 0.1; done
-echo "$orders orders wait in a queue. Parcels come and go all the time, until the end of this."
+echo "The queue order holds $orders messages. Clients keep publishing to and consuming from the queue parcel."
 typed rabbitmqctl --quiet list_queues name messages
 
-say "A backup, while the broker works"
+say "Back up the running broker"
 typed rabbitmq-hot-backup create
 
 say "Somebody purges the wrong queue"
 typed rabbitmqctl --quiet purge_queue order
 typed rabbitmqctl --quiet list_queues name messages
 
-say "One command brings the orders back, while the broker works"
-typed rabbitmq-hot-backup restore latest --into "$RABBITMQ_NODENAME" --queue //order
+say "Restore the queue into the running broker"
+typed rabbitmq-hot-backup restore latest --queue order
 messages order > "$work/found"
 seq -f 'order %.0f' 1 $orders > "$work/expected"
 if ! cmp "$work/expected" "$work/found"; then
-    echo "These are not the orders from before."
+    echo "The restored messages differ from the original ones."
     exit 1
 fi
-echo "In the queue: $(head -n 3 "$work/found" | paste -sd ,), ... $(tail -n 1 "$work/found"). All $orders, each once, in their order."
+echo "In the queue: $(head -n 3 "$work/found" | paste -sd ,), ... $(tail -n 1 "$work/found"). All $orders, in order, without duplicates."
 
-say "Would the whole node come back? A restore drill boots the backup, apart from the broker, and compares"
+say "Test a full restore: a drill boots the backup in a sandbox and compares its contents"
 typed rabbitmq-hot-backup verify latest --boot
 
 close_shop
 expect_confirmed "$work/parcels"
-say "Meanwhile the shop sent $(wc -l < "$work/parcels") parcels, and the broker confirmed each"
+say "Meanwhile clients published $(wc -l < "$work/parcels") messages, and the broker confirmed all of them"
 
 cat << END
 
-On a node of your own
+To install it on your own node
   (cd build/release && cpack) && sudo apt install ./build/release/rabbitmq-hot-backup_*.deb
   sudo rabbitmq-plugins enable rabbitmq_hot_backup
   sudo rabbitmq-hot-backup create
-How it is operated: README.md
+The manual starts at README.md.
 END
 
 if [ "$keep" = yes ]; then
     say "The page: http://127.0.0.1:$page_port/#/hot-backup    user: guest    password: guest"
-    echo "From another machine: ssh -L $page_port:127.0.0.1:$page_port $(uname -n), then the same address there."
-    echo "Enter or Ctrl-C ends the broker and removes it."
+    echo "From another machine: ssh -L $page_port:127.0.0.1:$page_port $(uname -n), then open the same URL there."
+    echo "Enter or Ctrl-C stops and removes the broker."
     # Without a terminal: until a signal comes.
     read -r _ || wait "$broker"
 else
-    echo "To look at its page in the management UI: sh tests/quickstart.sh --keep"
+    echo "To see the management UI: sh tests/quickstart.sh --keep"
 fi

@@ -18,6 +18,9 @@ if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
         sh ${CMAKE_CURRENT_SOURCE_DIR}/container.sh ${PROJECT_SOURCE_DIR} kubernetes)
     add_watched_test(install.quickstart integration 900
         sh ${CMAKE_CURRENT_SOURCE_DIR}/quickstart.sh ${PROJECT_SOURCE_DIR})
+    # It compiles a clone, which takes seconds with ccache and ten minutes without.
+    add_watched_test(install.release integration 3000
+        sh ${CMAKE_CURRENT_SOURCE_DIR}/release.sh ${PROJECT_SOURCE_DIR})
     set_tests_properties(install.container PROPERTIES COST ${cost_of_minutes})
-    only_on_debian(install.documents install.container install.kubernetes install.quickstart)
+    only_on_debian(install.documents install.container install.kubernetes install.quickstart install.release)
 endif()

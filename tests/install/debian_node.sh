@@ -30,3 +30,16 @@ stop_node() {
     rabbitmqctl stop > /dev/null
     wait "$node" || true
 }
+
+# fill_queue PROGRAM: the queue `orders` gets three messages.
+fill_queue() {
+    rabbitmqctl eval 'rabbit_amqqueue:declare({resource, <<"/">>, queue, <<"orders">>}, true, false, [], none, <<"guest">>).' > /dev/null
+    printf '{"body": "order %s"}\n' 1 2 3 | "$1" import --queue //orders || fail "import"
+}
+# purge_and_restore PROGRAM: the latest backup has these three. The queue is left empty.
+purge_and_restore() {
+    rabbitmqctl purge_queue orders > /dev/null
+    "$1" restore latest --queue orders || fail "restore"
+    rabbitmqctl --silent list_queues name messages | grep -qx 'orders.3' || fail "the messages are not restored"
+    rabbitmqctl purge_queue orders > /dev/null
+}

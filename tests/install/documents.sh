@@ -13,4 +13,5 @@ trap 'rm -rf "$work"' EXIT
 mkdir "$work/given"
 cp "$here/documents_in_root.sh" "$work/given/in_root.sh"
 cp "$here/debian_node.sh" "$here/commands.awk" "$here/stand_in.sh" "$work/given/"
-sh "$here/own_system.sh" "$work" --with "$project" "$project"
+busybox=$(sh "$project/tests/packages.sh" busybox)
+sh "$here/own_system.sh" "$work" --with "$project" --with "$busybox" "$project" "${busybox%/*/*}"

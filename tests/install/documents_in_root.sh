@@ -3,6 +3,7 @@
 # shellcheck disable=SC1091
 . /tmp/debian_node.sh
 project=$1
+export XDG_CACHE_HOME="$2"
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 repository=/var/backups/rabbitmq
 host=$(hostname -s)
@@ -17,8 +18,9 @@ why_not() {
         "the tar,"* | "an empty frame"* | "then extents"* | "role ::="* | "engine "*) echo "no command" ;;
         "sh tests/"*) echo "it builds, and runs this test" ;;
         *"DELETE "*"/jobs/1 "*) echo "that job is over by then, and 409 the answer: management.api" ;;
-        "sh plugin/archive.sh "*) echo "it needs a network; without other releases it ran before" ;;
-        "docker "* | "kubectl "*) echo "wants an engine: install.container" ;;
+        "sh plugin/release.sh"* | "sh plugin/archive.sh"*) echo "it ran before, for this Erlang; for all releases: install.release" ;;
+        *" dnf "*) echo "wants an RPM system: install.release" ;;
+        "docker "* | "kubectl "* | "skopeo "*) echo "wants an engine: install.container" ;;
         *amqps://*) echo "wants a broker with TLS: transfer.amqp" ;;
         *s3://* | aws_* | "rclone "*) echo "wants a store: storage.s3" ;;
         *azure://* | *gs://*) echo "wants a store: clouds.azurite, clouds.stand_ins" ;;
@@ -70,11 +72,12 @@ is_idle() { curl -u admin:admin http://localhost:15672/api/hot-backup/status | g
 for program in sudo ssh systemctl; do
     install -m 755 /tmp/stand_in.sh "/usr/local/bin/$program"
 done
-rm -f "$project"/build/release/*.deb
+rm -rf "$project"/build/release/*.deb "$project/build/dist"
 mkdir /tmp/commands
 awk -v directory=/tmp/commands -f /tmp/commands.awk README.md docs/*.md
 
-sh plugin/archive.sh > /tmp/output 2>&1 || { cat /tmp/output >&2; fail "plugin/archive.sh"; }
+sh plugin/release.sh "$(erl -noshell -eval 'io:put_chars(erlang:system_info(otp_release)), halt().')" > /tmp/output 2>&1 ||
+    { cat /tmp/output >&2; fail "plugin/release.sh"; }
 
 # A node that is used.
 systemctl start rabbitmq-server

@@ -3,7 +3,8 @@
 # encryption, and S3.
 # shellcheck disable=SC1091
 . /tmp/official_image.sh
-build_image
+cp -R /tmp/image/opt/hot-backup /opt/
+cp -P /tmp/image/usr/local/bin/rabbitmq-hot-backup /usr/local/bin/
 . /tmp/quick_boot.sh
 boot_quickly /opt/hot-backup
 mkdir /volumes
@@ -95,13 +96,24 @@ for n in 0 1 2; do
 done
 sh /tmp/pod.sh hot-server-0 hot-backup-restore || fail "the init container, where there is data"
 back_up 2
+
+# One queue, in a pod: with rabbitmqctl and with the program.
+in_pod() { sh /tmp/pod.sh hot-server-0 rabbitmq "$@" || fail "$*"; }
+for restore in "rabbitmqctl restore_queue classic-0 --missing" \
+    "/opt/rabbitmq/plugins/rabbitmq_hot_backup/priv/rabbitmq-hot-backup restore latest --queue classic-0"; do
+    api 0 DELETE queues/%2f/classic-0/contents
+    # shellcheck disable=SC2086 # a command with its arguments
+    in_pod $restore
+    has_message 0 classic || fail "the message is missing after: $restore"
+done
 rabbitmq-hot-backup list --repository /volumes/hot-backups | grep -c "cluster of 3" | grep -qx 2 || fail "these are no backups of three nodes"
 delete_cluster
 
 rm -r /volumes/hot-backups
 define sidecar
 create_cluster
-await "the container beside the broker makes no backup" rabbitmq-hot-backup verify latest --repository /volumes/hot-backups
+# The node's health check and metrics count only backups that it can see, and that were verified.
+await "the node sees no verified backup of its sidecar" api 0 GET hot-backup/health/checks/last-verified/within/1/days
 delete_cluster
 
 # The kubelet mounts a Secret as links to files of root.
@@ -120,9 +132,7 @@ back_up 0
 delete_cluster
 grep -q AES-256-GCM /volumes/hot-backups/repository.json || fail "encrypted.yaml does not encrypt"
 mount_key
-define restore '.spec.replicas = 1 | .spec.override.statefulSet.spec.template.spec |= (.volumes += [{name: "hot-backup-key"}] |
-    .initContainers[1] |= (.volumeMounts += [{name: "hot-backup-key", mountPath: "/etc/hot-backup"}] |
-        .env += [{name: "RABBITMQ_HOT_BACKUP_KEY_FILE", value: "/etc/hot-backup/key"}]))'
+define restore_encrypted '.spec.replicas = 1'
 initialize hot-server-0
 grep -rq "for classic-0" /volumes/hot-server-0/persistence || fail "the message did not come back from the encrypted backup"
 rm -r /volumes/hot-server-0

@@ -23,14 +23,20 @@ is_file "lib/rabbitmq/plugins/rabbitmq_hot_backup-$version/priv/www/js/hot-backu
 is_file "lib/rabbitmq/plugins/rabbitmq_hot_backup-$version/priv/www/css/hot-backup.css"
 is_file "lib/erlang/lib/rabbitmq_hot_backup-$version/ebin/rabbitmq_hot_backup.app"
 is_file share/man/man1/rabbitmq-hot-backup.1.gz
-is_file share/doc/rabbitmq-hot-backup/examples/advanced.config
-is_file share/doc/rabbitmq-hot-backup/examples/hot-backup.conf
-is_file share/doc/rabbitmq-hot-backup/restore.md
-is_file share/doc/rabbitmq-hot-backup/prometheus-alerts.yml
-is_file share/doc/rabbitmq-hot-backup/grafana/rabbitmq-hot-backup.json
+is_file share/doc/rabbitmq-hot-backup/docs/examples/advanced.config
+is_file share/doc/rabbitmq-hot-backup/docs/examples/hot-backup.conf
+is_file share/doc/rabbitmq-hot-backup/docs/restore.md
+is_file share/doc/rabbitmq-hot-backup/docs/prometheus-alerts.yml
+is_file share/doc/rabbitmq-hot-backup/docs/grafana/rabbitmq-hot-backup.json
+is_file share/doc/rabbitmq-hot-backup/README.md
+is_file share/doc/rabbitmq-hot-backup/docs/internals/format.md
 is_file share/doc/rabbitmq-hot-backup/copyright
 is_file share/doc/rabbitmq-hot-backup/changelog.gz
 is_file "lib/rabbitmq/plugins/rabbitmq_hot_backup-$version/priv/schema/rabbitmq_hot_backup.schema"
+for completion in bash:bash-completion/completions/rabbitmq-hot-backup zsh:zsh/vendor-completions/_rabbitmq-hot-backup \
+    fish:fish/vendor_completions.d/rabbitmq-hot-backup.fish; do
+    "$root/usr/bin/rabbitmq-hot-backup" completion "${completion%:*}" | cmp - "$root/usr/share/${completion#*:}" || fail "$completion"
+done
 
 [ "$("$root/usr/bin/rabbitmq-hot-backup" --version)" = "$version" ] || fail "the link does not run"
 
@@ -46,7 +52,7 @@ erl -noshell -pa "$root/usr/lib/rabbitmq/plugins/rabbitmq_hot_backup-$version/eb
     [{ok, Value} = application:get_env(rabbitmq_hot_backup, Key) || {Key, Value} <- Settings],
     {ok, Modules} = application:get_key(rabbitmq_hot_backup, modules),
     [{module, Module} = code:load_file(Module) || Module <- Modules],
-    halt(0).' -extra "$root/usr/share/doc/rabbitmq-hot-backup/examples/advanced.config" ||
+    halt(0).' -extra "$root/usr/share/doc/rabbitmq-hot-backup/docs/examples/advanced.config" ||
     fail "the installed plugin"
 
 # Every name that the manual shows is one that the program knows.

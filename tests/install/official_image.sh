@@ -19,13 +19,12 @@ sed -i 's/^\(rabbitmq:[^:]*\):[0-9]*/\1:999/' /etc/group
 export PATH=/opt/rabbitmq/sbin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin HOME=/var/lib/rabbitmq
 install -d -o 999 -g 999 /etc/rabbitmq /etc/rabbitmq/conf.d /var/lib/rabbitmq /var/log/rabbitmq
 
-# docker build
+# docker build. /tmp/image is the root of the image rabbitmq-hot-backup.
 build_image() {
     cd /tmp
     while read -r instruction arguments; do
-        # shellcheck disable=SC2086 # the archive is named by a pattern
         case $instruction in
-            ADD) tar -C "${arguments##* }" -xf ${arguments% *} ;;
+            COPY) paths=${arguments#--from=rabbitmq-hot-backup:* }; cp -R "/tmp/image${paths% *}" "${paths#* }" ;;
             RUN) sh -ec "$arguments" < /dev/null > /tmp/build.log 2>&1 || { cat /tmp/build.log >&2; fail "RUN $arguments"; } ;;
             FROM) case $arguments in *-management) rabbitmq-plugins enable --offline rabbitmq_management < /dev/null > /dev/null ;; esac ;;
             '#' | '') ;;

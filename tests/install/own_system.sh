@@ -4,7 +4,7 @@
 # It has a network, a host name and processes of its own, so a node may take the usual ports and the usual name. Needs root.
 # What is in DIRECTORY/given lies in its /tmp, in_root.sh among it: that is what runs. With --with, PATH is seen there too, wherever it
 # is mounted here.
-# usage: own_system.sh DIRECTORY [--with PATH] [ARGUMENT...]
+# usage: own_system.sh DIRECTORY [--with PATH]... [ARGUMENT...]
 set -eu
 
 if [ "${own_system:-}" != entered ]; then
@@ -27,10 +27,10 @@ mount --rbind /dev "$work/root/dev"
 mount -t tmpfs tmpfs "$work/root/tmp"
 mount -t tmpfs tmpfs "$work/root/run"
 # Last: it may lie in /tmp.
-if [ "${1:-}" = --with ]; then
-    overlay with "$2" "$work/root$2"
+while [ "${1:-}" = --with ]; do
+    overlay "with-$#" "$2" "$work/root$2"
     shift 2
-fi
+done
 printf '127.0.0.1 localhost own-system\n' > "$work/root/etc/hosts"
 cp -R "$work"/given/* "$(dirname "$0")/waiting.sh" "$(dirname "$0")/quick_boot.sh" "$work/root/tmp/"
 # Its Erlang shares the cores with other tests: it neither spins nor is bound to one.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds the Debian package, installs it on a system that has RabbitMQ and nothing of ours, backs a node up, removes it
+# Builds the Debian package, installs it on a system that has RabbitMQ and nothing of ours, backs up and restores, removes it
 # again while the node runs, and purges it. Needs root.
 # usage: package.sh BUILD_DIRECTORY VERSION
 set -eu
@@ -29,7 +29,7 @@ for other in $((release - 1)) $((release + 3)); do
     if PATH="$work/other:$PATH" sh "$work/control/preinst" install 2> "$work/refusal"; then
         fail "Erlang $other is not refused"
     fi
-    grep -q "and here is $other" "$work/refusal" || fail "the refusal does not say why: $(cat "$work/refusal")"
+    grep -q "but $other is installed" "$work/refusal" || fail "the refusal does not say why: $(cat "$work/refusal")"
 done
 sh "$work/control/preinst" install || fail "the Erlang that it was built with is refused"
 

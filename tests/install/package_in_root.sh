@@ -12,8 +12,10 @@ rabbitmq-hot-backup --version > /dev/null || fail "the program does not run"
 # It installs nothing that is on: a node starts as before. Then the plugin, with a setting.
 start_node
 rabbitmq-plugins enable rabbitmq_hot_backup > /dev/null
+fill_queue rabbitmq-hot-backup
 rabbitmqctl hot_backup > /tmp/backup.log 2>&1 || { cat /tmp/backup.log >&2; fail "rabbitmqctl hot_backup"; }
 as_rabbitmq rabbitmq-hot-backup verify latest --repository /var/backups/rabbitmq > /dev/null || fail "the backup is damaged"
+purge_and_restore rabbitmq-hot-backup
 stop_node
 echo "hot_backup.max_pause = 200ms" >> /etc/rabbitmq/conf.d/hot-backup.conf
 start_node

@@ -30,6 +30,8 @@ if [ "$name" = rabbitmq ]; then
 else
     mount -t tmpfs -o ro tmpfs /opt/rabbitmq
     export HOME=/
+    # Its commands are those of the image: the program and BusyBox.
+    image_path=/usr/local/bin:/tmp/image/bin
 fi
 echo "$mounts" | while read -r volume directory; do
     install -d -g 0 -m 2775 "/volumes/$volume"
@@ -43,4 +45,5 @@ eval "$(of_container '(.envFrom[]? | $secrets[0][.secretRef.name] | to_entries[]
     @sh "export \(.name)=\(.value // {"metadata.name": $pod, "metadata.namespace": "shop"}[.valueFrom.fieldRef.fieldPath])"')"
 [ $# -gt 0 ] || eval "set -- $(of_container '.command // [] | @sh')"
 [ $# -gt 0 ] || set -- rabbitmq-server
-exec setpriv --reuid=999 --regid=999 --groups=0 --inh-caps=-all --bounding-set=-all --no-new-privs --pdeathsig=KILL "$@"
+exec setpriv --reuid=999 --regid=999 --groups=0 --inh-caps=-all --bounding-set=-all --no-new-privs --pdeathsig=KILL \
+    env PATH="${image_path:-$PATH}" "$@"

@@ -5,7 +5,7 @@ set -eu
 
 project=$(cd "$(dirname "$0")/../.." && pwd -P)
 root=$project/build/arm64-root
-packages="$(sh "$project/tests/packages.sh" libraries) libc6-dev erlang-base erlang-crypto erlang-asn1 erlang-os-mon erlang-runtime-tools"
+packages="$(sh "$project/tests/packages.sh" libraries) libc6-dev busybox-static erlang-base erlang-crypto erlang-asn1 erlang-os-mon erlang-runtime-tools"
 
 sh "$project/tests/packages.sh" arm64
 [ "$(cat "$root/.packages" 2> /dev/null)" != "$packages" ] || exit 0

@@ -2,7 +2,7 @@
 services:
   rabbitmq:
     build: .
-    # The node's data is in a directory that is named by the host. Without a fixed name each new container would begin with an empty one.
+    # The data directory is named after the host. Without a fixed name, each new container would start empty.
     hostname: rabbitmq
     restart: unless-stopped
     ports:
@@ -10,7 +10,7 @@ services:
       - "127.0.0.1:15672:15672"
     volumes:
       - data:/var/lib/rabbitmq
-      # Best on another disk than the data.
+      # Put this volume on a different disk than the data.
       - backups:/var/backups/rabbitmq
     configs:
       - source: hot-backup

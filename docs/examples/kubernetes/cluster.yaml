@@ -1,7 +1,7 @@
-# A cluster that backs itself up every night, for RabbitMQ's cluster operator. An init container brings the plugin into the official
-# image; its own image is that of the Dockerfile here.
+# A cluster that backs itself up every night, for RabbitMQ's cluster operator. An init container copies the plugin into the
+# official image. Replace registry.example.com with the registry that has your image: see containers.md.
 
-# All nodes write into one directory. The claim is made by itself: what the operator makes is deleted with the cluster.
+# All nodes share one repository. The PVC is separate, because the operator deletes its own PVCs with the cluster.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -21,6 +21,10 @@ spec:
   replicas: 3
   persistence:
     storage: 10Gi
+  # A drill boots 192 MiB for each node of the backup inside this limit, beside the broker.
+  resources:
+    requests: {cpu: "1", memory: 4Gi}
+    limits: {memory: 4Gi}
   rabbitmq:
     additionalPlugins: [rabbitmq_hot_backup]
     additionalConfig: |

@@ -1,5 +1,5 @@
-# As cluster.yaml, with encrypted backups. The Secret has the output of `rabbitmq-hot-backup key generate`. The claim hot-backups is that
-# of cluster.yaml.
+# Like cluster.yaml, with encrypted backups. The Secret holds the output of `rabbitmq-hot-backup key generate`. The PVC hot-backups is
+# defined in cluster.yaml.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -9,6 +9,9 @@ spec:
   replicas: 3
   persistence:
     storage: 10Gi
+  resources:
+    requests: {cpu: "1", memory: 4Gi}
+    limits: {memory: 4Gi}
   rabbitmq:
     additionalPlugins: [rabbitmq_hot_backup]
     additionalConfig: |

@@ -1,5 +1,5 @@
-# The cluster of cluster.yaml, made anew from its last backup: each pod restores its own part before its server starts. Take
-# hot-backup-restore out when all nodes run, or no new node can join the cluster.
+# Recreates the cluster of cluster.yaml from its latest backup: each pod restores its own part before its server starts. Remove
+# hot-backup-restore once all nodes run, or no new node can join the cluster.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -9,6 +9,9 @@ spec:
   replicas: 3
   persistence:
     storage: 10Gi
+  resources:
+    requests: {cpu: "1", memory: 4Gi}
+    limits: {memory: 4Gi}
   rabbitmq:
     additionalPlugins: [rabbitmq_hot_backup]
   override:
@@ -39,12 +42,14 @@ spec:
                     valueFrom:
                       fieldRef:
                         fieldPath: metadata.namespace
-                  # An ID, when a backup may be made meanwhile: all pods have to restore the same one.
-                  # Also when the cluster has run with other data since, which makes latest ambiguous.
+                  # All pods must restore the same backup. Set an ID if a backup may be created meanwhile,
+                  # or if the cluster has run with other data since, which makes latest ambiguous.
                   - name: BACKUP
                     value: latest
                   - name: RABBITMQ_HOT_BACKUP_REPOSITORY
                     value: /var/backups/rabbitmq
+                  # For encrypted backups, uncomment this and the two entries named hot-backup-key.
+                  #- {name: RABBITMQ_HOT_BACKUP_KEY_FILE, value: /etc/hot-backup/key}
                 command:
                   - sh
                   - -c
@@ -62,6 +67,7 @@ spec:
                     mountPath: /var/lib/rabbitmq/mnesia
                   - name: hot-backups
                     mountPath: /var/backups/rabbitmq
+                  #- {name: hot-backup-key, mountPath: /etc/hot-backup, readOnly: true}
             containers:
               - name: rabbitmq
                 volumeMounts:
@@ -70,6 +76,7 @@ spec:
                   - name: hot-backups
                     mountPath: /var/backups/rabbitmq
             volumes:
+              #- {name: hot-backup-key, secret: {secretName: hot-backup-key}}
               - name: hot-backup-plugin
                 emptyDir: {}
               - name: hot-backups

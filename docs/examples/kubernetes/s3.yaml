@@ -1,5 +1,5 @@
-# As cluster.yaml, with the backups in S3. The secret has AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION; for a store that is
-# not AWS's also AWS_ENDPOINT_URL_S3.
+# Like cluster.yaml, with the backups in S3. The Secret holds AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, and for
+# S3-compatible object storage also AWS_ENDPOINT_URL_S3.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -9,6 +9,9 @@ spec:
   replicas: 3
   persistence:
     storage: 10Gi
+  resources:
+    requests: {cpu: "1", memory: 4Gi}
+    limits: {memory: 4Gi}
   rabbitmq:
     additionalPlugins: [rabbitmq_hot_backup]
     additionalConfig: |

@@ -1,5 +1,5 @@
-# A broker alone, and beside it in its pod a container that backs it up each hour, with limits of its own. The plugin runs in the broker all
-# the same: it holds the node still. The claim hot-backups is that of cluster.yaml.
+# A single-node broker with a sidecar container that creates, verifies and prunes backups every hour, within its own resource limits.
+# The plugin still runs in the broker, where it pauses the node and exports the metrics. The PVC hot-backups is defined in cluster.yaml.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -33,6 +33,9 @@ spec:
                 volumeMounts:
                   - name: hot-backup-plugin
                     mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
+                  # The metrics, the health check and the management page read the repository.
+                  - name: hot-backups
+                    mountPath: /var/backups/rabbitmq
               - name: hot-backup
                 image: registry.example.com/rabbitmq-hot-backup:1.0.0
                 env:
@@ -50,12 +53,14 @@ spec:
                   - sh
                   - -c
                   - |
+                    node=rabbit@$POD.hot-nodes.$NAMESPACE
                     while true; do
                         # The broker starts at the same time as this container.
-                        until rabbitmq-hot-backup create --node "rabbit@$POD.hot-nodes.$NAMESPACE" \
+                        until rabbitmq-hot-backup create --node "$node" \
                             --cookie-file /var/lib/rabbitmq/.erlang.cookie; do sleep 30; done
-                        rabbitmq-hot-backup prune --source "rabbit@$POD.hot-nodes.$NAMESPACE" \
-                            --keep-hourly 48 --keep-daily 7
+                        # Old backups are deleted only after the new one was verified.
+                        rabbitmq-hot-backup verify latest --new &&
+                            rabbitmq-hot-backup prune --source "$node" --keep-hourly 48 --keep-daily 7
                         sleep 3600
                     done
                 resources:
@@ -68,7 +73,7 @@ spec:
                   capabilities:
                     drop: [ALL]
                 volumeMounts:
-                  # The node's cookie, and its data at the same place.
+                  # The node's cookie, and its data directory at the same path.
                   - name: rabbitmq-erlang-cookie
                     mountPath: /var/lib/rabbitmq
                   - name: persistence
