@@ -15,7 +15,7 @@ namespace erlang {
 using Clock = std::chrono::steady_clock;
 
 // The hint of an error when the broker does not answer as it should.
-constexpr const char* broker_hint = "Look at the load and the log of the broker.";
+constexpr const char* broker_hint = "Check the broker's load and log.";
 
 class Channel {
 public:

@@ -29,18 +29,16 @@ constexpr std::size_t max_open_requests = 64;
 // A request's deadline is cut to this, so that no number overflows the clock.
 constexpr std::uint64_t longest_patience = std::chrono::milliseconds(24h).count();
 
-constexpr const char* release_hint =
-    "Check that the plugin and this program come from the same release.";
+constexpr const char* release_hint = "Check that the plugin and the CLI are the same version.";
 
 [[noreturn]] void unexpected(const Term& message) {
     throw Error(ErrorCode::failed,
-                "the plugin sent a message that the protocol does not have: " + to_string(message),
-                release_hint);
+                "unexpected protocol message from the plugin: " + to_string(message), release_hint);
 }
 
 [[noreturn]] void connection_closed() {
     throw Error(ErrorCode::failed, "the broker closed the connection",
-                "It may have stopped, or the plugin was disabled: look into its log.");
+                "The broker may have stopped, or the plugin was disabled. Check the broker's log.");
 }
 
 std::string seconds(std::chrono::milliseconds time) {
@@ -150,10 +148,11 @@ void check_versions(const std::vector<std::uint64_t>& theirs) {
         !theirs.empty() && *std::max_element(theirs.begin(), theirs.end()) > known_versions.front();
     throw Error(
         ErrorCode::unreachable,
-        "the plugin and this program have no protocol version in common: the plugin knows " +
-            join(theirs) + ", this program knows " + join(known_versions),
-        they_are_newer ? "Upgrade this program (rabbitmq-hot-backup) to the plugin's release."
-                       : "Upgrade the plugin rabbitmq_hot_backup to this program's release.");
+        "the plugin and the CLI have no protocol version in common: the plugin supports " +
+            join(theirs) + ", the CLI supports " + join(known_versions),
+        they_are_newer
+            ? "Upgrade rabbitmq-hot-backup to the plugin's version."
+            : "Upgrade the plugin rabbitmq_hot_backup to the version of rabbitmq-hot-backup.");
 }
 
 }  // namespace
@@ -177,11 +176,12 @@ Map Connection::hello(Map info) {
     const auto received = wait(deadline, [](const Term&) { return true; });
     if (received.what == What::timeout) {
         throw Error(ErrorCode::unreachable,
-                    "the plugin did not say hello within " + seconds(hello_timeout), broker_hint);
+                    "the plugin did not complete the handshake within " + seconds(hello_timeout),
+                    broker_hint);
     }
     if (received.what == What::closed) {
-        throw Error(ErrorCode::unreachable, "the broker closed the connection before its hello",
-                    "Look into the log of the broker.");
+        throw Error(ErrorCode::unreachable, "the broker closed the connection before the handshake",
+                    "Check the broker's log.");
     }
     check_versions(versions_of(received.message));
     return Message(received.message).get<Map>(2);
@@ -298,8 +298,8 @@ Map Connection::receive_stream(std::uint64_t stream, std::chrono::milliseconds s
         const auto sequence = message.number(2);
         if (sequence != messages) {
             throw Error(ErrorCode::failed,
-                        "a stream of the plugin has a gap: message " + std::to_string(sequence) +
-                            " came in place of " + std::to_string(messages),
+                        "gap in a stream from the plugin: received message " +
+                            std::to_string(sequence) + ", expected " + std::to_string(messages),
                         release_hint);
         }
         const auto& payload = message.get<Binary>(3).bytes;
@@ -316,8 +316,8 @@ void Connection::check_stream_end(const Map& counts, std::uint64_t messages, std
         const auto theirs = found ? found->as_unsigned() : std::nullopt;
         if (theirs != ours) {
             throw Error(ErrorCode::failed,
-                        "a stream of the plugin is incomplete: " + std::to_string(ours) + " " +
-                            std::string(key) + " came of " +
+                        "incomplete stream from the plugin: received " + std::to_string(ours) +
+                            " " + std::string(key) + " of " +
                             (theirs ? std::to_string(*theirs) : "unknown"),
                         release_hint);
         }

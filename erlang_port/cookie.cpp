@@ -39,10 +39,9 @@ std::optional<std::string> read_cookie(const std::filesystem::path& file, std::s
 }
 
 [[noreturn]] void not_found(const std::string& tried) {
-    throw hot_backup::Error(hot_backup::ErrorCode::unreachable,
-                            "no Erlang cookie could be read: " + tried,
-                            "Run the program as the user of the broker or as root, or name the "
-                            "broker's cookie file.");
+    throw hot_backup::Error(
+        hot_backup::ErrorCode::unreachable, "cannot read an Erlang cookie: " + tried,
+        "Run as the broker's user or as root, or specify the broker's cookie file.");
 }
 
 }  // namespace

@@ -39,10 +39,10 @@ std::uint16_t epmd_port() {
 
 Error epmd_error(const std::string& host, const std::string& cause) {
     return {ErrorCode::unreachable,
-            "cannot ask the Erlang port mapper (epmd) of " + host + " on port " +
+            "cannot query the Erlang port mapper (epmd) of " + host + " on port " +
                 std::to_string(epmd_port()) + ": " + cause,
-            "Check that the broker runs on that host, that its epmd port can be reached, and "
-            "that ERL_EPMD_PORT is set here if it is set for the broker."};
+            "Check that the broker is running on that host, that its epmd port is reachable, and "
+            "that ERL_EPMD_PORT matches the broker's."};
 }
 
 // The host answers, and nothing listens on that port.
@@ -58,7 +58,7 @@ public:
 
 void fail_unless_zero(int error, const std::string& host) {
     if (error != 0) {
-        fail(host, error == ETIMEDOUT ? "it does not answer" : std::strerror(error));
+        fail(host, error == ETIMEDOUT ? "timed out waiting for a response" : std::strerror(error));
     }
 }
 
@@ -97,7 +97,7 @@ std::string ask_for_port(const std::string& name, const std::string& host, in_ad
                          const Patience& patience) {
     auto answer = ask(port_request + name, host, address, patience);
     if (answer.size() < 2 || answer[0] != port_response) {
-        fail(host, "what answers there is not epmd");
+        fail(host, "the service on that port is not epmd");
     }
     return answer;
 }
@@ -125,8 +125,8 @@ in_addr resolve_host(const std::string& host) {
     const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, ::freeaddrinfo);
     if (error != 0) {
         throw Error(ErrorCode::unreachable,
-                    "the host " + host + " has no known IPv4 address: " + ::gai_strerror(error),
-                    "Check the part of the node's name after the @ sign.");
+                    "cannot resolve host " + host + " to an IPv4 address: " + ::gai_strerror(error),
+                    "Check the host in the node name, after the @ sign.");
     }
     sockaddr_in address{};
     std::memcpy(&address, owner->ai_addr, sizeof address);
@@ -140,12 +140,12 @@ std::uint16_t epmd_port_of(const std::string& name, const std::string& host, in_
     if (answer[1] != 0) {
         const auto names = known_nodes(ask({names_request}, host, address, patience));
         throw Error(ErrorCode::unreachable,
-                    "no node " + name + " runs on " + host + ": its epmd knows " +
+                    "node " + name + " is not running on " + host + ": epmd lists " +
                         (names.empty() ? "no node" : "only " + names),
-                    "Start the broker, or name the node that `rabbitmqctl status` shows.");
+                    "Start the broker, or specify the node name that `rabbitmqctl status` prints.");
     }
     if (answer.size() < port_response_length) {
-        fail(host, "its answer is cut off");
+        fail(host, "the response is truncated");
     }
     return static_cast<std::uint16_t>(hot_backup::load_big_endian<2>(answer.data() + 2));
 }

@@ -22,8 +22,8 @@ void malformed_term(std::string_view what, std::size_t offset) {
     throw hot_backup::Error(
         hot_backup::ErrorCode::failed,
         "malformed Erlang term at byte " + std::to_string(offset) + ": " + std::string(what),
-        "Check that the plugin and this program come from the same release; if the bytes came from "
-        "a backup, verify it.");
+        "Check that the plugin and the CLI are the same version. If the data came from a backup, "
+        "verify the backup.");
 }
 
 }  // namespace erlang

@@ -112,7 +112,7 @@ private:
             case Tag::new_fun:
                 return new_fun();
             default:
-                fail("a tag that is not known here", position_);
+                fail("unknown tag", position_);
         }
     }
 
@@ -130,7 +130,7 @@ private:
         const auto bits = number<8>();
         constexpr std::uint64_t exponent = 0x7ff0'0000'0000'0000;
         if ((bits & exponent) == exponent) {
-            fail("a float that is not finite", at);
+            fail("float is not finite", at);
         }
     }
 
@@ -138,7 +138,7 @@ private:
         const auto at = position_;
         skip(old_float_length);
         if (!parse_old_float(bytes_.substr(at, old_float_length))) {
-            fail("a float that is not a number", at);
+            fail("invalid float", at);
         }
     }
 
@@ -147,7 +147,7 @@ private:
         const auto length = number<4>();
         const auto bits = number<1>();
         if (bits > 8 || (bits == 0) != (length == 0)) {
-            fail("a bit string with a wrong number of bits", at);
+            fail("invalid bit count in a bit string", at);
         }
         skip(length);
     }
@@ -155,7 +155,7 @@ private:
     void big(Tag tag) {
         const auto length = tag == Tag::small_big ? number<1>() : number<4>();
         if (number<1>() > 1) {
-            fail("an integer with a wrong sign", position_ - 1);
+            fail("invalid sign in an integer", position_ - 1);
         }
         skip(length);
     }
@@ -172,7 +172,7 @@ private:
         const bool utf8 = tag == Tag::atom_utf8 || tag == Tag::small_atom_utf8;
         const bool small = tag == Tag::small_atom || tag == Tag::small_atom_utf8;
         if (!utf8 && !small && tag != Tag::atom) {
-            fail("not an atom where one must be", at);
+            fail("expected an atom", at);
         }
         const auto length = small ? number<1>() : number<2>();
         const auto start = position_;
@@ -180,10 +180,10 @@ private:
         const auto characters =
             utf8 ? count_characters(bytes_.substr(start, length)) : std::optional(length);
         if (!characters) {
-            fail("an atom that is not UTF-8", at);
+            fail("atom is not valid UTF-8", at);
         }
         if (*characters > max_atom_characters) {
-            fail("an atom that is too long", at);
+            fail("atom is too long", at);
         }
     }
 
@@ -198,7 +198,7 @@ private:
         skip(1);
         const auto words = number<2>();
         if (words < 1 || words > max_reference_words) {
-            fail("a reference of a wrong length", position_ - 2);
+            fail("invalid reference length", position_ - 2);
         }
         atom();
         skip(creation_length + 4 * words);
@@ -208,7 +208,7 @@ private:
         skip(1);
         atom();
         atom();
-        expect({Tag::small_integer}, "not the arity of a fun where it must be");
+        expect({Tag::small_integer}, "expected the arity of a fun");
         skip(1);
     }
 
@@ -219,21 +219,21 @@ private:
         const auto size = number<4>();
         constexpr std::size_t fixed = 4 + 1 + 16 + 4 + 4;
         if (size < fixed || size - 4 > left()) {
-            fail("a fun of a wrong size", start);
+            fail("invalid size of a fun", start);
         }
         const auto end = start + 1 + size;
         skip(1 + 16 + 4);
         const auto variables = number<4>();
         atom();
         for (int i = 0; i < 2; ++i) {
-            expect({Tag::small_integer, Tag::integer}, "not an integer of a fun where it must be");
+            expect({Tag::small_integer, Tag::integer}, "expected an integer in a fun");
             skip(bytes_[position_ - 1] == static_cast<char>(Tag::integer) ? 4 : 1);
         }
-        expect({Tag::pid, Tag::new_pid}, "not the pid of a fun where it must be");
+        expect({Tag::pid, Tag::new_pid}, "expected the pid of a fun");
         --position_;
         atom_or_identifier(static_cast<Tag>(bytes_[position_]));
         if (position_ > end || variables > end - position_) {
-            fail("a fun of a wrong size", start);
+            fail("invalid size of a fun", start);
         }
         funs_.push_back({start, end, pending_});
         pending_ = variables;
@@ -241,7 +241,7 @@ private:
 
     void end_fun() {
         if (position_ != funs_.back().end) {
-            fail("a fun of a wrong size", funs_.back().start);
+            fail("invalid size of a fun", funs_.back().start);
         }
         pending_ = funs_.back().pending_after;
         funs_.pop_back();
@@ -261,7 +261,7 @@ private:
 
     void skip(std::size_t count) {
         if (count > left()) {
-            fail("cut off", bytes_.size());
+            fail("truncated", bytes_.size());
         }
         position_ += count;
     }
@@ -293,11 +293,11 @@ CheckedTerm check_term(std::string_view bytes, std::size_t start) {
 
 CheckedTerm check_message(std::string_view message) {
     if (message.empty() || message.front() != version_byte) {
-        malformed_term("not the version byte 131", 0);
+        malformed_term("expected version byte 131", 0);
     }
     const auto checked = check_term(message, 1);
     if (checked.length + 1 != message.size()) {
-        malformed_term("more bytes after the end", checked.length + 1);
+        malformed_term("trailing bytes", checked.length + 1);
     }
     return checked;
 }

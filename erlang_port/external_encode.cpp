@@ -153,10 +153,10 @@ private:
 
     static std::size_t length_within(std::size_t value, std::size_t limit) {
         if (value > limit) {
-            throw hot_backup::Error(hot_backup::ErrorCode::failed,
-                                    "an Erlang term has a part of length " + std::to_string(value) +
-                                        ", which cannot be encoded",
-                                    "Report this as a defect of this program.");
+            throw hot_backup::Error(
+                hot_backup::ErrorCode::failed,
+                "cannot encode an Erlang term with an element of length " + std::to_string(value),
+                "This is a bug in rabbitmq-hot-backup. Please report it.");
         }
         return value;
     }

@@ -18,8 +18,8 @@ using hot_backup::Error;
 using hot_backup::ErrorCode;
 
 constexpr const char* large_term_hint =
-    "No record of a broker is like that: verify the backup if the term came from one, else look "
-    "into the log of the broker.";
+    "RabbitMQ does not write such records. If the term came from a backup, verify the backup; "
+    "otherwise check the broker's log.";
 
 // Builds the term of bytes that check_term() has accepted: no function here looks for their end.
 class Decoder {
@@ -224,7 +224,7 @@ private:
 Term decode(std::string_view bytes, std::size_t start, const CheckedTerm& checked) {
     if (checked.terms > max_terms) {
         throw Error(ErrorCode::failed,
-                    "an Erlang term has more than " + std::to_string(max_terms) + " parts",
+                    "an Erlang term has more than " + std::to_string(max_terms) + " elements",
                     large_term_hint);
     }
     return Decoder(bytes, start).term();
@@ -246,22 +246,22 @@ std::string node_of(const Opaque& pid) {
 Term decode_item(std::string_view item) {
     const auto checked = check_term(item);
     if (checked.length != item.size()) {
-        malformed_term("more bytes after the end", checked.length);
+        malformed_term("trailing bytes", checked.length);
     }
     return decode(item, 0, checked);
 }
 
 ListReader::ListReader(std::string_view message) : message_(message) {
     if (message.empty() || message.front() != version_byte) {
-        malformed_term("not the version byte 131", 0);
+        malformed_term("expected version byte 131", 0);
     }
     if (message.size() < 2) {
-        malformed_term("cut off", message.size());
+        malformed_term("truncated", message.size());
     }
     const auto tag = static_cast<Tag>(message[1]);
     const std::size_t header = tag == Tag::list ? 6 : tag == Tag::string ? 4 : 2;
     if (message.size() < header) {
-        malformed_term("cut off", message.size());
+        malformed_term("truncated", message.size());
     }
     if (tag == Tag::list) {
         remaining_ = hot_backup::load_big_endian<4>(message.data() + 2);
@@ -270,7 +270,7 @@ ListReader::ListReader(std::string_view message) : message_(message) {
         remaining_ = hot_backup::load_big_endian<2>(message.data() + 2);
         string_ = true;
     } else if (tag != Tag::nil) {
-        malformed_term("not a list where one must be", 1);
+        malformed_term("expected a list", 1);
     }
     position_ = header;
 }
@@ -287,13 +287,13 @@ std::optional<std::string_view> ListReader::next() {
     }
     if (needs_tail_) {
         if (position_ >= message_.size() || message_[position_] != static_cast<char>(Tag::nil)) {
-            malformed_term("no end of the list where it must be", position_);
+            malformed_term("expected the end of the list", position_);
         }
         ++position_;
         needs_tail_ = false;
     }
     if (position_ != message_.size()) {
-        malformed_term("more bytes after the end", position_);
+        malformed_term("trailing bytes", position_);
     }
     return std::nullopt;
 }
@@ -309,7 +309,7 @@ std::string_view ListReader::string_item() {
         return forms;
     }();
     if (position_ >= message_.size()) {
-        malformed_term("cut off", message_.size());
+        malformed_term("truncated", message_.size());
     }
     const auto byte = static_cast<unsigned char>(message_[position_++]);
     return {items.data() + 2 * std::size_t{byte}, 2};

@@ -25,12 +25,10 @@ constexpr std::size_t read_step = 64UL * 1024;
 constexpr std::size_t kept_capacity = 4UL * 1024 * 1024;
 
 constexpr const char* other_side_hint =
-    "It may have stopped, or the plugin was disabled or ended the session: look into its log.";
+    "It may have stopped, or the plugin was disabled or ended the session. Check its log.";
 constexpr const char* long_message_hint =
-    "Check that the plugin and this program come from the same release; if they do, report this "
-    "as a defect.";
-constexpr const char* system_hint =
-    "Check the memory and the open files of this system, then try again.";
+    "Check that the plugin and the CLI are the same version. If they are, report this as a bug.";
+constexpr const char* system_hint = "Check free memory and the open file limit, then try again.";
 
 std::string reason(int error) {
     return std::strerror(error);
@@ -69,8 +67,8 @@ NonBlocking::NonBlocking(int fd) : fd_(fd), flags_(::fcntl(fd, F_GETFL)) {
     if (flags_ < 0 || ::fcntl(fd, F_SETFL, flags_ | O_NONBLOCK) < 0) {
         throw Error(ErrorCode::failed,
                     "cannot use file descriptor " + std::to_string(fd) + ": " + reason(errno),
-                    "The plugin starts this program with pipes on its standard input and output: "
-                    "do not start it by hand in this mode.");
+                    "This mode is for the plugin, which connects pipes to standard input and "
+                    "output. Do not start it manually.");
     }
 }
 
@@ -146,8 +144,8 @@ Frames::Progress Frames::fill(std::string& buffer, std::size_t goal) {
 void Frames::check_length() {
     length_ = hot_backup::load_big_endian<header_length>(header_.data());
     if (length_ > cap_) {
-        fail(peer_ + " sent a message of " + std::to_string(length_) +
-                 " bytes, which is more than the " + std::to_string(cap_) + " allowed",
+        fail(peer_ + " sent a message of " + std::to_string(length_) + " bytes, but the limit is " +
+                 std::to_string(cap_),
              long_message_hint);
     }
 }
@@ -186,8 +184,8 @@ void Frames::write_all(std::string_view bytes, Clock::time_point deadline) {
         } else if (errno == EAGAIN) {
             if (wait_for(write_fd_, POLLOUT, deadline) == Wait::timeout) {
                 // Half a frame may be out: whatever came next would be misread.
-                fail(peer_ + " does not read what it is sent",
-                     "It may be overloaded or stopped: look at its load and its log.");
+                fail(peer_ + " is not reading from the connection",
+                     "It may be overloaded or suspended. Check its load and log.");
             }
         } else if (errno != EINTR) {
             if (errno != EPIPE && errno != ECONNRESET) {

@@ -38,8 +38,8 @@ bool is_plugin_missing(const Term& result) {
         throw Error(ErrorCode::unreachable, error.what(), error.hint());
     }
     throw Error(ErrorCode::unreachable,
-                "the plugin of the node " + node + " did not take a session: " + to_string(result),
-                "Look into the log of the broker.");
+                "the plugin on node " + node + " rejected the session: " + to_string(result),
+                "Check the broker's log.");
 }
 
 }  // namespace

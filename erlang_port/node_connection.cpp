@@ -83,33 +83,31 @@ Term own_pid(ei_cnode& self) {
     std::array<char, 1024> bytes{};
     int length = 0;
     if (ei_encode_pid(bytes.data(), &length, ei_self(&self)) < 0) {
-        throw Error(ErrorCode::failed, "cannot make an Erlang pid",
-                    "Report this as a defect of this program.");
+        throw Error(ErrorCode::failed, "cannot create an Erlang pid",
+                    "This is a bug in rabbitmq-hot-backup. Please report it.");
     }
     return decode_item({bytes.data(), static_cast<std::size_t>(length)});
 }
 
 [[noreturn]] void fail_connect(const std::string& node, int ei_error, int system_error) {
     if (ei_error == ETIMEDOUT) {
-        throw Error(ErrorCode::unreachable, "the node " + node + " does not answer",
-                    "Check that the broker is not overloaded or stopped (SIGSTOP), and that no "
-                    "firewall is between.");
+        throw Error(ErrorCode::unreachable, "the node " + node + " does not respond",
+                    "Check that the broker is not overloaded or suspended (SIGSTOP), and that no "
+                    "firewall blocks the connection.");
     }
     if (system_error == ECONNREFUSED || system_error == EHOSTUNREACH ||
         system_error == ENETUNREACH) {
         throw Error(ErrorCode::unreachable,
                     "cannot connect to the node " + node + ": " + std::strerror(system_error),
-                    "The broker may have just stopped; otherwise check that its distribution port "
-                    "can be reached from here.");
+                    "The broker may have just stopped. Otherwise check that its distribution port "
+                    "is reachable.");
     }
     throw Error(
         ErrorCode::unreachable,
-        "the node " + node +
-            " refuses the connection: most likely the Erlang cookie is not its own",
-        "Use the cookie of the broker's user (usually /var/lib/rabbitmq/.erlang.cookie). "
-        "With the right cookie, the log of the broker tells why: a node of our name may be "
-        "connected to it, in which case trying again helps, or it talks TLS: then name the file "
-        "that it has for -ssl_dist_optfile with --tls.");
+        "the node " + node + " rejected the connection: the Erlang cookie is probably wrong",
+        "Use the cookie of the broker's user (usually /var/lib/rabbitmq/.erlang.cookie). If the "
+        "cookie is correct, check the broker's log. If a node with the same name is already "
+        "connected, try again. If the node uses TLS, pass its -ssl_dist_optfile with --tls.");
 }
 
 }  // namespace
@@ -127,8 +125,8 @@ NodeConnection::NodeConnection(const NodeOptions& options) : interrupt_(options.
                           ? (options.long_names ? this_host() : short_name(this_host()))
                           : options.node.substr(at + 1);
     if (alive.empty() || host.empty() || alive.size() > EI_MAXALIVELEN) {
-        throw Error(ErrorCode::usage, "\"" + options.node + "\" is not the name of a node",
-                    "A node's name looks like rabbit@broker-1.");
+        throw Error(ErrorCode::usage, "invalid node name \"" + options.node + "\"",
+                    "Expected NAME@HOST, such as rabbit@broker-1.");
     }
     node_ = alive + "@" + host;
     const auto deadline = Clock::now() + options.timeout;
@@ -161,10 +159,9 @@ void NodeConnection::connect(const NodeOptions& options, bool long_names, const 
     }
     if (initialised != 0 || options.cookie.size() > EI_MAX_COOKIE_SIZE || begun < 0) {
         throw Error(ErrorCode::failed,
-                    "cannot become an Erlang node: the host name or the cookie "
-                    "is too long, or a resource is missing",
-                    "Check the host name of this machine, the cookie and the limit of open files "
-                    "(`ulimit -n`).");
+                    "cannot initialize Erlang distribution: the host name or the cookie is too "
+                    "long, or a system resource is exhausted",
+                    "Check the host name, the cookie and the open file limit (`ulimit -n`).");
     }
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()).count();
     errno = 0;
@@ -209,7 +206,7 @@ Term NodeConnection::rpc(const std::string& module, const std::string& function,
         auto received = receive_from_node(std::min(deadline, now + interrupt_interval));
         if (received.what == Received::What::closed) {
             throw Error(ErrorCode::unreachable, "the node " + node_ + " closed the connection",
-                        "The broker may have stopped: look into its log.");
+                        "The broker may have stopped. Check its log.");
         }
         if (received.what == Received::What::timeout) {
             if (now < deadline) {
@@ -235,7 +232,7 @@ void NodeConnection::keep(Term message) {
     if (early_.size() == max_early) {
         throw Error(ErrorCode::unreachable,
                     "the node " + node_ + " sent more than " + std::to_string(max_early) +
-                        " messages in place of an answer",
+                        " messages instead of a reply",
                     broker_hint);
     }
     early_.push_back(std::move(message));
@@ -252,7 +249,7 @@ Term NodeConnection::call(const std::string& module, const std::string& function
     auto result = rpc(module, function, std::move(arguments), timeout);
     if (const auto* tag = result.element(0); tag != nullptr && tag->is_atom("badrpc")) {
         throw Error(ErrorCode::failed,
-                    module + ":" + function + " failed in the node " + node_ + ": " +
+                    module + ":" + function + " failed on node " + node_ + ": " +
                         to_string(*result.element(1)),
                     broker_hint);
     }
@@ -292,9 +289,9 @@ std::optional<Received> NodeConnection::read_frame(std::string_view frame) {
     if (frame.size() < 2 || frame[0] != pass_through || frame[1] != version_byte) {
         throw Error(ErrorCode::failed,
                     "the node " + node_ +
-                        " sent a frame that the distribution protocol of a C node does not have",
-                    "Check that what runs there is an Erlang node; if it is, report this as a "
-                    "defect, with its Erlang release.");
+                        " sent a frame that is invalid in the distribution protocol for C nodes",
+                    "Check that the peer is an Erlang node. If it is, report this as a bug and "
+                    "include its Erlang version.");
     }
     const auto length = check_term(frame, 2).length;
     const auto control = decode_item(frame.substr(2, length));

@@ -34,7 +34,7 @@ Error plugin_error(const Map& error) {
     }
     auto hint = text(error, "hint");
     if (hint.empty()) {
-        hint = "Look into the log of the broker.";
+        hint = "Check the broker's log.";
     }
     return {code_of(error), message, hint};
 }

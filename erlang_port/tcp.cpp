@@ -19,10 +19,9 @@ constexpr std::chrono::milliseconds look_again(100);
 
 TcpSocket::TcpSocket() : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)) {
     if (fd_ < 0) {
-        throw hot_backup::Error(
-            hot_backup::ErrorCode::failed,
-            std::string("cannot make a socket: ") + std::strerror(errno),
-            "Check the limit of open files (`ulimit -n`) and the memory of this system.");
+        throw hot_backup::Error(hot_backup::ErrorCode::failed,
+                                std::string("cannot create a socket: ") + std::strerror(errno),
+                                "Check the open file limit (`ulimit -n`) and free memory.");
     }
 }
 

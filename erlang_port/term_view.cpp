@@ -151,7 +151,7 @@ std::int64_t TermView::integer() const {
     const auto magnitude = hot_backup::from_big_endian(std::string(digits.rbegin(), digits.rend()));
     if (digits.size() > sizeof magnitude ||
         magnitude > std::uint64_t{std::numeric_limits<std::int64_t>::max()}) {
-        not_the_type("integer of 64 bits");
+        not_the_type("64-bit integer");
     }
     const auto value = static_cast<std::int64_t>(magnitude);
     return bytes_[2] == 0 ? value : -value;

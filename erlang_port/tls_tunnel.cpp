@@ -26,8 +26,8 @@ using Context = std::unique_ptr<SSL_CTX, decltype(&::SSL_CTX_free)>;
 constexpr int last_words = 2000;  // milliseconds
 
 constexpr const char* file_hint =
-    "Name the file that the node has for -ssl_dist_optfile with --tls, and see that this user may "
-    "read what it names.";
+    "Pass the node's -ssl_dist_optfile with --tls, and check that this user can read the files "
+    "that it refers to.";
 
 // Why the last call of OpenSSL failed.
 std::string reason() {
@@ -35,7 +35,9 @@ std::string reason() {
     const char* text = ::ERR_reason_error_string(code);
     const int number = errno;
     ::ERR_clear_error();
-    return text != nullptr ? text : number != 0 ? std::strerror(number) : "the connection ended";
+    return text != nullptr ? text
+           : number != 0   ? std::strerror(number)
+                           : "the connection was closed";
 }
 
 void check_file(bool good, const std::string& file) {
@@ -138,9 +140,10 @@ private:
     };
 
     [[noreturn]] static void fail(const std::string& host, const std::string& cause) {
-        throw Error(ErrorCode::unreachable, "cannot talk TLS to the node on " + host + ": " + cause,
-                    "Look whether the node talks TLS (`-proto_dist inet_tls`), and whether the "
-                    "certificates in its -ssl_dist_optfile are good for clients, too.");
+        throw Error(ErrorCode::unreachable,
+                    "TLS handshake with the node on " + host + " failed: " + cause,
+                    "Check that the node uses TLS (`-proto_dist inet_tls`), and that the "
+                    "certificates in its -ssl_dist_optfile are also valid for clients.");
     }
 
     void shake_hands(const std::string& host, const Patience& patience) {
@@ -154,7 +157,7 @@ private:
             if (wanted != SSL_ERROR_WANT_READ && wanted != SSL_ERROR_WANT_WRITE) {
                 const auto verified = ::SSL_get_verify_result(session_.get());
                 fail(host, verified == X509_V_OK ? reason()
-                                                 : std::string("its certificate is refused: ") +
+                                                 : std::string("its certificate was rejected: ") +
                                                        ::X509_verify_cert_error_string(verified));
             }
             const int error =

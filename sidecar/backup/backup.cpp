@@ -111,8 +111,8 @@ void index_payload(SnapshotIndex& index, std::string_view payload,
         index.add(payload, consume);
     } catch (const Error& error) {
         throw Error(ErrorCode::failed,
-                    std::string("the plugin sent metadata that cannot be read: ") + error.what(),
-                    "Please report this with the broker's log; no backup was made.");
+                    std::string("the plugin sent unreadable metadata: ") + error.what(),
+                    "No backup was created. Please report this and include the broker's log.");
     }
 }
 
@@ -160,8 +160,8 @@ void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& sum
     if (counts.items != index.items()) {
         throw Error(ErrorCode::failed,
                     "the plugin sent " + std::to_string(index.items()) +
-                        " metadata items but counts " + std::to_string(counts.items),
-                    "Please report this with the broker's log; no backup was made.");
+                        " metadata items but reported " + std::to_string(counts.items),
+                    "No backup was created. Please report this and include the broker's log.");
     }
     const auto bytes = snapshot.size();
     snapshot.close();
@@ -172,8 +172,8 @@ void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& sum
         work.warnings.push_back(std::move(warning));
     }
     for (auto& warning : warnings_of(uninterpretable,
-                                     "The backup has it, and `restore --target-dir` restores it; "
-                                     "`definitions` and `restore --into` leave it out")) {
+                                     "The record is in the backup, and `restore --target-dir` "
+                                     "restores it; `definitions` and `restore --into` skip it")) {
         work.warnings.push_back(std::move(warning));
     }
     const auto& standing = index.counts();
@@ -239,11 +239,10 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     }
     work.log.built(copy.unchanged_files(), work.parent_backup.backup() != nullptr);
     for (const auto& path : copy.changed_unseen()) {
-        work.warnings.push_back(
-            path +
-            " has other bytes than in the backup before, although its times say that nobody "
-            "wrote to it. It was copied as it is now. Make a backup with --full, and look "
-            "into what the machine's disk or clock went through");
+        work.warnings.push_back(path +
+                                " has changed since the previous backup, although its timestamps "
+                                "have not. Its current content was backed up. Create a backup with "
+                                "--full, and check the disk and the system clock");
     }
     if (copy.unwatched_directories() > 0) {
         work.warnings.push_back(std::to_string(copy.unwatched_directories()) +
@@ -296,7 +295,7 @@ void repair_parent(Broker& broker, const Repository& repository, const Lock& loc
                             supply_from_backup(repository, pack, parent.id(), result.id),
                             [&] { broker.keep_alive(); });
             if (repaired + left > 0) {
-                result.warnings.push_back(subject + "was missing or damaged (extents repaired: " +
+                result.warnings.push_back(subject + "was missing or corrupt (extents repaired: " +
                                           std::to_string(repaired) +
                                           ", still corrupt: " + std::to_string(left) +
                                           "). This backup does not use it. Check the others with "
@@ -304,7 +303,7 @@ void repair_parent(Broker& broker, const Repository& repository, const Lock& loc
             }
         } catch (const std::exception& error) {
             result.warnings.push_back(subject +
-                                      "is damaged, and could not be repaired: " + error.what());
+                                      "is corrupt and could not be repaired: " + error.what());
         }
     }
 }
@@ -395,8 +394,8 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
             broker.end_job(job.number, {result.id, writer.published().digest.hex(),
                                         result.summary.bytes, nullptr});
         } catch (const Error& error) {
-            result.warnings.push_back(std::string("the node does not know of the backup's end: ") +
-                                      error.what());
+            result.warnings.push_back(
+                std::string("cannot notify the node that the backup finished: ") + error.what());
         }
         return result;
     } catch (const Error& error) {

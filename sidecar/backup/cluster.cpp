@@ -23,7 +23,7 @@ std::int64_t signed_integer(const MapFields& fields, std::string_view key) {
     const auto* found = fields.find(key);
     const auto* value = found ? found->as<std::int64_t>() : nullptr;
     if (!value) {
-        MapFields::throw_unexpected("times of a stop", key);
+        MapFields::throw_unexpected("pause timestamps", key);
     }
     return *value;
 }
@@ -78,7 +78,7 @@ ClusterPart describe(const MapFields& part, const Summary& summary, const std::v
                           .new_bytes = new_bytes(summary)};
     const auto stood = std::ranges::find(held, described.node, &Held::node);
     if (stood == held.end()) {
-        MapFields::throw_unexpected("times of a stop", described.node);
+        MapFields::throw_unexpected("pause timestamps", described.node);
     }
     described.began_us = stood->began_us;
     described.ended_us = stood->ended_us;

@@ -27,8 +27,8 @@ void write_named_file(BackupWriter& writer, const Path& file, std::vector<std::s
     struct stat status {};
     std::ifstream content(file, std::ios::binary);
     if (!content || ::stat(file.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) {
-        warnings.push_back(
-            not_in_backup(file.string(), errno != 0 ? std::strerror(errno) : "it is no file"));
+        warnings.push_back(not_in_backup(
+            file.string(), errno != 0 ? std::strerror(errno) : "it is not a regular file"));
         return;
     }
     const Timestamp modified{std::chrono::seconds(status.st_mtim.tv_sec) +

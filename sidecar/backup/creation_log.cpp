@@ -31,28 +31,28 @@ std::string bytes_text(std::uint64_t bytes) {
 
 void CreationLog::begun(const NodeIdentity& node, std::chrono::milliseconds max_pause,
                         std::uint64_t rate_limit) {
-    log_.add("begin", "program " + std::string(program_version) + " backs up " + node.node +
-                          ", RabbitMQ " + node.rabbitmq_version + ", Erlang " +
-                          node.erlang_version + "; pause of at most " +
+    log_.add("begin", "rabbitmq-hot-backup " + std::string(program_version) + " backs up " +
+                          node.node + ", RabbitMQ " + node.rabbitmq_version + ", Erlang " +
+                          node.erlang_version + "; maximum pause " +
                           std::to_string(max_pause.count()) + " ms, " +
                           (rate_limit > 0 ? bytes_text(rate_limit) + "/s" : "no rate limit"));
 }
 
 void CreationLog::waited(Clock::time_point since) {
     has_waited_ = true;
-    log_.add("wait", "the repository was free after " + seconds_text(since));
+    log_.add("wait", "acquired the repository lock after " + seconds_text(since));
 }
 
 void CreationLog::paced(std::uint64_t rate) {
-    log_.add("pass", "the next pass is paced at " + bytes_text(rate) + "/s");
+    log_.add("pass", "the next pass is limited to " + bytes_text(rate) + "/s");
 }
 
 void CreationLog::passed(std::uint64_t number, const Pass& pass, Clock::time_point since) {
     const auto& left = pass.remainder;
     log_.add("pass", "pass " + std::to_string(number) + ": " + std::to_string(pass.files) +
-                         " files, " + bytes_text(pass.bytes) + " in " + seconds_text(since) +
-                         "; meanwhile " + std::to_string(left.files) + " changed, " +
-                         bytes_text(left.memory_bytes) + " to be read within a stop, " +
+                         " files, " + bytes_text(pass.bytes) + " in " + seconds_text(since) + "; " +
+                         std::to_string(left.files) + " changed meanwhile, " +
+                         bytes_text(left.memory_bytes) + " to read during the pause, " +
                          bytes_text(left.tail_bytes) + " after it");
 }
 
@@ -68,12 +68,13 @@ void CreationLog::checkpoint(const Checkpoint& checkpoint) {
 }
 
 void CreationLog::stopped(const CutSummary& cut) {
-    log_.add("stop", "the node stood still for " + milliseconds_text(cut.pause_us) + " (" +
-                         milliseconds_text(cut.acquisition_us) + " to stop everything, " +
+    log_.add("stop", "the node was paused for " + milliseconds_text(cut.pause_us) + " (" +
+                         milliseconds_text(cut.acquisition_us) + " to suspend, " +
                          milliseconds_text(cut.hold_us) + " held), attempt " +
                          std::to_string(cut.attempts) + "; " + std::to_string(cut.files) +
-                         " files looked at, " + bytes_text(cut.memory_bytes) + " read, " +
-                         bytes_text(cut.tail_bytes) + " right after it");
+                         " files checked, " + bytes_text(cut.memory_bytes) +
+                         " read during the pause, " + bytes_text(cut.tail_bytes) +
+                         " right after it");
 }
 
 void CreationLog::metadata(const MetadataSummary& metadata, std::uint64_t bytes) {

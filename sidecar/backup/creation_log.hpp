@@ -30,17 +30,18 @@ public:
     void counted(const MessageTotals& totals);
     void checkpoint(const Checkpoint& checkpoint);
     // A stop that was of no use, or one that was not even tried.
-    void missed(const std::string& reason) { log_.add("stop", "of no use: " + reason); }
+    void missed(const std::string& reason) { log_.add("stop", "attempt discarded: " + reason); }
     void stopped(const CutSummary& cut);
     void metadata(const MetadataSummary& metadata, std::uint64_t bytes);
     // Upon the node's newest backup, if there is one.
     void built(std::uint64_t unchanged_files, bool is_any) {
         if (is_any) {
-            log_.add("pass", std::to_string(unchanged_files) +
-                                 " files are as they were in the backup before, and were not read");
+            log_.add("pass",
+                     std::to_string(unchanged_files) +
+                         " files are unchanged since the previous backup and were not read");
         }
     }
-    void publishing() { log_.add("publish", "all is copied; it is synced and published"); }
+    void publishing() { log_.add("publish", "copy complete; syncing and publishing"); }
 
     std::vector<LogEvent> take() { return log_.take(); }
 

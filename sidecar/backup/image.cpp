@@ -184,7 +184,7 @@ private:
             before = time_to_copy(left);
         }
         if (left.tail_bytes > affordable_tails) {
-            cut_.reason = std::to_string(left.tail_bytes >> 20) + " MiB were new";
+            cut_.reason = std::to_string(left.tail_bytes >> 20) + " MiB of new data";
             give_up(Miss::moved_on, {});
         }
     }
@@ -340,15 +340,15 @@ private:
     std::string reason_of(Miss::Kind miss) const {
         switch (miss) {
             case Miss::committed:
-                return "metadata was changed around it";
+                return "metadata changed during the attempt";
             case Miss::combining:
-                return "the message store is combining its files";
+                return "the message store is compacting its files";
             case Miss::late:
-                return "it was not done within max_pause";
+                return "the pause exceeded max_pause";
             case Miss::apart:
-                return "the nodes of the cluster did not stand still together";
+                return "the pauses of the cluster nodes did not overlap";
             default:
-                return "too much was new: " + cut_.reason;
+                return "too much data changed: " + cut_.reason;
         }
     }
 
@@ -387,47 +387,48 @@ private:
         const auto taken = LiveCopy::Clock::now() - checkpoint_begun_;
         if (taken > longest_lock) {
             return "The node is overloaded: the last attempt took " + std::to_string(taken / 1ms) +
-                   " ms, and changes of metadata wait for a second at the most. Make the backup "
-                   "when its processors and its disk have less to do.";
+                   " ms, and metadata changes are blocked for at most one second. Retry when CPU "
+                   "and disk load are lower.";
         }
-        return "Look for what changes metadata all the time (a plugin that writes to a durable "
-               "table of Mnesia, for one), and make the backup when it does less of that.";
+        return "Find what changes metadata continuously, such as a plugin that writes to a durable "
+               "Mnesia table, and retry when it is less active.";
     }
 
     [[noreturn]] void give_up(Miss::Kind miss, const Stop& stop) const {
         const auto tries = std::to_string(misses_.at(miss));
         switch (miss) {
             case Miss::committed:
-                throw Error(ErrorCode::failed,
-                            "metadata was changed around each of " + tries + " stops of the node",
-                            hint_for_commits());
-            case Miss::combining:
-                throw Error(ErrorCode::failed,
-                            "the message store was still combining its files after " +
-                                std::to_string(waited_.at(miss) / 1s) + " s" +
-                                (cut_.reason.empty() ? "" : ": " + cut_.reason),
-                            "Make the backup when fewer messages are consumed.");
-            case Miss::late:
                 throw Error(
                     ErrorCode::failed,
-                    tries + " stops of the node were not done within max_pause, " +
-                        std::to_string(max_pause_.count()) + " ms (the last one took " +
-                        std::to_string(stop.acquisition_us / 1000) + " ms to stop its schedulers" +
-                        (cut_.reason.empty() ? ")" : "; " + cut_.reason + ")"),
-                    "Allow a longer pause (--max-pause), or make the backup when the node's disk "
-                    "has less to do.");
+                    "metadata changed during each of " + tries + " attempts to pause the node",
+                    hint_for_commits());
+            case Miss::combining:
+                throw Error(ErrorCode::failed,
+                            "the message store was still compacting its files after " +
+                                std::to_string(waited_.at(miss) / 1s) + " s" +
+                                (cut_.reason.empty() ? "" : ": " + cut_.reason),
+                            "Retry when fewer messages are being consumed.");
+            case Miss::late:
+                throw Error(ErrorCode::failed,
+                            tries + " attempts to pause the node exceeded max_pause, " +
+                                std::to_string(max_pause_.count()) + " ms (the last one took " +
+                                std::to_string(stop.acquisition_us / 1000) +
+                                " ms to suspend the schedulers" +
+                                (cut_.reason.empty() ? ")" : "; " + cut_.reason + ")"),
+                            "Allow a longer pause (--max-pause), or retry when the node's disk "
+                            "load is lower.");
             case Miss::apart:
                 throw Error(ErrorCode::failed,
-                            "the nodes of the cluster could not be held still together in " +
-                                tries + " stops",
-                            "Allow a longer pause (max_pause), or make the backup when the nodes "
-                            "have less to do.");
+                            "the cluster nodes could not be paused at the same time in " + tries +
+                                " attempts",
+                            "Allow a longer pause (max_pause), or retry when the load on the nodes "
+                            "is lower.");
             default:
-                throw Error(ErrorCode::failed,
-                            "the node writes faster than it can be copied: " + cut_.reason +
-                                " after " + std::to_string(image_.cut.passes) + " passes",
-                            "Make the backup when less is written, or allow it more speed "
-                            "(--rate-limit).");
+                throw Error(
+                    ErrorCode::failed,
+                    "the node writes faster than it can be copied: " + cut_.reason + " after " +
+                        std::to_string(image_.cut.passes) + " passes",
+                    "Retry when the write rate is lower, or raise the rate limit (--rate-limit).");
         }
     }
 

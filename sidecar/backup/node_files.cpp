@@ -33,11 +33,12 @@ void throw_unless_here(const NodeDescription& description) {
         return;
     }
     throw Error(ErrorCode::failed,
-                "the directory of the node, " + description.data_dir + ", is not to be seen here" +
-                    (seen ? ": there is another one of that name"
+                "the node's data directory " + description.data_dir +
+                    " is not accessible from here" +
+                    (seen ? ": that path is a different directory"
                           : ": " + std::system_category().message(errno)),
-                "Run this on the machine of the node, in its container, as its user or as root; or "
-                "let the plugin make the backup.");
+                "Run this on the node's host or in its container, as the node's user or as root. "
+                "Or let the plugin create the backup.");
 }
 
 void throw_if_within(const Path& repository, const std::vector<CaptureRoot>& roots) {
@@ -48,8 +49,8 @@ void throw_if_within(const Path& repository, const std::vector<CaptureRoot>& roo
         if (is_within(resolved(repository).native(), root.path.native())) {
             throw Error(ErrorCode::failed,
                         "the repository " + repository.string() +
-                            " lies within the directory of the node, " + root.path.string(),
-                        "Choose a repository elsewhere, at best on another disk.");
+                            " is inside the node's directory " + root.path.string(),
+                        "Choose another location, preferably on another disk.");
         }
     }
 }
@@ -105,10 +106,9 @@ void SpaceGuard::check(std::uint64_t bytes) const {
                     megabytes(available) + " are free, " +
                     (bytes > 0 ? megabytes(bytes) + " are needed" : "and more are needed") +
                     (reserve_ > 0 ? ", and " + megabytes(reserve_) +
-                                        " have to stay free for the node, which uses the same disk"
+                                        " must remain free for the node, which uses the same disk"
                                   : ""),
-                "Delete backups that are not needed any more, or choose a repository on another "
-                "disk.");
+                "Delete backups that you no longer need, or choose a repository on another disk.");
 }
 
 }  // namespace hot_backup

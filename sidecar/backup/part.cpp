@@ -72,7 +72,7 @@ erlang::Map Part::tell_prepared(const Repository& repository, const BackupWriter
             affected = find_affected(repository, writer.id(), order_.missing);
         } catch (const Error& error) {
             // No reason to have no backup.
-            warnings.push_back("it is not known which queues the missing nodes matter for: " +
+            warnings.push_back("cannot determine which queues the missing nodes affect: " +
                                std::string(error.what()));
         }
     }
@@ -130,10 +130,10 @@ void Part::conclude(const Repository& repository, const Lock& lock, BackupWriter
     if (fields.find("in_doubt")) {
         throw Error(
             ErrorCode::failed,
-            order_.coordinator + " was lost when it may have published the cluster backup " +
-                order_.cluster_backup,
-            "Where the repository of that node lists it, copy clusters/" + order_.cluster_backup +
-                ".cluster from there; else delete it here: rabbitmq-hot-backup delete " +
+            "lost the connection to " + order_.coordinator +
+                ", which may have published cluster backup " + order_.cluster_backup,
+            "If that node's repository lists the backup, copy clusters/" + order_.cluster_backup +
+                ".cluster from there. Otherwise delete it here: rabbitmq-hot-backup delete " +
                 order_.cluster_backup + ".");
     }
     if (fields.find("publish")) {
@@ -146,7 +146,7 @@ void Part::conclude(const Repository& repository, const Lock& lock, BackupWriter
     if (!is_named(manifest, writer)) {
         throw Error(ErrorCode::failed,
                     "the manifest of cluster backup " + order_.cluster_backup +
-                        " does not name part " + writer.id(),
+                        " does not list part " + writer.id(),
                     "Please report this with the logs of all nodes.");
     }
     repository.publish_cluster(lock, order_.cluster_backup, text);

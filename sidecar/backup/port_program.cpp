@@ -47,7 +47,7 @@ void run_port_program(std::unique_ptr<erlang::Channel> channel) {
             throw_if_interrupted();
             if (cancelled == order->job) {
                 throw Error(ErrorCode::interrupted, "the backup was cancelled",
-                            "Nothing was published; start another when you want one.");
+                            "Nothing was published. You can start a new backup at any time.");
             }
         });
         try {

@@ -5,7 +5,7 @@ namespace {
 
 Repository open_known(FileSystem& file_system, const BackupRequest& request,
                       const NodeDescription& node) {
-    std::string why = "another repository is in its place";
+    std::string why = "a different repository is at that location";
     try {
         auto repository = Repository::open(file_system, request.repository);
         if (repository.id() == node.repository_id) {
@@ -19,12 +19,11 @@ Repository open_known(FileSystem& file_system, const BackupRequest& request,
         why = error.what();
     }
     throw Error(ErrorCode::not_found,
-                "the repository that " + node.identity.node + " has in " + request.repository +
-                    " is gone: " + why,
-                "Look whether its disk is mounted. If it is gone for good, begin another "
-                "one there on purpose, by one backup with --new-repository: "
-                "`rabbitmqctl hot_backup --new-repository`, or `rabbitmq-hot-backup create "
-                "--new-repository`.");
+                "the repository of " + node.identity.node + " in " + request.repository +
+                    " is missing: " + why,
+                "Check that its disk is mounted. If the repository is lost, initialize a new one "
+                "with --new-repository: `rabbitmqctl hot_backup --new-repository` or "
+                "`rabbitmq-hot-backup create --new-repository`.");
 }
 
 // Whoever can write to the repository can roll back all of it, but not what the node remembers.
@@ -35,9 +34,9 @@ void throw_unless_it_has_pinned_master(const Repository& repository, const NodeD
                     "repository " + repository.directory().string() +
                         " lacks the master key with which " + node.identity.node +
                         " encrypted its last backup there",
-                    "An older state was put back, so removed keys may work again. Restore the "
-                    "current keys/. If you rolled the repository back on purpose, check `key "
-                    "list`, then make one backup with --new-repository.");
+                    "The repository was rolled back, so removed keys may work again. Restore the "
+                    "current keys/. If the rollback was intentional, check `key list`, then create "
+                    "one backup with --new-repository.");
     }
 }
 
@@ -65,8 +64,7 @@ void pin_repository(Broker& broker, const Repository& repository, const NodeDesc
         broker.pin_repository(repository.directory().string(), repository.id(), master_id);
     } catch (const Error& error) {
         warnings.push_back(
-            "the node cannot remember this repository, so it will not notice when its disk is not "
-            "mounted: " +
+            "the node cannot record this repository, so it will not detect an unmounted disk: " +
             std::string(error.what()));
     }
 }

@@ -16,7 +16,7 @@ namespace {
 
 [[noreturn]] void crypto_failed(const char* work) {
     throw Error(ErrorCode::failed, std::string("OpenSSL cannot ") + work,
-                "Look whether the machine is out of memory.");
+                "Check whether the system is out of memory.");
 }
 
 void require(bool success, const char* work) {
@@ -34,7 +34,7 @@ unsigned char* octets(char* bytes) {
 }
 
 int length_of(std::string_view bytes) {
-    require(bytes.size() <= INT_MAX, "work on so much at once");
+    require(bytes.size() <= INT_MAX, "process an input of this size");
     return static_cast<int>(bytes.size());
 }
 
@@ -59,7 +59,7 @@ KeyPair key_pair(const Secret& own) {
     start_openssl();
     KeyPair pair(
         EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, nullptr, octets(own.bytes()), Secret::size));
-    require(pair != nullptr, "make a pair of keys");
+    require(pair != nullptr, "generate a key pair");
     return pair;
 }
 
@@ -80,7 +80,7 @@ void start_openssl() {
 }
 
 Secret::Secret(std::string_view bytes) {
-    require(bytes.size() >= size, "make a key of so few bytes");
+    require(bytes.size() >= size, "create a key from too few bytes");
     std::copy_n(bytes.begin(), size, bytes_.begin());
 }
 
@@ -95,7 +95,7 @@ Secret Secret::random() {
 std::string random_bytes(std::size_t size) {
     start_openssl();
     std::string bytes(size, '\0');
-    require(RAND_bytes(octets(bytes.data()), length_of(bytes)) == 1, "get random numbers");
+    require(RAND_bytes(octets(bytes.data()), length_of(bytes)) == 1, "generate random numbers");
     return bytes;
 }
 
@@ -132,7 +132,7 @@ Secret stretch_password(std::string_view password, std::string_view salt, const 
     std::string key(Secret::size, '\0');
     require(EVP_PBE_scrypt(password.data(), password.size(), octets(salt), salt.size(), cost.n,
                            cost.r, cost.p, memory, octets(key.data()), key.size()) == 1,
-            "turn a password into a key");
+            "derive a key from a password");
     return Secret(key);
 }
 
@@ -140,7 +140,7 @@ std::string public_key_of(const Secret& own) {
     std::string key(Secret::size, '\0');
     std::size_t size = key.size();
     require(EVP_PKEY_get_raw_public_key(key_pair(own).get(), octets(key.data()), &size) == 1,
-            "make a public key");
+            "derive a public key");
     return key;
 }
 

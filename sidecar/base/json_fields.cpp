@@ -11,7 +11,7 @@ namespace {
 
 Fields::Fields(JsonValue object) : object_(std::move(object)) {
     if (!object_.is_object()) {
-        throw BadField("something else stands where an object must be");
+        throw BadField("expected a JSON object");
     }
 }
 
@@ -34,7 +34,7 @@ std::string_view Fields::view(const char* key) const {
 std::uint64_t Fields::number(const char* key, std::uint64_t max) const {
     const auto number = member(key).number();
     if (!number) {
-        bad(key, "is not a whole number");
+        bad(key, "is not an integer");
     }
     if (*number > max) {
         bad(key, "is too large");
@@ -45,7 +45,7 @@ std::uint64_t Fields::number(const char* key, std::uint64_t max) const {
 std::int64_t Fields::offset(const char* key) const {
     const auto number = member(key).signed_number();
     if (!number) {
-        bad(key, member(key).number() ? "is too large" : "is not a whole number");
+        bad(key, member(key).number() ? "is too large" : "is not an integer");
     }
     return *number;
 }
@@ -53,7 +53,7 @@ std::int64_t Fields::offset(const char* key) const {
 bool Fields::boolean(const char* key) const {
     const auto word = member(key).source();
     if (word != "true" && word != "false") {
-        bad(key, "is neither true nor false");
+        bad(key, "is not a boolean");
     }
     return word == "true";
 }
@@ -61,7 +61,7 @@ bool Fields::boolean(const char* key) const {
 Timestamp Fields::time(const char* key) const {
     const auto time = parse_timestamp(view(key));
     if (!time) {
-        bad(key, "is not a time");
+        bad(key, "is not a timestamp");
     }
     return *time;
 }

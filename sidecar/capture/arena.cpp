@@ -21,7 +21,7 @@ Arena::Arena(std::uint64_t capacity) : capacity_(capacity) {
         throw Error(ErrorCode::failed,
                     "cannot reserve " + std::to_string(capacity >> 20) +
                         " MiB of memory: " + std::generic_category().message(errno),
-                    "Give the backup more memory, or a smaller part of it to the cut.");
+                    "Give the backup more memory, or reduce the memory reserved for the pause.");
     }
     memory_ = static_cast<char*>(memory);
 }

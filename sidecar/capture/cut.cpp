@@ -33,15 +33,14 @@ public:
     void settle() {
         tree_.drain();
         if (tree_.events_lost()) {
-            throw Failed{Cut::Outcome::events_lost,
-                         "the kernel reported more changes than its queue holds"};
+            throw Failed{Cut::Outcome::events_lost, "the kernel's inotify queue overflowed"};
         }
         if (!tree_.compare_unreported(limits_.deadline)) {
-            throw_late("what nobody reports was compared");
+            throw_late("checking unwatched files");
         }
         if (const auto path = tree_.combine_in_flight()) {
             throw Failed{Cut::Outcome::combine_in_flight,
-                         "the message store is combining files: " + *path};
+                         "the message store is compacting files: " + *path};
         }
         tree_.refresh_directories();
     }
@@ -102,9 +101,8 @@ private:
         Descriptor descriptor = open_regular_file(task.path, error);
         if (error == EMFILE || error == ENFILE) {
             throw Failed{Cut::Outcome::over_budget,
-                         "no more than " + std::to_string(captured_.size()) +
-                             " files can be opened at once: raise the limit of open files "
-                             "(LimitNOFILE)"};
+                         "cannot open more than " + std::to_string(captured_.size()) +
+                             " files at once: raise the open file limit (LimitNOFILE)"};
         }
         if (error != 0) {
             throw_read_error("open", task.path, error);
@@ -118,8 +116,7 @@ private:
             return false;
         }
         if (file && captured.status.names > 1 && !tree_.note_names(captured.status)) {
-            throw Failed{Cut::Outcome::events_lost,
-                         task.path + " has got another name since the last pass"};
+            throw Failed{Cut::Outcome::events_lost, task.path + " was renamed since the last pass"};
         }
         task.before = confirmed(descriptor, captured.status, task, limits_.block_size);
         captured.plan = plan_read(descriptor, captured.status, task, limits_.block_size);
@@ -134,9 +131,10 @@ private:
     void open_single(const CaptureRoot& file) {
         const auto path = resolve(file.path.string());
         if (path && !open_one(nullptr, {*path, CopyRule::in_place, false, nullptr})) {
-            throw Error(ErrorCode::failed,
-                        "cannot back up " + file.path.string() + ": it is not a file",
-                        "RabbitMQ has a file at this place: move what is there away.");
+            throw Error(
+                ErrorCode::failed,
+                "cannot back up " + file.path.string() + ": it is not a regular file",
+                "RabbitMQ expects a regular file at this path. Move the existing entry away.");
         }
         if (path) {
             captured_.back().single = &file;
@@ -203,7 +201,7 @@ private:
             const std::span<char> part = memory.first(std::min(memory.size(), cut_window));
             if (read_at(file.descriptor, file.task.path, offset, part) < part.size()) {
                 throw Failed{Cut::Outcome::events_lost,
-                             file.task.path + " became shorter while it was read"};
+                             file.task.path + " was truncated while it was read"};
             }
             memory = memory.subspan(part.size());
             offset += part.size();
@@ -231,7 +229,7 @@ private:
         }
         const off_t found = ::lseek(file.descriptor.number(), static_cast<off_t>(offset), whence);
         if (found < 0 && errno != ENXIO) {
-            throw_read_error("look for holes in", file.task.path, errno);
+            throw_read_error("find holes in", file.task.path, errno);
         }
         return found < 0 ? end : static_cast<std::uint64_t>(found);
     }
@@ -246,17 +244,17 @@ private:
             });
         throw Failed{Cut::Outcome::over_budget,
                      mebibytes(bytes) + " changed since the last pass, more than " +
-                         mebibytes(limit) + "; most of one file: " +
-                         mebibytes(largest.memory_bytes()) + " of " + largest.task.path};
+                         mebibytes(limit) + "; largest change: " +
+                         mebibytes(largest.memory_bytes()) + " in " + largest.task.path};
     }
 
     void throw_if_late() const {
         if (LiveCopy::Clock::now() > limits_.deadline) {
-            throw_late(std::to_string(captured_.size()) + " files were looked at");
+            throw_late("checking " + std::to_string(captured_.size()) + " files");
         }
     }
     [[noreturn]] static void throw_late(const std::string& done) {
-        throw Failed{Cut::Outcome::late, "the time for it was over while " + done};
+        throw Failed{Cut::Outcome::late, "the time limit expired while " + done};
     }
 
     WatchedTree& tree_;

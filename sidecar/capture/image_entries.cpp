@@ -50,7 +50,7 @@ std::size_t count_entries(const Directory& directory) {
 FileEntry file_entry(std::string path, std::string origin, const FileCopy& copy) {
     if (!copy.up_to_date) {
         throw Error(ErrorCode::failed, "the file " + origin + " was not copied",
-                    "Report this: it is a mistake in rabbitmq-hot-backup.");
+                    "This is a bug in rabbitmq-hot-backup. Please report it.");
     }
     return {std::move(path), "data", copy.size, origin_of(std::move(origin), copy.status),
             copy.extents,    {}};

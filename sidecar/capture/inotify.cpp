@@ -47,7 +47,7 @@ void Inotify::unwatch(int watch) noexcept {
 std::size_t Inotify::pending() const {
     int bytes = 0;
     if (descriptor_ && ::ioctl(descriptor_.number(), FIONREAD, &bytes) < 0) {
-        throw_read_error("read the reports of", "inotify", errno);
+        throw_read_error("read events from", "inotify", errno);
     }
     return static_cast<std::size_t>(bytes);
 }
@@ -63,7 +63,7 @@ std::size_t Inotify::read(std::span<char> buffer) const {
             return 0;
         }
         if (errno != EINTR) {
-            throw_read_error("read the reports of", "inotify", errno);
+            throw_read_error("read events from", "inotify", errno);
         }
     }
 }

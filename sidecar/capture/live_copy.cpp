@@ -226,8 +226,8 @@ private:
 
     void expect(State state) const {
         if (state_ != state) {
-            throw Error(ErrorCode::failed, "the copy of the node's files was used out of order",
-                        "Report this: it is a mistake in rabbitmq-hot-backup.");
+            throw Error(ErrorCode::failed, "the steps of the file copy ran out of order",
+                        "This is a bug in rabbitmq-hot-backup. Please report it.");
         }
     }
 
@@ -310,9 +310,8 @@ private:
                            });
         if (!copy) {
             throw Error(ErrorCode::failed,
-                        "the file " + file.task.path +
-                            " became shorter after the cut, although it should only grow",
-                        "Make the backup again; report this if it happens again.");
+                        "the append-only file " + file.task.path + " was truncated after the pause",
+                        "Retry the backup. If this happens again, report it.");
         }
         return copy;
     }

@@ -39,11 +39,10 @@ Readers::Readers(unsigned threads, unsigned niceness, std::size_t block_size)
     } catch (const std::exception& error) {
         // Those that run do the work, too.
         if (threads_.empty()) {
-            throw Error(
-                ErrorCode::failed,
-                std::string("cannot start a thread that reads files: ") + error.what(),
-                "Raise the limit of processes and threads (TasksMax= and LimitNPROC= of the "
-                "service, or ulimit -u), or give the backup more memory.");
+            throw Error(ErrorCode::failed,
+                        std::string("cannot start a reader thread: ") + error.what(),
+                        "Raise the process and thread limit (TasksMax= and LimitNPROC= of the "
+                        "service, or ulimit -u), or give the backup more memory.");
         }
     }
 }

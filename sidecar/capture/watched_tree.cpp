@@ -35,7 +35,7 @@ std::string image_path(const Directory& directory, std::string_view name) {
         throw Error(ErrorCode::failed,
                     "cannot back up " + printable(directory.path + "/" + std::string(name)) +
                         ": its name is not UTF-8",
-                    "RabbitMQ makes no such file: move it out of the node's directories.");
+                    "RabbitMQ does not create such files. Move it out of the node's directories.");
     }
     return path;
 }
@@ -185,7 +185,7 @@ void WatchedTree::handle_name(Directory& directory, std::string_view name, std::
 void WatchedTree::throw_root_lost(const Directory& root) {
     throw Error(ErrorCode::failed,
                 "the directory " + root.path + " was removed or replaced while it was copied",
-                "Make the backup again when the node has its directories.");
+                "Retry the backup when the node's directories are in place.");
 }
 
 // What is there.
@@ -215,10 +215,11 @@ void WatchedTree::look(Directory& directory, const std::string& name,
             add_link(directory, name);
             break;
         case NodeFileKind::other:
-            throw Error(ErrorCode::failed,
-                        "cannot back up " + printable(path_in(directory.path, name)) +
-                            ": it is neither a file nor a directory nor a symbolic link",
-                        "RabbitMQ makes no such file: move it out of the node's directories.");
+            throw Error(
+                ErrorCode::failed,
+                "cannot back up " + printable(path_in(directory.path, name)) +
+                    ": it is not a regular file, a directory or a symbolic link",
+                "RabbitMQ does not create such files. Move it out of the node's directories.");
     }
 }
 
@@ -346,10 +347,10 @@ void WatchedTree::add_link(Directory& directory, const std::string& name) {
             return is_within(*resolved, root.resolved);
         })) {
         throw Error(ErrorCode::failed,
-                    "the symbolic link " + printable(path) + " leads to " + printable(*resolved) +
-                        ", which is outside of the node's directories",
-                    "A backup would lack what is there: move it below the data directory, or "
-                    "configure that place as a directory of the node.");
+                    "the symbolic link " + printable(path) + " points to " + printable(*resolved) +
+                        ", which is outside the node's directories",
+                    "The link's target would be missing from the backup. Move it into the data "
+                    "directory, or configure it as one of the node's directories.");
     }
     directory.links.emplace(name, SymbolicLink{*status, std::move(*target)});
 }

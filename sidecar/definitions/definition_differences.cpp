@@ -129,7 +129,7 @@ DefinitionCounts find_definition_differences(Snapshot& expected, Snapshot& found
     for (const auto& [key, text] : missing) {
         auto difference = make_difference(key, Json::parse(text), nullptr);
         if (key.section == "bindings" && is_stray(difference.expected, strays)) {
-            difference.excuse = "its exchange is gone, and a restore leaves it out";
+            difference.excuse = "its exchange no longer exists, so a restore skips it";
         }
         report(std::move(difference));
     }

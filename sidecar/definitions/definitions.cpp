@@ -278,7 +278,7 @@ void throw_if_dangling(const Term& record, const SkippedRecords& skipped) {
         const auto found = skipped.lower_bound(first);
         if (found != skipped.end() && found->category == category && found->vhost == first.vhost &&
             found->name == first.name) {
-            throw UnknownShape("its " + std::string(end.kind) + " is left out");
+            throw UnknownShape("its " + std::string(end.kind) + " is skipped");
         }
     }
 }
@@ -316,8 +316,9 @@ DefinitionsReport write_definitions(Snapshot& snapshot, const DefinitionsHeader&
         out << after << ']';
     }
     if (!(out << '}').flush()) {
-        throw Error(ErrorCode::failed, "the output does not take any more of the definitions",
-                    "Check the space left where the output goes, and that its reader still runs.");
+        throw Error(
+            ErrorCode::failed, "cannot write the definitions to the output",
+            "Check the free disk space, and that the process reading the output is still running.");
     }
     auto report = writer.report();
     report.removed_settings = std::move(removed);

@@ -28,7 +28,7 @@ enum : unsigned char {
 
 [[noreturn]] void no_item(const std::string& why) {
     throw Error(ErrorCode::damaged, "an item of the metadata snapshot is " + why,
-                "Verify the backup; if its digests are right, report this as a defect.");
+                "Verify the backup. If it is intact, report this as a bug.");
 }
 
 unsigned char byte_at(std::string_view bytes, std::size_t n) {
@@ -37,7 +37,7 @@ unsigned char byte_at(std::string_view bytes, std::size_t n) {
 
 std::uint64_t number_at(std::string_view bytes, std::size_t at, std::size_t length) {
     if (at + length > bytes.size()) {
-        no_item("cut off");
+        no_item("truncated");
     }
     return from_big_endian(bytes.substr(at, length));
 }

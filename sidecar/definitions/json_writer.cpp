@@ -43,7 +43,7 @@ bool is_property_list(const List& list) noexcept {
 const std::string& member_name(const Term& term) {
     const auto* name = text_of(term);
     if (name == nullptr) {
-        throw UnknownShape("JSON has no place for the key " + to_string(term));
+        throw UnknownShape("cannot represent the key " + to_string(term) + " in JSON");
     }
     return *name;
 }
@@ -123,7 +123,7 @@ void JsonWriter::term(const Term& term) {
             end_array();
         }
     } else {
-        throw UnknownShape("JSON has no place for " + to_string(term));
+        throw UnknownShape("cannot represent " + to_string(term) + " in JSON");
     }
 }
 

@@ -57,7 +57,7 @@ void QueueStatisticsReader::add(std::string_view piece) {
 
 void QueueStatisticsReader::finish() const {
     if (!begun_.empty()) {
-        refuse("has no end");
+        refuse("is truncated");
     }
 }
 
@@ -92,8 +92,8 @@ void QueueStatisticsReader::take_line(std::string_view line) {
 
 void QueueStatisticsReader::refuse(const std::string& reason) const {
     throw Error(ErrorCode::damaged,
-                "line " + std::to_string(lines_ + 1) + " of the statistics of the queues " + reason,
-                "Verify the backup; if its digests are right, report this as a defect.");
+                "line " + std::to_string(lines_ + 1) + " of the queue statistics " + reason,
+                "Verify the backup. If it is intact, report this as a bug.");
 }
 
 }  // namespace hot_backup

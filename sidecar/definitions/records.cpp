@@ -32,7 +32,7 @@ constexpr std::array<std::string_view, category_count> category_singulars = {
 constexpr std::string_view parameters_table = "rabbit_runtime_parameters";
 
 [[noreturn]] void unknown_shape(const char* what, const std::string& detail) {
-    throw UnknownShape(std::string(what) + " has an unknown shape: " + detail);
+    throw UnknownShape(std::string(what) + " has an unknown format: " + detail);
 }
 
 // Without the values: a record may hold a password hash.

@@ -22,8 +22,8 @@ class UnknownShape : public Error {
 public:
     explicit UnknownShape(const std::string& message)
         : Error(ErrorCode::failed, message,
-                "The backup itself is intact. Report this with the version of RabbitMQ and its "
-                "plugins.") {}
+                "The backup itself is intact. Report this and include the versions of RabbitMQ and "
+                "its plugins.") {}
 };
 
 // What a record is about. The order is that of the definitions document.

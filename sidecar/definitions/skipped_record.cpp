@@ -79,7 +79,7 @@ std::vector<std::string> warnings_of(const SkippedRecords& records,
     for (const auto& record : records) {
         if (warnings.size() == most) {
             warnings.push_back(std::to_string(records.size() - most) +
-                               " more records cannot be interpreted; `definitions` names them all");
+                               " more records cannot be interpreted; `definitions` lists them all");
             break;
         }
         warnings.push_back(describe(record) + ". " + consequence);

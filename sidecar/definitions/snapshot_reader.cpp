@@ -21,9 +21,9 @@ constexpr std::uint32_t bit_of(Category category) {
 
 [[noreturn]] void damaged(std::uint64_t offset, const std::string& why) {
     throw Error(ErrorCode::damaged,
-                "the metadata snapshot is damaged in the chunk at byte " + std::to_string(offset) +
+                "the metadata snapshot is corrupt in the chunk at byte " + std::to_string(offset) +
                     ": " + why,
-                "Verify the backup; if its digests are right, report this as a defect.");
+                "Verify the backup. If it is intact, report this as a bug.");
 }
 
 // Runs `read` on bytes of the chunk at `offset` and says where they are when they are not what they
@@ -50,7 +50,7 @@ public:
             return std::nullopt;
         }
         if (header.size() < length_size) {
-            damaged(offset_, "the length is cut off");
+            damaged(offset_, "the length is truncated");
         }
         const std::size_t length = from_big_endian(header);
         if (length > max_chunk) {
@@ -58,7 +58,7 @@ public:
         }
         const auto payload = take(length);
         if (payload.size() < length) {
-            damaged(offset_, "it is cut off after " + std::to_string(payload.size()) + " of " +
+            damaged(offset_, "it is truncated after " + std::to_string(payload.size()) + " of " +
                                  std::to_string(length) + " bytes");
         }
         return payload;
@@ -163,7 +163,7 @@ void Snapshot::for_each_item(std::uint32_t categories,
     for (const auto& chunk : index_.chunks_) {
         const auto payload = reader.next();
         if (!payload) {
-            damaged(reader.offset(), "it is no longer there");
+            damaged(reader.offset(), "it no longer exists");
         }
         if ((chunk.categories & categories) == 0) {
             continue;

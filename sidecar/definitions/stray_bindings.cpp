@@ -121,11 +121,11 @@ std::vector<std::string> warnings_of(const std::vector<StrayBinding>& strays,
                                " more such bindings");
             break;
         }
-        warnings.push_back(stray.describe() + ": the exchange is gone. RabbitMQ " +
+        warnings.push_back(stray.describe() +
+                           ": the exchange no longer exists. With this binding, RabbitMQ " +
                            std::string(rabbitmq_version) +
-                           " would not start the virtual host again with it, so a restore leaves "
-                           "the binding out. To save the running node from that, declare the "
-                           "exchange again and delete it");
+                           " would fail to restart the virtual host, so a restore skips it. To fix "
+                           "the running node, declare the exchange again and delete it");
     }
     return warnings;
 }

@@ -121,7 +121,7 @@ private:
             }
         }
         if (at_ >= text_.size()) {
-            throw Error(ErrorCode::failed, "it ends within quotes");
+            throw Error(ErrorCode::failed, "unterminated quotes");
         }
         ++at_;
     }

@@ -34,8 +34,7 @@ void LogWriter::add(std::string_view event, std::string text) {
 
 std::vector<LogEvent> LogWriter::take() {
     if (left_out_ > 0) {
-        events_.push_back(
-            {now(), "note", std::to_string(left_out_) + " more events were left out"});
+        events_.push_back({now(), "note", std::to_string(left_out_) + " more events were omitted"});
     }
     return std::move(events_);
 }

@@ -18,10 +18,10 @@ std::optional<std::string_view> FileReader::next() {
 
 std::string_view ExtentReader::read(const std::string& path, const Extent& extent) {
     if (extent.encoding && extent.encoding->codec != zstd_codec) {
-        throw Error(ErrorCode::failed,
-                    path + " is stored with codec \"" + extent.encoding->codec +
-                        "\", which this program does not know",
-                    "Upgrade rabbitmq-hot-backup: a newer one wrote this.");
+        throw Error(
+            ErrorCode::failed,
+            path + " is stored with the unsupported codec \"" + extent.encoding->codec + "\"",
+            "Upgrade rabbitmq-hot-backup: this was written by a newer version.");
     }
     try {
         if (!pack_ || pack_->name() != extent.pack) {
@@ -37,8 +37,8 @@ std::string_view ExtentReader::read(const std::string& path, const Extent& exten
             throw repository_.deleted_error(backup_id_, "read");
         }
         if (gone) {
-            throw Error(ErrorCode::damaged, path + " is damaged: " + error.what(),
-                        "Run `verify` to see all that is damaged, and use another backup.");
+            throw Error(ErrorCode::damaged, path + " is corrupt: " + error.what(),
+                        "Run `verify` to list all corruption, and use another backup.");
         }
         throw;
     }

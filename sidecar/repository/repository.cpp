@@ -50,14 +50,14 @@ Place examine(FileSystem& file_system, const Path& directory) {
 Error foreign_error(const Path& directory) {
     return {
         ErrorCode::failed,
-        directory.string() + " is not a repository: it holds other things, and no repository.json",
-        "Choose a directory that is empty or does not exist yet, or the repository you meant."};
+        directory.string() + " is not a repository: it is not empty and has no repository.json",
+        "Check the path. A new repository needs a directory that is empty or does not exist yet."};
 }
 
 Error missing_error(const Path& directory, const char* what) {
     return {ErrorCode::damaged,
-            "repository " + directory.string() + " is damaged: " + what + " is missing",
-            "Put it back, from a copy of the repository if there is one."};
+            "repository " + directory.string() + " is corrupt: " + what + " is missing",
+            "Restore it from a copy of the repository, if you have one."};
 }
 
 struct Description {
@@ -73,7 +73,7 @@ Description parse_description(ChecksummedTextReader reader) {
             parse_object(read_format_line(reader, format, encrypted_repository_version));
         const bool encrypted = fields.number("version") == encrypted_repository_version;
         if (encrypted && fields.text("encryption") != encryption_name) {
-            throw BadField("\"encryption\" is none that there is");
+            throw BadField("\"encryption\" has an unknown value");
         }
         const auto version =
             fields.number(encrypted ? "contents" : "version", newest_repository_version);
@@ -175,7 +175,7 @@ std::string repository_description(const RepositoryBirth& birth, unsigned versio
 
 Repository Repository::open(FileSystem& file_system, const Path& directory, const KeySource& keys) {
     const Path path = absolute_directory(directory);
-    const std::string hint = "A repository is made by its first backup.";
+    const std::string hint = "The first backup initializes the repository.";
     const auto fetched = is_in_store(path) ? fetch_description(file_system, path) : std::nullopt;
     switch (fetched ? Place::repository : examine(file_system, path)) {
         case Place::nothing:
@@ -224,10 +224,9 @@ void Repository::refuse_if_plain(const KeySource& source) const {
         throw Error(
             ErrorCode::failed,
             "repository " + directory_.string() + " is not encrypted, although a key was given",
-            "If it was encrypted, somebody has replaced it: do not restore from it. To read an "
-            "unencrypted repository on purpose, add --allow-unencrypted. Encrypted backups need "
-            "another directory: create a repository there with `key create`, and move these "
-            "backups with `copy --to`.");
+            "If it used to be encrypted, it has been replaced: do not restore from it. To read an "
+            "unencrypted repository, add --allow-unencrypted. To encrypt these backups, initialize "
+            "a new repository with `key create` and migrate them with `copy --to`.");
     }
 }
 
@@ -238,9 +237,9 @@ Repository Repository::open_or_create(FileSystem& file_system, const Path& direc
     if (place == Place::nothing || place == Place::blank) {
         if (!file_system.status(path.parent_path())) {
             throw Error(ErrorCode::not_found,
-                        "cannot make the repository " + path.string() +
+                        "cannot create the repository " + path.string() +
                             ": its parent directory does not exist",
-                        "Create " + path.parent_path().string() + ", or choose another place.");
+                        "Create " + path.parent_path().string() + ", or choose another location.");
         }
         const auto key = keys.is_given() ? std::optional(new_key_from(keys)) : std::nullopt;
         file_system.make_directory(path);
@@ -322,7 +321,7 @@ std::string Repository::latest() const {
     if (last.empty()) {
         throw Error(ErrorCode::not_found,
                     "repository " + directory_.string() + " has no backup yet",
-                    "Make one with rabbitmq-hot-backup create.");
+                    "Create one with `rabbitmq-hot-backup create`.");
     }
     return last;
 }
@@ -343,7 +342,7 @@ std::string Repository::resolve(std::string_view text) const {
         throw Error(ErrorCode::usage,
                     std::to_string(ids.size()) + " backups begin with " + std::string(text) +
                         ", from " + ids.front() + " to " + ids.back(),
-                    "Give more of the ID.");
+                    "Specify a longer prefix of the ID.");
     }
     return ids.front();
 }
@@ -359,23 +358,24 @@ bool Repository::has_backup(std::string_view backup_id) const {
 Error Repository::no_such_backup(std::string_view text) const {
     return {ErrorCode::not_found,
             "repository " + directory_.string() + " has no backup " + std::string(text),
-            "See `list` for the backups that it has, or use `latest`."};
+            "Run `list` to see the available backups, or use `latest`."};
 }
 
 Error Repository::deleted_error(std::string_view backup_id, std::string_view activity) const {
     return {
         ErrorCode::not_found,
         "backup " + std::string(backup_id) + " was deleted while it was " + std::string(activity),
-        "See `list` for the backups that are left, or use `latest`."};
+        "Run `list` to see the remaining backups, or use `latest`."};
 }
 
 ManifestReader Repository::read_manifest(std::string_view backup_id) const {
     if (!has_manifest(backup_id)) {
         if (has_cluster(backup_id)) {
-            throw Error(ErrorCode::usage,
-                        "backup " + std::string(backup_id) +
-                            " is of a cluster, and this is done with the part of one node",
-                        "Name the part by its own ID, or with --part NODE; see `show`.");
+            throw Error(
+                ErrorCode::usage,
+                "backup " + std::string(backup_id) +
+                    " is a cluster backup, but this operation needs the part of one node",
+                "Specify the part by its own ID or with --part NODE. `show` lists the parts.");
         }
         throw no_such_backup(backup_id);
     }
@@ -391,7 +391,7 @@ FileEntry Repository::find_file(std::string_view backup_id, std::string_view pat
     }
     throw Error(ErrorCode::not_found,
                 "backup " + std::string(backup_id) + " has no file " + std::string(path),
-                "See `show` for the files that it has, or use another backup.");
+                "Run `show` to see its files, or use another backup.");
 }
 
 PackReader Repository::open_pack(std::string_view pack_name, PackReader::From from) const {

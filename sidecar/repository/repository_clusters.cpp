@@ -10,12 +10,12 @@
 namespace hot_backup {
 namespace {
 
-constexpr auto mistake_hint = "Report this: it is a mistake in rabbitmq-hot-backup.";
+constexpr auto mistake_hint = "This is a bug in rabbitmq-hot-backup. Please report it.";
 
 Error not_published(std::string_view cluster_id, const std::string& reason,
                     const std::string& hint) {
     return {ErrorCode::failed,
-            "cluster backup " + std::string(cluster_id) + " is not published: " + reason, hint};
+            "cluster backup " + std::string(cluster_id) + " was not published: " + reason, hint};
 }
 
 }  // namespace
@@ -136,7 +136,7 @@ void Repository::publish_cluster(const Lock& lock, std::string_view cluster_id,
     const Path path = cluster_path(cluster_id);
     const auto manifest = parse_cluster_manifest(std::string(text), cluster_id, path);
     if (!is_backup_id(cluster_id)) {
-        throw not_published(cluster_id, "that is not the ID of a backup", mistake_hint);
+        throw not_published(cluster_id, "invalid backup ID", mistake_hint);
     }
     const HeldListing listing(*file_system_);
     lock.exclusively([&] {
@@ -145,10 +145,10 @@ void Repository::publish_cluster(const Lock& lock, std::string_view cluster_id,
             if (part.repository == id_ && !has_part(part)) {
                 throw not_published(cluster_id,
                                     "the part of " + part.node + ", " + part.backup +
-                                        ", is not in repository " + directory_.string() +
-                                        " as it was made",
-                                    "See whether somebody deletes from this repository; then make "
-                                    "the backup again.");
+                                        ", is missing from repository " + directory_.string() +
+                                        " or has changed",
+                                    "Check whether another process deletes from this repository, "
+                                    "then retry the backup.");
             }
         }
         lock.throw_unless_held();
@@ -161,14 +161,14 @@ void Repository::write_cluster(const Lock& lock, std::string_view cluster_id,
     const Path path = cluster_path(cluster_id);
     if (has_cluster(cluster_id)) {
         if (read_whole(*file_system_, path) != text) {
-            throw not_published(cluster_id, "another one with this ID is in the repository",
+            throw not_published(cluster_id, "a cluster backup with this ID already exists",
                                 mistake_hint);
         }
         return;
     }
     if (has_manifest(cluster_id)) {
-        throw not_published(cluster_id, "a backup of a node has this ID",
-                            "Make the backup again: it gets another ID.");
+        throw not_published(cluster_id, "a node backup with this ID already exists",
+                            "Retry the backup: it will get a new ID.");
     }
     file_system_->make_directory(cluster_manifests());
     file_system_->inherit_owner(cluster_manifests());

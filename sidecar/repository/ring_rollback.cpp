@@ -41,9 +41,9 @@ void throw_if_ring_is_outdated(const Repository& repository) {
         throw Error(ErrorCode::failed,
                     "the key ring of repository " + repository.directory().string() +
                         " is outdated: it lacks the newest master key",
-                    "If the key was rotated a moment ago, try again. Otherwise an older keys/ was "
-                    "put back, and removed keys work again: restore the current keys/, or copy the "
-                    "readable backups into a new repository.");
+                    "If the key was just rotated, try again. Otherwise keys/ was rolled back and "
+                    "removed keys work again: restore the current keys/, or copy the readable "
+                    "backups into a new repository.");
     }
 }
 

@@ -51,8 +51,8 @@ ContentWriter::ContentWriter(const Repository& repository, std::string backup_id
         // Those that run do the work, too.
         if (threads_.empty()) {
             throw Error(ErrorCode::failed,
-                        std::string("cannot start a thread that writes files: ") + error.what(),
-                        "Raise the limit of processes and threads (ulimit -u).");
+                        std::string("cannot start a writer thread: ") + error.what(),
+                        "Raise the process and thread limit (ulimit -u).");
         }
     }
 }
@@ -177,7 +177,7 @@ void ContentWriter::write_extents(const Piece& piece) {
     } catch (const Error& error) {
         if (!options_.salvage && error.code() == ErrorCode::damaged) {
             throw Error(ErrorCode::damaged, error.what(),
-                        "Use another backup, or add --salvage to restore what is whole.");
+                        "Use another backup, or add --salvage to restore the intact data.");
         }
         if (!options_.salvage || !is_damage(error)) {
             throw;

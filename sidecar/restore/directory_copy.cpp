@@ -121,10 +121,11 @@ private:
         const std::string target = std::filesystem::read_symlink(link);
         const auto moved = relocation_.moved_link(target, target_ / path, target_);
         if (!moved) {
-            throw Error(ErrorCode::failed,
-                        link.string() + " is a symbolic link out of the directory, to " + target,
-                        "Copy the directory to another place with `cp -a`, put what belongs there "
-                        "in the place of the link, and name the copy.");
+            throw Error(
+                ErrorCode::failed,
+                link.string() + " is a symbolic link to " + target + ", outside the directory",
+                "Copy the directory with `cp -a`, replace the link with its target, and specify "
+                "the copy.");
         }
         make_link(target_ / path, *moved);
     }
@@ -145,8 +146,8 @@ private:
         ::fstat(source.number(), &after);
         if (before.st_size != after.st_size || before.st_mtim.tv_sec != after.st_mtim.tv_sec ||
             before.st_mtim.tv_nsec != after.st_mtim.tv_nsec) {
-            throw Error(ErrorCode::failed, "somebody writes to " + from.string(),
-                        "A node that runs elsewhere may use this directory: stop it first.");
+            throw Error(ErrorCode::failed, "another process is writing to " + from.string(),
+                        "A node on another host may be using this directory. Stop it first.");
         }
     }
 

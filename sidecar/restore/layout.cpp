@@ -37,8 +37,8 @@ Layout::Layout(const Repository& repository, const std::string& backup_id) {
         add(*entry);
     }
     if (!origins_.contains("data")) {
-        throw Error(ErrorCode::failed, "backup " + backup_id + " holds no files of the node",
-                    "Use `definitions` for the metadata that it holds, or another backup.");
+        throw Error(ErrorCode::failed, "backup " + backup_id + " contains no data files",
+                    "Use `definitions` to export its metadata, or use another backup.");
     }
     space_ += space_ / 100;
 }
@@ -54,8 +54,8 @@ void Layout::add(const FileEntry& entry) {
         space_ += (entry.size + block - 1) / block * block + (entry.kind == "data" ? 0 : block);
     } else if (of_the_node && root_of(entry.path) != "data") {
         throw Error(ErrorCode::failed,
-                    "this program knows no place for " + entry.path + " of the backup",
-                    "Upgrade rabbitmq-hot-backup: a newer one wrote this.");
+                    "the backup contains " + entry.path + ", which this version cannot restore",
+                    "Upgrade rabbitmq-hot-backup: this was written by a newer version.");
     }
 }
 

@@ -142,7 +142,8 @@ Neighbour unknown_because(const std::string& node, const Error& error) {
 
 Neighbour ask_itself(const std::string& node, const NeighbourQuestion& question) {
     if (question.cookie.empty()) {
-        return {node, State::unknown, "a node of that name runs, and " + question.no_cookie};
+        return {node, State::unknown,
+                "a node with that name is running, and " + question.no_cookie};
     }
     try {
         return {node, state_of(node, question), {}};

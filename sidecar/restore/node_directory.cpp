@@ -17,7 +17,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* example =
-    "Name the data directory of the node, such as /var/lib/rabbitmq/mnesia/rabbit@HOST.";
+    "Specify the node's data directory, such as /var/lib/rabbitmq/mnesia/rabbit@HOST.";
 
 // What RabbitMQ makes in a node's data directory. One of them is there whatever was lost.
 constexpr std::array remains_of_a_node{"schema.DAT", "msg_stores", "quorum", "coordination",
@@ -53,7 +53,7 @@ Path find_directory(const Path& place) {
     std::error_code error;
     const Path path = fs::canonical(place, error);
     if (error || !fs::is_directory(path, error)) {
-        throw Error(ErrorCode::usage, "there is no directory " + place.string(), example);
+        throw Error(ErrorCode::usage, "directory " + place.string() + " does not exist", example);
     }
     if (is_node_directory(path)) {
         return path;
@@ -70,7 +70,7 @@ Path find_directory(const Path& place) {
         }
         throw Error(ErrorCode::usage,
                     "there are " + std::to_string(found.size()) + " nodes in " + place.string(),
-                    "Name one of them: " + list + ".");
+                    "Specify one of them: " + list + ".");
     }
     return fs::canonical(found.front());
 }
@@ -102,15 +102,15 @@ std::string name_of_node(const Path& directory, const std::optional<std::string>
     const std::string own = directory.filename();
     if (given) {
         if (!is_node_name(*given)) {
-            throw Error(ErrorCode::usage, "\"" + *given + "\" is no name of a node",
-                        "It has an @ in it, such as rabbit@HOST.");
+            throw Error(ErrorCode::usage, "invalid node name \"" + *given + "\"",
+                        "Expected NAME@HOST, such as rabbit@broker-1.");
         }
         if (!names.empty() && !names.contains(*given)) {
             throw Error(ErrorCode::usage,
-                        "the files in " + directory.string() + " are of " + *names.begin() +
-                            ", not of " + *given,
-                        "Leave out --node-name. To get rid of the old name, restore the backup "
-                        "into another node (--into).");
+                        "the files in " + directory.string() + " belong to " + *names.begin() +
+                            ", not to " + *given,
+                        "Omit --node-name. To change the node name, restore the backup into "
+                        "another node (--into).");
         }
         return *given;
     }
@@ -120,9 +120,9 @@ std::string name_of_node(const Path& directory, const std::optional<std::string>
     if (is_node_name(own) && (names.empty() || names.contains(own))) {
         return own;
     }
-    throw Error(ErrorCode::usage,
-                "the files in " + directory.string() + " do not say which node they are of",
-                "Add --node-name, such as --node-name rabbit@HOST: the name that the node had.");
+    throw Error(
+        ErrorCode::usage, "cannot determine the node name from the files in " + directory.string(),
+        "Specify the node's original name with --node-name, such as --node-name rabbit@HOST.");
 }
 
 // A damaged file counts as lost.
@@ -173,11 +173,11 @@ NodeDirectory find_node_directory(const Path& place, const std::optional<std::st
 
 void throw_if_in_use(const NodeDirectory& directory) {
     if (const auto process = node_that_uses(directory.path)) {
-        throw Error(ErrorCode::failed,
-                    "a running node uses " + directory.path.string() + ": process " +
-                        std::to_string(*process),
-                    "Back it up as it runs: `rabbitmq-hot-backup create` without "
-                    "--from-directory.");
+        throw Error(
+            ErrorCode::failed,
+            "a running node uses " + directory.path.string() + ": process " +
+                std::to_string(*process),
+            "Back it up online: run `rabbitmq-hot-backup create` without --from-directory.");
     }
 }
 
@@ -188,7 +188,7 @@ void throw_if_changed(const NodeDirectory& directory) {
     measure(now);
     if (now.bytes != directory.bytes || now.last_write != directory.last_write) {
         throw Error(ErrorCode::failed, directory.path.string() + " changed while it was read",
-                    "A node that runs elsewhere may use this directory: stop it, and try again.");
+                    "A node on another host may be using this directory. Stop it, then try again.");
     }
 }
 

@@ -99,8 +99,8 @@ void NodeRepairs::rewrite_ra_config(const Path& place, const Path& later) const 
         moved = relocation_.moved_config(text, later);
     } catch (const Error& error) {
         throw Error(ErrorCode::failed,
-                    "cannot move the paths in " + later.string() + ": " + error.what(),
-                    "Use the place that the node had originally.");
+                    "cannot relocate the paths in " + later.string() + ": " + error.what(),
+                    "Restore to the node's original path.");
     }
     const std::string readable = cannot_read_its_latin1() ? in_ascii(moved) : moved;
     if (readable != text) {

@@ -23,8 +23,8 @@ std::optional<unsigned> number_of(const std::string& text) {
 }
 
 Error unknown(const std::string& what, const std::string& name) {
-    return {ErrorCode::usage, "there is no " + what + " \"" + name + "\"",
-            "Give --owner as USER or USER:GROUP, by name or by number."};
+    return {ErrorCode::usage, "unknown " + what + " \"" + name + "\"",
+            "Specify --owner as USER or USER:GROUP, by name or numeric ID."};
 }
 
 }  // namespace
@@ -65,7 +65,7 @@ Ownership::Ownership(const std::optional<std::string>& owner, const Target& targ
     }
     if (::geteuid() != 0 && user_ != ::geteuid()) {
         throw Error(ErrorCode::usage, "only root can restore files that belong to " + *owner,
-                    "Run as root, or leave out --owner.");
+                    "Run as root, or omit --owner.");
     }
 }
 

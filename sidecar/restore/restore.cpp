@@ -196,13 +196,13 @@ private:
 
     void give_up_link(const Link& link) {
         const std::string reason =
-            "a symbolic link out of the restored directory, to " + link.target;
+            "a symbolic link to " + link.target + ", outside the restored directory";
         if (!options_.salvage) {
             throw Error(
                 ErrorCode::failed,
                 "cannot restore " + final_place(link.place).string() + ": it is " + reason,
-                "What is behind it is not in the backup, and the original node may use it. "
-                "Add --salvage to leave the link out, then make there what the node needs.");
+                "The link's target is not in the backup, and the original node may be using it. "
+                "Add --salvage to skip the link, then create what the node needs at that path.");
         }
         result_.lost.push_back({link.path, reason});
     }

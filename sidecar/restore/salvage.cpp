@@ -34,7 +34,7 @@ struct Rule {
 constexpr std::array rules{
     // Recovery takes the messages up to the end, as after a power cut, and drops from the queues
     // what it did not find.
-    Rule{Area::message_stores, ".rdq", Loss::tail, "the messages in the rest are lost"},
+    Rule{Area::message_stores, ".rdq", Loss::tail, "the messages in the rest of the file are lost"},
     // Index and store of a queue of version 2 have the same segments. An index that names messages
     // which its store does not have ends the queue's process; without both there is a gap, as when
     // all of the segment is acknowledged.
@@ -47,19 +47,19 @@ constexpr std::array rules{
 
     // What is behind the damage was written later, by all queues of the node: without it the node
     // stands as it did a moment earlier. A gap in the middle would keep queues from starting.
-    Rule{Area::raft, ".wal", Loss::tail_and_next, "what was written after this is lost"},
+    Rule{Area::raft, ".wal", Loss::tail_and_next, "all later writes are lost"},
     // The log of a Raft server can be replayed without gaps only, and a server that fails in its
     // start may try that again and again. Without its directory it is not even tried: the queue is
     // there, without messages and out of order until somebody deletes it.
     Rule{Area::raft, "", Loss::server,
-         "this Raft server is lost: delete its queue and declare it anew"},
+         "this Raft server is lost: delete its queue and declare it again"},
 
     // Osiris finds the segments of a stream by their indexes. A stream may begin at any of them,
     // as it does when its oldest ones have expired, and end at any, but have no gap.
     Rule{Area::streams, ".segment", Loss::pair_and_previous, "these offsets are lost"},
     Rule{Area::streams, ".index", Loss::pair_and_previous, "these offsets are lost"},
 
-    Rule{Area::any, "", Loss::file, "what the node makes of that is not known"},
+    Rule{Area::any, "", Loss::file, "the effect on the node is unknown"},
 };
 
 // quorum/NODE/UID/..., below whatever.

@@ -19,8 +19,8 @@ namespace fs = std::filesystem;
 constexpr std::string_view marker_name = "restore";
 constexpr std::string_view publishing_name = "publishing";
 constexpr std::string_view marker_content =
-    "Made by rabbitmq-hot-backup restore, which was cut off if none runs. The next one removes "
-    "this directory.\n";
+    "Staging directory of rabbitmq-hot-backup restore. If no restore is running, it was "
+    "interrupted, and the next one removes this directory.\n";
 
 // "20261122T073241Z": a part of a name.
 std::string compact(Timestamp time) {
@@ -45,16 +45,16 @@ Staging::Staging(const Target& target) : target_(target), directory_(target.besi
     const bool leftover = is_there(directory_);
     if (leftover && !is_there(directory_ / marker_name) && !is_unused_directory(directory_)) {
         throw Error(ErrorCode::failed,
-                    directory_.string() + " is in the way, and no restore made it",
-                    "Move it away: a restore is made under this name first.");
+                    directory_.string() + " already exists and was not created by a restore",
+                    "Move it away: a restore uses this path as its staging directory.");
     }
     if (!leftover) {
         make_directory(directory_);
     }
     if (!try_lock()) {
         throw Error(ErrorCode::failed,
-                    "another restore to " + target.name().string() + " is at work",
-                    "Wait until it is done, or choose another target.");
+                    "another restore to " + target.name().string() + " is in progress",
+                    "Wait until it finishes, or choose another target.");
     }
     try {
         if (leftover) {

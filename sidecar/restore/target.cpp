@@ -29,9 +29,9 @@ Path absolute_name(const Path& path) {
         name = name.parent_path();  // it ended in a slash
     }
     if (error || path.empty() || !name.has_filename()) {
-        throw Error(ErrorCode::usage, "\"" + path.string() + "\" is no directory to restore to",
-                    "Name the data directory of the node, such as "
-                    "/var/lib/rabbitmq/mnesia/rabbit@HOST.");
+        throw Error(
+            ErrorCode::usage, "invalid target directory \"" + path.string() + "\"",
+            "Specify the node's data directory, such as /var/lib/rabbitmq/mnesia/rabbit@HOST.");
     }
     return name;
 }
@@ -41,9 +41,9 @@ Path without_links(const Path& name) {
     const Path parent = fs::canonical(name.parent_path(), error);
     if (error || !fs::is_directory(parent, error)) {
         throw Error(ErrorCode::usage,
-                    "cannot restore to " + name.string() + ": there is no directory " +
-                        name.parent_path().string(),
-                    "Create it, with the owner that the node's files shall have.");
+                    "cannot restore to " + name.string() + ": directory " +
+                        name.parent_path().string() + " does not exist",
+                    "Create it, owned by the user that should own the node's files.");
     }
     return parent / name.filename();
 }
@@ -119,8 +119,8 @@ Target::Target(const Path& path, const Path& repository)
     if (is_within(data_directory_.native(), other.native()) ||
         is_within(other.native(), data_directory_.native())) {
         throw Error(ErrorCode::usage,
-                    "cannot restore to " + name_.string() + ": it and the repository " +
-                        repository.string() + " lie within each other",
+                    "cannot restore to " + name_.string() + ": it overlaps the repository " +
+                        repository.string(),
                     "Choose another target.");
     }
 }
@@ -128,16 +128,16 @@ Target::Target(const Path& path, const Path& repository)
 void Target::throw_if_it_cannot_be_replaced() const {
     std::error_code error;
     if (fs::is_symlink(fs::symlink_status(data_directory_, error))) {
-        throw Error(
-            ErrorCode::usage, "cannot restore to " + name_.string() + ": it is a symbolic link",
-            "Restore to where it leads: " + fs::weakly_canonical(data_directory_, error).string() +
-                ".");
+        throw Error(ErrorCode::usage,
+                    "cannot restore to " + name_.string() + ": it is a symbolic link",
+                    "Restore to the link's target: " +
+                        fs::weakly_canonical(data_directory_, error).string() + ".");
     }
     if (is_mount_point(data_directory_)) {
         throw Error(ErrorCode::usage,
                     "cannot restore to " + name_.string() +
-                        ": it is a mount point, and cannot be put in place in one step",
-                    "Restore to a directory below it, and let RABBITMQ_MNESIA_DIR lead there.");
+                        ": it is a mount point and cannot be replaced atomically",
+                    "Restore to a subdirectory, and point RABBITMQ_MNESIA_DIR to it.");
     }
     for (const Path& replaced :
          {data_directory_, beside(feature_flags_suffix), beside(configuration_suffix)}) {
@@ -185,9 +185,9 @@ void Target::throw_if_occupied() const {
     if (!found.empty()) {
         throw Error(ErrorCode::usage,
                     found.front().string() +
-                        (found.front() == data_directory_ ? " is not empty" : " is there already"),
-                    "Choose another target, or add --force: what is there is then moved aside, "
-                    "not deleted.");
+                        (found.front() == data_directory_ ? " is not empty" : " already exists"),
+                    "Choose another target, or add --force, which moves the existing data aside "
+                    "without deleting it.");
     }
 }
 
@@ -197,8 +197,8 @@ void Target::throw_unless_replaceable() const {
         std::ranges::none_of(marks_of_a_node, has)) {
         throw Error(ErrorCode::usage,
                     name_.string() + " is not empty, and not the data directory of a node",
-                    "Name the data directory itself, such as "
-                    "/var/lib/rabbitmq/mnesia/rabbit@HOST; or move that away.");
+                    "Specify the data directory itself, such as "
+                    "/var/lib/rabbitmq/mnesia/rabbit@HOST, or move the existing files away.");
     }
 }
 

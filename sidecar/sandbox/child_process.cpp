@@ -87,7 +87,7 @@ ChildProcess::ChildProcess(const ChildOptions& options) : child_(std::make_uniqu
     } catch (const bp::process_error& error) {
         throw Error(ErrorCode::failed,
                     "cannot start " + options.program.string() + ": " + error.code().message(),
-                    "Check that it is there and may be run.");
+                    "Check that it exists and is executable.");
     }
     pid_ = child_->process.id();
 }

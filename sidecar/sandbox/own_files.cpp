@@ -11,7 +11,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* installation_hint =
-    "Install program and plugin of the same release together.";
+    "Install the same version of the CLI and the plugin together.";
 
 Path own_directory() {
     std::error_code error;
@@ -19,9 +19,10 @@ Path own_directory() {
 }
 
 [[noreturn]] void fail(const std::string& what) {
-    throw Error(ErrorCode::failed,
-                what + " is not where it belongs to the program in " + own_directory().string(),
-                installation_hint);
+    throw Error(
+        ErrorCode::failed,
+        "cannot find " + what + " relative to the executable in " + own_directory().string(),
+        installation_hint);
 }
 
 }  // namespace

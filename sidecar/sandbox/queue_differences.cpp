@@ -232,7 +232,8 @@ private:
             return {};
         }
         return std::string(quorum ? "messages of quorum queues were" : "its messages were") +
-               " coming or going when the node was backed up, whose counts are some seconds old";
+               " being published or consumed during the backup, and the node's counts lag by a few "
+               "seconds";
     }
 
     static std::optional<Timestamp> last_write_of_classic(const NodeFiles& node, const Name& name) {

@@ -17,9 +17,9 @@ namespace fs = std::filesystem;
 
 constexpr const char* packaged_servers = "/usr/lib/rabbitmq/lib";
 constexpr const char* install_hint =
-    "Install the package rabbitmq-server in the version of the backup, name the server's directory "
-    "(which holds sbin and plugins) with --rabbitmq-home, or run this where that version is: a "
-    "restore --into reaches its node over the network.";
+    "Install the backup's version of rabbitmq-server, specify its directory (which contains sbin "
+    "and plugins) with --rabbitmq-home, or run this on a host that has that version: restore "
+    "--into connects to its target over the network.";
 
 // By the broker's own application among the plugins: a directory, or an archive up to 3.8.
 std::optional<std::string> version_of(const Path& home) {
@@ -77,8 +77,8 @@ std::vector<Path> candidates() {
 Path find_home(const std::optional<Path>& home, std::string_view wanted) {
     if (home) {
         if (!version_of(*home) || !is_program(*home / "sbin/rabbitmq-server")) {
-            throw Error(ErrorCode::failed, home->string() + " holds no RabbitMQ server",
-                        "Name the directory that holds sbin/rabbitmq-server and plugins.");
+            throw Error(ErrorCode::failed, home->string() + " contains no RabbitMQ server",
+                        "Specify the directory that contains sbin/rabbitmq-server and plugins.");
         }
         return fs::canonical(*home);
     }
@@ -99,8 +99,8 @@ Path find_home(const std::optional<Path>& home, std::string_view wanted) {
     }
     if (!newest) {
         throw Error(ErrorCode::failed,
-                    "no RabbitMQ server on this machine, neither in " +
-                        std::string(packaged_servers) + " nor in PATH or RABBITMQ_HOME",
+                    "no RabbitMQ server found in " + std::string(packaged_servers) +
+                        ", PATH or RABBITMQ_HOME",
                     install_hint);
     }
     return *newest;
@@ -122,8 +122,9 @@ Path find_epmd(const Path& erl) {
     }
     const auto found = in_path("epmd");
     if (found.empty()) {
-        throw Error(ErrorCode::failed, "no epmd, Erlang's port mapper, beside " + erl.string(),
-                    "Install Erlang completely (on Debian the package erlang-base).");
+        throw Error(ErrorCode::failed,
+                    "cannot find epmd, the Erlang port mapper, next to " + erl.string(),
+                    "Install the complete Erlang runtime (on Debian, the package erlang-base).");
     }
     return found.front();
 }
@@ -136,8 +137,8 @@ RabbitmqInstallation find_rabbitmq(const std::optional<Path>& home, std::string_
     found.version = version_of(found.home).value();
     const auto erl = in_path("erl");
     if (erl.empty()) {
-        throw Error(ErrorCode::failed, "no Erlang on this machine: there is no erl in PATH",
-                    "Add the directory of Erlang's programs to PATH.");
+        throw Error(ErrorCode::failed, "cannot find Erlang: erl is not in PATH",
+                    "Add Erlang's bin directory to PATH.");
     }
     found.erl = erl.front();
     found.epmd = find_epmd(found.erl);
@@ -150,15 +151,14 @@ void throw_unless_bootable(const RabbitmqInstallation& installed, std::string_vi
         return;
     }
     const auto what = "RabbitMQ in " + installed.home.string() + " is version " +
-                      installed.version + ", the backup is of " + std::string(backup_version);
+                      installed.version + ", but the backup is from " + std::string(backup_version);
     if (RabbitmqVersion::of(installed.version) < RabbitmqVersion::of(backup_version)) {
-        throw Error(ErrorCode::failed, what + ": an earlier version cannot read it", install_hint);
+        throw Error(ErrorCode::failed, what + ": an older version cannot read it", install_hint);
     }
     if (!any_version) {
         throw Error(ErrorCode::failed, what,
                     std::string(install_hint) +
-                        " With --any-version this one upgrades the restored data to its own "
-                        "version.");
+                        " With --any-version, the installed version upgrades the restored data.");
     }
 }
 

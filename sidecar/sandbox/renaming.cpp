@@ -28,10 +28,10 @@ Renaming renaming(const std::string& from, const std::string& to, const SandboxO
         const auto outcome =
             is_there(scratch.path() / "outcome")
                 ? read_target(scratch.path() / "outcome")
-                : "Erlang ended early, see " + scratch.leave(read_target(output)).string();
+                : "Erlang exited unexpectedly, see " + scratch.leave(read_target(output)).string();
         if (outcome != "renamed") {
             throw Error(ErrorCode::failed, "cannot rename " + from + ": " + outcome,
-                        "Nothing was restored. Without --as-node the node keeps its name, also on "
+                        "Nothing was restored. Without --as-node the node keeps its name, even on "
                         "another host.");
         }
     };

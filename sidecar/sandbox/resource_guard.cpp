@@ -22,8 +22,8 @@ constexpr std::uint64_t highest_memory_floor = 256 * mebibyte;
 constexpr std::chrono::milliseconds check_interval{20};
 
 constexpr const char* disk_hint =
-    "Free disk space, or name a directory on another disk with --scratch, or in TMPDIR: where the "
-    "node itself boots backups, by a line `export TMPDIR=...` in its rabbitmq-env.conf.";
+    "Free disk space, or specify a directory on another disk with --scratch or TMPDIR. For jobs "
+    "that the node runs, add `export TMPDIR=...` to its rabbitmq-env.conf.";
 constexpr const char* memory_hint =
     "Raise the memory limit of the container or service, or run this command on another machine "
     "that can read the repository.";
@@ -82,7 +82,7 @@ ResourceGuard::ResourceGuard(Path scratch, std::uint64_t bytes, std::size_t brok
                     "there is not enough space in " + scratch_.parent_path().string() + ": " +
                         megabytes(space.available) + " are free, " + megabytes(bytes) +
                         " are needed, and " + megabytes(disk_reserve_) +
-                        " have to stay free for the running node (disk_free_limit)",
+                        " must remain free for the running node (disk_free_limit)",
                     disk_hint);
     }
     // A watermark often promises more than there is: RabbitMQ derives it from the machine's memory,
@@ -94,7 +94,7 @@ ResourceGuard::ResourceGuard(Path scratch, std::uint64_t bytes, std::size_t brok
         throw Error(ErrorCode::failed,
                     "there is not enough memory to boot the backup: " + megabytes(available) +
                         " are available, " + megabytes(needed) + " are needed, and " +
-                        megabytes(reserve) + " have to stay free",
+                        megabytes(reserve) + " must remain free",
                     memory_hint);
     }
     memory_floor_ = std::min(reserve, highest_memory_floor);
@@ -106,7 +106,7 @@ std::optional<Error> ResourceGuard::find_shortage() const {
             available < disk_reserve_ + check_margin) {
             return Error(
                 ErrorCode::failed,
-                "the sandbox was ended to protect the running node: " + megabytes(available) +
+                "the sandbox was stopped to protect the running node: " + megabytes(available) +
                     " are free in " + scratch_.parent_path().string() +
                     ", and its disk_free_limit is " + megabytes(disk_reserve_),
                 disk_hint);
@@ -115,7 +115,7 @@ std::optional<Error> ResourceGuard::find_shortage() const {
     if (const auto available = available_memory(); available < memory_floor_) {
         return Error(
             ErrorCode::failed,
-            "the sandbox was ended because only " + megabytes(available) + " of memory were left",
+            "the sandbox was stopped because only " + megabytes(available) + " of memory were left",
             memory_hint);
     }
     return std::nullopt;

@@ -119,7 +119,7 @@ void RevivedNode::boot(const NodeDirectory& directory, bool salvage, const Sandb
         if (error.code() == ErrorCode::interrupted) {
             throw;
         }
-        throw Error(ErrorCode::damaged, "RabbitMQ does not start on a copy of " +
+        throw Error(ErrorCode::damaged, "RabbitMQ failed to start on a copy of " +
                                             directory.path.string() + ": " + error.what());
     }
 }

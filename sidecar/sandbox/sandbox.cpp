@@ -26,9 +26,8 @@ constexpr std::uint64_t leeway = std::uint64_t{256} << 20;
 void throw_unless_nameable(const std::string& node) {
     if (node.find(':') != std::string::npos) {
         throw Error(ErrorCode::failed,
-                    "the node " + node +
-                        " has an IPv6 address in the place of a host name, so no "
-                        "sandbox can have its name",
+                    "cannot boot " + node +
+                        " in a sandbox: its name has an IPv6 address instead of a host name",
                     "Restore it on another machine with --target-dir and start it there.");
     }
 }
@@ -237,7 +236,7 @@ void Sandbox::wait_until_serving(std::chrono::seconds timeout) {
             throw Error(ErrorCode::failed,
                         "the sandbox broker of " + joined(waited_for, ", ") +
                             " did not boot within " + std::to_string(timeout.count()) + " s",
-                        "Large stores take minutes to recover: allow more with --boot-timeout.");
+                        "Large data directories take minutes to recover. Increase --boot-timeout.");
         }
         std::this_thread::sleep_for(poll_interval);
     }
@@ -252,17 +251,17 @@ void Sandbox::keep_running() {
                 continue;
             }
             throw Error(ErrorCode::failed,
-                        "the sandbox broker of " + node(number) + " ended while it booted",
-                        "The end of its log says why.");
+                        "the sandbox broker of " + node(number) + " exited during boot",
+                        "Check the end of its log.");
         }
     }
     const auto& hosts = plans_.front().hosts;
     for (std::size_t number = 0; number < hosts.size(); ++number) {
         if (!epmds_[number].running()) {
             throw Error(ErrorCode::failed,
-                        "the epmd of the sandbox broker ended, which had the port " +
-                            std::to_string(hosts[number].epmd),
-                        "Run the command again: another program may have taken the port.");
+                        "the sandbox broker's epmd on port " + std::to_string(hosts[number].epmd) +
+                            " exited",
+                        "Run the command again: another process may have taken the port.");
         }
     }
 }
@@ -354,14 +353,13 @@ void BootedBackup::boot(const BackupSet& backup, const SandboxOptions& options,
             throw;
         }
         throw Error(ErrorCode::failed,
-                    "RabbitMQ " + options.rabbitmq.version +
-                        " does not boot a backup of RabbitMQ " + backup.rabbitmq_version + ": " +
-                        error.what(),
+                    "RabbitMQ " + options.rabbitmq.version + " cannot boot a backup of RabbitMQ " +
+                        backup.rabbitmq_version + ": " + error.what(),
                     error.hint() +
-                        " RabbitMQ upgrades only from some releases, with all their feature flags "
-                        "enabled. Run this where RabbitMQ " +
+                        " RabbitMQ upgrades only from certain versions, with all their feature "
+                        "flags enabled. Run this where RabbitMQ " +
                         backup.rabbitmq_version +
-                        " is installed: a restore --into reaches its node over the network.");
+                        " is installed: restore --into connects to its target over the network.");
     }
 }
 

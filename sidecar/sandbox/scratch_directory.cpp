@@ -19,9 +19,9 @@ namespace {
 
 constexpr std::string_view prefix = "rabbitmq-hot-backup-boot-";
 constexpr const char* hint =
-    "The backup is booted from a copy. Name a writable directory for it, on a disk with enough "
-    "space, with --scratch, or in TMPDIR: where the node itself boots backups, by a line `export "
-    "TMPDIR=...` in its rabbitmq-env.conf.";
+    "The backup is booted from a temporary copy. Specify a writable directory with enough space "
+    "with --scratch or TMPDIR. For jobs that the node runs, add `export TMPDIR=...` to its "
+    "rabbitmq-env.conf.";
 
 // The lock of a directory that nobody uses and that is still called `path`; else none. Who removes
 // a directory has its lock, so no two processes ever think that it is theirs.
@@ -101,7 +101,7 @@ ScratchDirectory::ScratchDirectory(const Path& parent, std::uint64_t needed) {
         if (::mkdtemp(name.data()) == nullptr) {
             const int reason = errno;
             throw Error(ErrorCode::failed,
-                        "cannot make a directory in " + directory.string() + ": " +
+                        "cannot create a directory in " + directory.string() + ": " +
                             std::generic_category().message(reason),
                         hint);
         }

@@ -15,40 +15,37 @@ std::string hint_for(int error_number, const Path& path) {
                    " or delete old backups, then try again.";
         case EDQUOT:
             return "The disk quota on the file system of " + path.string() +
-                   " is used up: free space or raise the quota, then try again.";
+                   " is exhausted. Free space or raise the quota, then try again.";
         case EACCES:
         case EPERM:
             return "Run as the user who owns the repository, or give this user access to " +
                    path.string() + ".";
         case EROFS:
-            return "The file system is mounted read-only: choose another repository, or look in "
-                   "the "
-                   "kernel log for the error that made it so.";
+            return "The file system is mounted read-only. Choose another repository, or check the "
+                   "kernel log for the cause.";
         case EIO:
-            return "The storage failed: look in the kernel log, and do not trust this disk before "
-                   "it "
-                   "is checked.";
+            return "The storage failed. Check the kernel log, and do not trust this disk until it "
+                   "has been checked.";
         case EMFILE:
         case ENFILE:
-            return "Raise the limit of open files.";
+            return "Raise the open file limit.";
         case ENOENT:
         case ENOTDIR:
-            return "Check the path; if it is right, another process has removed or replaced a part "
+            return "Check the path. If it is correct, another process has removed or replaced part "
                    "of it.";
         case EISDIR:
         case EEXIST:
-            return "Something else has that name: move " + path.string() +
+            return "The name is already in use. Move " + path.string() +
                    " away, or choose another repository.";
         case ELOOP:
-            return "Replace the symbolic link " + path.string() + " by what it should lead to.";
+            return "Replace the symbolic link " + path.string() + " with its target.";
         case ENAMETOOLONG:
             return "Choose a repository with a shorter path.";
         case EFBIG:
-            return "Raise the limit of the size of files (ulimit -f), or choose a file system that "
-                   "holds larger ones.";
+            return "Raise the file size limit (ulimit -f), or choose a file system that supports "
+                   "larger files.";
         default:
-            return "Check the file system that holds " + path.string() +
-                   ", and look in the kernel log.";
+            return "Check the file system of " + path.string() + " and the kernel log.";
     }
 }
 

@@ -18,8 +18,8 @@ Error reading_error(int number, const Path& path) {
     return {ErrorCode::failed,
             "cannot read " + path.string() + ": " + std::system_category().message(number),
             forbidden ? "Run this as root, or as the owner of the files."
-                      : "Look in the kernel log: the disk may be failing. Then copy what can be "
-                        "read to another one first, with ddrescue for example, and name the copy."};
+                      : "The disk may be failing: check the kernel log. Copy the readable data to "
+                        "another disk, for example with ddrescue, and specify the copy."};
 }
 
 int open_at(const Path& path, int flags) {
@@ -96,8 +96,8 @@ void read_noatime_at(const Descriptor& file, const Path& path, std::uint64_t off
             throw reading_error(errno, path);
         }
         if (got == 0) {
-            throw Error(ErrorCode::failed, path.string() + " shrank while it was read",
-                        "A node that runs elsewhere may use this directory: stop it first.");
+            throw Error(ErrorCode::failed, path.string() + " was truncated while it was read",
+                        "A node on another host may be using this directory. Stop it first.");
         }
         done += static_cast<std::size_t>(got);
     }

@@ -74,14 +74,13 @@ std::string hint_for(int error, std::string_view path) {
             return "Run as the user that RabbitMQ runs as, or give this user read access to " +
                    std::string(path) + ".";
         case EIO:
-            return "The storage of the node failed: look in the kernel log.";
+            return "The node's storage failed. Check the kernel log.";
         case EMFILE:
         case ENFILE:
-            return "Raise the limit of open files (LimitNOFILE= of the service, or ulimit -n), "
-                   "then try again.";
+            return "Raise the open file limit (LimitNOFILE= of the service, or ulimit -n), then "
+                   "try again.";
         default:
-            return "Check the file system of the node's data directory, and look in the kernel "
-                   "log.";
+            return "Check the file system of the node's data directory and the kernel log.";
     }
 }
 

@@ -99,8 +99,7 @@ public:
     void require_regular(ErrorCode otherwise) {
         if (status().type != FileStatus::Type::file) {
             throw Error(otherwise, path_.string() + " is not a regular file",
-                        "Something else has taken its name: move that away, and put the file back "
-                        "if there is a copy of it.");
+                        "Move it away, and restore the file from a copy if you have one.");
         }
     }
 
@@ -281,7 +280,7 @@ public:
         const int error_number = errno;
         const auto existing = error_number == EEXIST ? status(path) : std::nullopt;
         if (!existing || existing->type != FileStatus::Type::directory) {
-            throw SystemError(error_number, "make the directory", path);
+            throw SystemError(error_number, "create the directory", path);
         }
     }
 
@@ -303,7 +302,7 @@ public:
                 return false;
             }
             if (result < 0) {
-                fail("give back space of", path);
+                fail("release space in", path);
             }
         }
         return true;

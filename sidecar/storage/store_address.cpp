@@ -30,7 +30,7 @@ const StoreScheme& scheme_of(StoreKind kind) {
 
 [[noreturn]] void refuse_store_address(const StoreScheme& scheme, const std::string& what) {
     throw Error(ErrorCode::usage, what,
-                "An address of a " + std::string(scheme.bucket_noun) + " looks like " +
+                "Expected a " + std::string(scheme.bucket_noun) + " location such as " +
                     std::string(scheme.form) + '.');
 }
 
@@ -41,9 +41,8 @@ std::string checked_bucket(const StoreScheme& scheme, std::string_view name) {
     };
     // The name is not repeated: somebody may have written keys there.
     if (name.empty() || !std::ranges::all_of(name, is_allowed)) {
-        refuse_store_address(scheme,
-                             "the name of a " + std::string(scheme.bucket_noun) +
-                                 " has letters, digits, dots and hyphens only, and is not empty");
+        refuse_store_address(scheme, "invalid " + std::string(scheme.bucket_noun) +
+                                         " name: expected letters, digits, dots and hyphens");
     }
     return std::string(name);
 }
@@ -57,8 +56,8 @@ std::string checked_prefix(const StoreScheme& scheme, std::string_view path) {
         const auto part = rest.substr(0, end);
         // Proxies and some stores take these away from a path.
         if (part.empty() || part == "." || part == "..") {
-            refuse_store_address(
-                scheme, "the prefix " + std::string(path) + " has a part that is empty or dots");
+            refuse_store_address(scheme, "the prefix " + std::string(path) +
+                                             " has an empty, \".\" or \"..\" component");
         }
         rest.remove_prefix(std::min(end + 1, rest.size()));
     }
@@ -85,13 +84,14 @@ std::optional<StoreKind> store_kind(std::string_view location) {
 StoreAddress parse_store_address(std::string_view location, StoreKind kind) {
     const StoreScheme& scheme = scheme_of(kind);
     if (!location.starts_with(scheme.start)) {
-        refuse_store_address(scheme, "the address of a " + std::string(scheme.bucket_noun) +
-                                         " begins with " + std::string(scheme.start));
+        refuse_store_address(scheme, "the location of a " + std::string(scheme.bucket_noun) +
+                                         " must begin with " + std::string(scheme.start));
     }
     // First, and without repeating it: it may be a URL with a signature.
     if (kind == StoreKind::azure && location.find_first_of("?\\") != location.npos) {
-        throw Error(ErrorCode::usage, "an azure:// address has no question mark or backslash",
-                    "A shared access signature goes into hot_backup.azure.sas_file or "
+        throw Error(ErrorCode::usage,
+                    "an azure:// location must not contain a question mark or a backslash",
+                    "Put a shared access signature in hot_backup.azure.sas_file or "
                     "AZURE_STORAGE_SAS_TOKEN.");
     }
     location.remove_prefix(scheme.start.size());
@@ -145,7 +145,7 @@ std::chrono::days unsupported_lock(std::string_view location) {
         if (const auto as_of = store_setting(role, start + "AS_OF")) {
             throw Error(ErrorCode::usage,
                         as_of->name + " is not supported for " + std::string(scheme_of(kind).start),
-                        "Unset it. Only a versioned S3 bucket can be read as it was earlier.");
+                        "Unset it. Only a versioned S3 bucket can be read at a point in time.");
         }
         if (store_setting(role, start + "LOCK")) {
             lock = std::chrono::days(1);

@@ -22,25 +22,24 @@ std::string target_hint(int number, const Path& path) {
                    ", or choose a target on another one.";
         case EDQUOT:
             return "The disk quota on the file system of " + path.string() +
-                   " is used up: free space, raise the quota, or choose another target.";
+                   " is exhausted. Free space, raise the quota, or choose another target.";
         case EACCES:
         case EPERM:
-            return "Run as root, or as a user who may write there, or choose another target.";
+            return "Run as root or as a user with write access, or choose another target.";
         case EROFS:
-            return "The file system is mounted read-only: choose another target, or look in the "
-                   "kernel log for the error that made it so.";
+            return "The file system is mounted read-only. Choose another target, or check the "
+                   "kernel log for the cause.";
         case EEXIST:
         case ENOTEMPTY:
-            return "Another process has just made it: make sure that no node is started there, "
+            return "Another process has just created it. Make sure that no node is starting there, "
                    "then try again.";
         case EMFILE:
         case ENFILE:
-            return "Raise the limit of open files.";
+            return "Raise the open file limit.";
         case ENAMETOOLONG:
             return "Choose a target with a shorter path.";
         default:
-            return "Check the file system that holds " + path.string() +
-                   ", and look in the kernel log.";
+            return "Check the file system of " + path.string() + " and the kernel log.";
     }
 }
 
@@ -65,11 +64,11 @@ bool is_there(const Path& path) {
 }
 
 void make_directory(const Path& path) {
-    check(::mkdir(path.c_str(), 0700), "make the directory", path);
+    check(::mkdir(path.c_str(), 0700), "create the directory", path);
 }
 
 void make_link(const Path& path, const std::string& target) {
-    check(::symlink(target.c_str(), path.c_str()), "make the symbolic link", path);
+    check(::symlink(target.c_str(), path.c_str()), "create the symbolic link", path);
 }
 
 Descriptor open_target(const Path& path, int flags) {
@@ -92,7 +91,7 @@ void write_at(const Descriptor& file, std::string_view bytes, std::uint64_t offs
 }
 
 void set_size(const Descriptor& file, std::uint64_t size, const Path& path) {
-    check(::ftruncate(file.number(), static_cast<off_t>(size)), "change the length of", path);
+    check(::ftruncate(file.number(), static_cast<off_t>(size)), "resize", path);
 }
 
 std::string read_target(const Path& path) {

@@ -113,8 +113,8 @@ TEST_CASE("a repository that the node had and that is gone is not begun anew, un
     for (auto* disk : {&empty, &other}) {
         const auto failed = std::make_shared<Record>();
         CHECK_THROWS_WITH(back_up_with(behaviour, *disk, failed),
-                          Catch::Contains("rabbit@double has in " + std::string(directory)) &&
-                              Catch::Contains("is gone"));
+                          Catch::Contains("rabbit@double in " + std::string(directory)) &&
+                              Catch::Contains("is missing"));
         CHECK(failed->outcome == "failed");
     }
     CHECK_FALSE(empty.status(directory));
@@ -197,8 +197,8 @@ TEST_CASE("a backup builds upon the newest one of its node") {
         CHECK(stored.extents[0].pack.text().starts_with(full ? next.id : first.id));
         CHECK(verify_backup(repository, next.id).whole());
     };
-    check("known", "2 files are as they were", false);
-    check("unknown", "0 files are as they were", false);
+    check("known", "2 files are unchanged", false);
+    check("unknown", "0 files are unchanged", false);
     check("known", "pass 1: 4 files", true);
 }
 

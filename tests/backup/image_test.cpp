@@ -243,7 +243,7 @@ TEST_CASE("no stop is of use while the message store combines files") {
     }
     SECTION("for ever") {
         harness::write_file(combining, "tail");
-        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("combining"));
+        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("compacting"));
     }
 }
 
@@ -258,7 +258,7 @@ TEST_CASE("the engine gives up with an error that tells what to change") {
     auto behaviour = well_behaved();
     SECTION("metadata is changed all the time") {
         behaviour.stops.assign(1000, "committed");
-        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("metadata was changed"));
+        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("metadata changed"));
     }
     SECTION("the node needs longer than changes of metadata wait") {
         behaviour.committed_unseen = true;
@@ -269,7 +269,7 @@ TEST_CASE("the engine gives up with an error that tells what to change") {
     }
     SECTION("metadata is in the log that nobody has counted") {
         behaviour.committed_unseen = true;
-        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("metadata was changed"));
+        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("metadata changed"));
     }
     SECTION("the pause is never short enough") {
         behaviour.stops.assign(1000, "late");
@@ -283,11 +283,11 @@ TEST_CASE("a node whose files are not to be seen here is not backed up") {
     auto behaviour = well_behaved();
     SECTION("another machine") {
         behaviour.boot_id = "another";
-        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("another one of that name"));
+        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("a different directory"));
     }
     SECTION("no such directory") {
         behaviour.data_dir = "/nonexistent/rabbit@double";
-        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("not to be seen here"));
+        CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("not accessible from here"));
     }
 }
 
@@ -296,7 +296,7 @@ TEST_CASE("a repository within the node's directory is refused, and not made") {
     auto behaviour = well_behaved();
     behaviour.data_dir = node.path();
     const auto repository = (node / "backups").string();
-    CHECK_THAT(failure_of(behaviour, repository).what(), Catch::Contains("lies within"));
+    CHECK_THAT(failure_of(behaviour, repository).what(), Catch::Contains("is inside"));
     CHECK_FALSE(std::filesystem::exists(repository));
 }
 
@@ -326,9 +326,9 @@ TEST_CASE("the disk that a node uses too is not filled up") {
     CHECK_THROWS_WITH(SpaceGuard(posix_file_system(), node, elsewhere, 0).check(free + leeway),
                       Catch::Contains("not enough space") && Catch::Contains("are needed"));
     CHECK_THROWS_WITH(SpaceGuard(posix_file_system(), node, shared, free).check(),
-                      Catch::Contains("stay free for the node"));
+                      Catch::Contains("remain free for the node"));
     CHECK_THROWS_WITH(SpaceGuard(posix_file_system(), node, shared, 0).check(free),
-                      Catch::Contains("stay free for the node"));
+                      Catch::Contains("remain free for the node"));
 }
 
 TEST_CASE("directories elsewhere have their own place in the image") {

@@ -29,7 +29,7 @@ TEST_CASE("what no image can hold is an error that names it") {
         {"/data/dir/odd\\xff.rdq", [&] { node.write("dir/" + odd, "x"); }},
         {"/data/dir/odd\\xff",
          [&] { std::filesystem::create_directory(node.path("dir/odd\xff")); }},
-        {"outside of the node's directories",
+        {"outside the node's directories",
          [&] {
              std::filesystem::create_directory(node.outside() / "elsewhere");
              std::filesystem::create_directory_symlink(node.outside() / "elsewhere",

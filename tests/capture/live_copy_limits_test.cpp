@@ -192,7 +192,7 @@ TEST_CASE("too few threads do the work of all; without any it is an error") {
     Copy copy(node, options);
     {
         NoMoreThreads none;
-        check_refused("cannot start a thread", [&] { copy.pass(); });
+        check_refused("cannot start a reader thread", [&] { copy.pass(); });
         none.give_back_one();
         CHECK(copy.pass().files == 20);
     }

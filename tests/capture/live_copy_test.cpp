@@ -126,7 +126,7 @@ TEST_CASE("of a file that only grows, the tail is read") {
     SECTION("unless it is shorter afterwards: then it was no such file") {
         check_cut(copy, 1, 0, 70);
         std::filesystem::resize_file(node.path(name), block);
-        CHECK_THROWS_WITH(copy.finish(), Catch::Contains(name) && Catch::Contains("shorter"));
+        CHECK_THROWS_WITH(copy.finish(), Catch::Contains(name) && Catch::Contains("truncated"));
     }
     SECTION("unless another file has its name") {
         node.replace(name, bytes_of(5 * block));

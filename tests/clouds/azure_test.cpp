@@ -160,9 +160,9 @@ TEST_CASE("a refusal of the token service is explained without the secret") {
                         .body = R"({"error": "invalid_client", "error_description": "AADSTS7"})"}),
                Contains("401, invalid_client, AADSTS7"));
     CHECK_THAT(said_to({.status = 400, .body = R"({"error_description": "hidden~and~rat..."})"}),
-               Contains("gives no token (400)"));
-    CHECK_THAT(said_to({.body = "<html>hidden</html>"}), Contains("has no token"));
-    CHECK_THAT(said_to(issued("hidden\\r\\nHeader: x")), Contains("has no token"));
+               Contains("returned no token (400)"));
+    CHECK_THAT(said_to({.body = "<html>hidden</html>"}), Contains("contains no token"));
+    CHECK_THAT(said_to(issued("hidden\\r\\nHeader: x")), Contains("contains no token"));
     CHECK(server.requests().empty());
 }
 
@@ -218,7 +218,8 @@ TEST_CASE("an Azure listing that proves nothing is an error") {
     for (const auto& script : scripts) {
         const StandIn server(in_turn(script));
         INFO(script.back().body);
-        CHECK_THAT(error_of([&] { open_with_sas(server)->list(""); }), Contains("is invalid"));
+        CHECK_THAT(error_of([&] { open_with_sas(server)->list(""); }),
+                   Contains("invalid response"));
     }
 }
 

@@ -92,8 +92,9 @@ TEST_CASE("a shared key works from a file, where it can be rotated") {
     const harness::TempDir files;
     harness::write_file(files / "key", "aGlkZGVu");
     const auto store = open_with("HOT_BACKUP_AZURE_KEY_FILE", files / "key", "azure://backups/key");
-    CHECK_THAT(error_of([&] { store->put("a", "1"); }),
-               Contains("refuses") && Contains("its key") && !Contains("aGlkZGVu"));
+    CHECK_THAT(error_of([&] { store->put("a", "1"); }), Contains("rejected the request") &&
+                                                            Contains("account name and key") &&
+                                                            !Contains("aGlkZGVu"));
     harness::write_file(files / "key", "\xEF\xBB\xBF" + std::string(AzureServer::key) + "\r\n");
     use(*store);
 }

@@ -40,7 +40,7 @@ TEST_CASE("a Google place ignores the settings of AWS, and refuses wrong ones of
 
     const std::vector<std::array<const char*, 3>> wrong{
         {"GS_SECRET_ACCESS_KEY", "hidden", "GS_ACCESS_KEY_ID"},
-        {"HOT_BACKUP_GS_ENDPOINT", "https://me:hidden@a.example", "not the address"},
+        {"HOT_BACKUP_GS_ENDPOINT", "https://me:hidden@a.example", "not a valid endpoint"},
         {"HOT_BACKUP_GS_ENDPOINT", "http://a.example", "unencrypted"},
         {"GCE_METADATA_HOST", "http://a.example", "HOST:PORT"},
         {"HOT_BACKUP_S3_AS_OF", "2026-12-18T14:05:00Z", "not supported for gs://"}};

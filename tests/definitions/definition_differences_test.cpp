@@ -105,7 +105,7 @@ TEST_CASE("a binding that a restore leaves out is excused") {
                 snapshot_of({}, {queue("/", "q")}, {}));
     REQUIRE(compared.differences.size() == 1);
     CHECK_THAT(compared.differences[0],
-               Catch::EndsWith("(its exchange is gone, and a restore leaves it out)"));
+               Catch::EndsWith("(its exchange no longer exists, so a restore skips it)"));
 }
 
 }  // namespace definition_differences_cases

@@ -97,7 +97,7 @@ TEST_CASE("an output that refuses bytes is an error") {
     std::ostringstream out;
     out.setstate(std::ios::badbit);
     CHECK_THROWS_WITH(write_definitions(snapshot, {.rabbitmq_version = "3.10.8"}, out),
-                      Catch::Contains("does not take"));
+                      Catch::Contains("cannot write the definitions"));
 }
 
 TEST_CASE("definitions are handed out one by one, without those that are left out") {

@@ -103,7 +103,7 @@ TEST_CASE("keys that are not known are ignored") {
 
 TEST_CASE("what is no line of statistics is damage, and named") {
     const std::string good = to_line(queue("/", "q"));
-    const auto second = "line 2 of the statistics of the queues ";
+    const auto second = "line 2 of the queue statistics ";
     CHECK(damage_of(good + "x\n") == second + std::string("is not a JSON object"));
     CHECK(damage_of(good + "[]\n") == second + std::string("is not a JSON object"));
     CHECK(damage_of(good + "\n") == second + std::string("is not a JSON object"));
@@ -114,7 +114,8 @@ TEST_CASE("what is no line of statistics is damage, and named") {
         CHECK(damage_of(good + "{\"vhost\":\"/\",\"name\":\"q\",\"ready\":" + number + "}\n") ==
               second + std::string("has a \"ready\" that is not from 0 to 2^63 - 1"));
     }
-    CHECK(damage_of(good + good.substr(0, good.size() - 1)) == second + std::string("has no end"));
+    CHECK(damage_of(good + good.substr(0, good.size() - 1)) ==
+          second + std::string("is truncated"));
     CHECK(damage_of(good + std::string(70'000, ' ')) == second + std::string("is too long"));
     CHECK(damage_of(good + std::string(70'000, ' ') + "\n") == second + std::string("is too long"));
 }

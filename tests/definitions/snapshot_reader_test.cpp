@@ -263,7 +263,7 @@ TEST_CASE("damage is named with the chunk's offset") {
     };
     const auto at = "in the chunk at byte " + std::to_string(first.size());
     using Catch::Contains;
-    CHECK_THROWS_WITH(scan("\x01"), Contains(at) && Contains("cut off"));
+    CHECK_THROWS_WITH(scan("\x01"), Contains(at) && Contains("truncated"));
     CHECK_THROWS_WITH(scan({"\x7F\0\0\0", 4}), Contains(at) && Contains("claims 2130706432 bytes"));
     CHECK_THROWS_WITH(scan({"\0\0\0\x02\x83\xFF", 6}), Contains(at));
     CHECK_THROWS_WITH(scan(chunk({atom("lonely")})), Contains(at) && Contains("an item"));

@@ -75,7 +75,7 @@ TEST_CASE("many strays take few lines") {
     REQUIRE(warnings.size() == 11);
     CHECK_THAT(warnings.front(),
                Catch::StartsWith("binding of queue \"orders\" to exchange \"fx\" (routing key "
-                                 "\"key\") in virtual host \"/\": the exchange is gone."));
+                                 "\"key\") in virtual host \"/\": the exchange no longer exists."));
     CHECK(warnings.back() == "and 2 more such bindings");
 }
 

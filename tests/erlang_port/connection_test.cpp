@@ -69,8 +69,8 @@ TEST_CASE("hello names both sides' versions and which side is too old") {
     session.plugin.incoming = {hello({integer(3), integer(2)})};
     auto error = error_of([&] { session.connection.hello({}); });
     CHECK(error.code() == ErrorCode::unreachable);
-    CHECK_THAT(error.what(), Catch::Contains("the plugin knows 3, 2, this program knows 1"));
-    CHECK_THAT(error.hint(), Catch::Contains("Upgrade this program"));
+    CHECK_THAT(error.what(), Catch::Contains("the plugin supports 3, 2, the CLI supports 1"));
+    CHECK_THAT(error.hint(), Catch::Contains("Upgrade rabbitmq-hot-backup"));
 
     for (const auto& old : {hello({integer(0)}), hello({})}) {
         session.plugin.incoming = {old};
@@ -88,7 +88,7 @@ TEST_CASE("nothing comes before hello, and it must come") {
         Session session;
         session.plugin.incoming = {first};
         CHECK_THAT(error_of([&] { session.connection.hello({}); }).what(),
-                   Catch::Contains("a message that the protocol does not have"));
+                   Catch::Contains("unexpected protocol message from the plugin"));
     }
     Session session;
     session.plugin.closed = true;
@@ -101,7 +101,7 @@ TEST_CASE("a session that closes before hello is one that cannot be reached") {
     session.plugin.on_sent = [&](const Term&) { session.plugin.closed = true; };
     const auto error = error_of([&] { session.connection.hello({}); });
     CHECK(error.code() == ErrorCode::unreachable);
-    CHECK(error.what() == std::string("the broker closed the connection before its hello"));
+    CHECK(error.what() == std::string("the broker closed the connection before the handshake"));
 }
 
 TEST_CASE("a call returns its reply and no other") {
@@ -311,16 +311,16 @@ TEST_CASE("a stream with a gap or wrong counts is an error") {
                                session.connection.receive_stream(1, 1s, [](std::string_view) {});
                            }).what());
     };
-    CHECK_THAT(error_with({data(1, 1, "x")}), Catch::Contains("message 1 came in place of 0"));
+    CHECK_THAT(error_with({data(1, 1, "x")}), Catch::Contains("received message 1, expected 0"));
     CHECK_THAT(error_with({data(1, 0, "x"), data(1, 0, "x")}), Catch::Contains("gap"));
     CHECK_THAT(error_with({data(1, 0, "x"), stream_end(1, 2, 1)}),
-               Catch::Contains("1 messages came of 2"));
+               Catch::Contains("received 1 messages of 2"));
     CHECK_THAT(error_with({data(1, 0, "x"), stream_end(1, 1, 2)}),
-               Catch::Contains("1 bytes came of 2"));
+               Catch::Contains("received 1 bytes of 2"));
     CHECK_THAT(error_with({tuple({atom("stream_end"), integer(1), map({})})}),
-               Catch::Contains("0 messages came of unknown"));
+               Catch::Contains("received 0 messages of unknown"));
     CHECK_THAT(error_with({tuple({atom("data"), integer(1), integer(0), atom("x")})}),
-               Catch::Contains("a message that the protocol does not have"));
+               Catch::Contains("unexpected protocol message from the plugin"));
 }
 
 TEST_CASE("an aborted stream throws the plugin's error") {
@@ -333,7 +333,7 @@ TEST_CASE("an aborted stream throws the plugin's error") {
     CHECK(error.code() == ErrorCode::interrupted);
     CHECK(error.what() == std::string("m"));
     // It has no hint of its own.
-    CHECK(error.hint() == "Look into the log of the broker.");
+    CHECK(error.hint() == "Check the broker's log.");
 }
 
 TEST_CASE("a stream that stalls or loses its connection is an error") {
@@ -369,7 +369,7 @@ TEST_CASE("what the protocol does not have ends the session") {
         session.plugin.incoming = {strange, reply(1, 0)};
         INFO(to_string(strange));
         CHECK_THROWS_WITH(session.connection.call("describe", {}, 1s),
-                          Catch::Contains("a message that the protocol does not have"));
+                          Catch::Contains("unexpected protocol message from the plugin"));
     }
 }
 
@@ -381,13 +381,13 @@ TEST_CASE("a broken session stays broken, with the same error") {
     SECTION("by a message that the protocol does not have") {
         session.plugin.incoming = {atom("what"), reply(1, 0), reply(2, 0), backup_request(2)};
         cause = error_of([&] { session.connection.call("describe", {}, 1s); }).what();
-        CHECK_THAT(cause, Catch::Contains("a message that the protocol does not have: what"));
+        CHECK_THAT(cause, Catch::Contains("unexpected protocol message from the plugin: what"));
     }
     SECTION("by a message for a stream that nobody reads") {
         session.plugin.incoming = {tuple({atom("data"), integer(1), integer(0), atom("payload")}),
                                    backup_request(2)};
         cause = error_of([&] { session.connection.poll(); }).what();
-        CHECK_THAT(cause, Catch::Contains("a message that the protocol does not have"));
+        CHECK_THAT(cause, Catch::Contains("unexpected protocol message from the plugin"));
     }
     SECTION("by bytes that are no message") {
         session.plugin.failure = Error(ErrorCode::failed, "malformed Erlang term at byte 0", "h");
@@ -433,12 +433,12 @@ TEST_CASE("the plugin's errors and the handlers' own do not break a session") {
 TEST_CASE("the errors of waits have hints") {
     Session session;
     CHECK_THAT(error_of([&] { session.connection.call("describe", {}, 10ms); }).hint(),
-               Catch::Contains("log of the broker"));
+               Catch::Contains("broker's log"));
     session.plugin.incoming = {data(1, 1, "x")};
     const auto receive = [&] { session.connection.receive_stream(1, 1s, [](std::string_view) {}); };
-    CHECK_THAT(error_of(receive).hint(), Catch::Contains("release"));
+    CHECK_THAT(error_of(receive).hint(), Catch::Contains("same version"));
     session.plugin.incoming = {stream_end(1, 2, 0)};
-    CHECK_THAT(error_of(receive).hint(), Catch::Contains("release"));
+    CHECK_THAT(error_of(receive).hint(), Catch::Contains("same version"));
 }
 
 }  // namespace connection_cases

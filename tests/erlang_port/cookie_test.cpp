@@ -67,7 +67,7 @@ TEST_CASE("every place tried is named with what was wrong there") {
     const harness::TempDir directory;
     harness::write_file(directory / "empty", "");
     CHECK_THROWS_WITH(find_cookie(std::nullopt, {directory / "missing", directory / "empty"}),
-                      "no Erlang cookie could be read: " + (directory / "missing").string() +
+                      "cannot read an Erlang cookie: " + (directory / "missing").string() +
                           " (No such file or directory), " + (directory / "empty").string() +
                           " (it is empty)");
 }

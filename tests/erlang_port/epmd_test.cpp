@@ -55,7 +55,7 @@ TEST_CASE("an epmd that does not answer is waited for until the deadline") {
     const SilentEpmd epmd;
     const auto started = Clock::now();
     CHECK_THROWS_WITH(epmd_port_of("rabbit", "localhost", loopback, started + 250ms),
-                      Catch::Contains("it does not answer"));
+                      Catch::Contains("timed out waiting for a response"));
     CHECK(Clock::now() - started >= 250ms);
 }
 
@@ -100,8 +100,8 @@ TEST_CASE("a lack of descriptors is told as that") {
         hint = error.hint();
     }
     ::setrlimit(RLIMIT_NOFILE, &before);
-    CHECK(message == "cannot make a socket: Too many open files");
-    CHECK_THAT(hint, Catch::Contains("limit of open files"));
+    CHECK(message == "cannot create a socket: Too many open files");
+    CHECK_THAT(hint, Catch::Contains("open file limit"));
 }
 
 }  // namespace epmd_cases

@@ -192,64 +192,64 @@ TEST_CASE("identifiers of all releases are carried as they came") {
 TEST_CASE("malformed terms are refused with the offset of the byte") {
     const std::string prefix = "malformed Erlang term at byte ";
     const std::vector<std::pair<std::string, std::string>> malformed{
-        {"", "0: not the version byte 131"},
-        {"00", "0: not the version byte 131"},
-        {"83", "1: cut off"},
-        {"836a00", "2: more bytes after the end"},
+        {"", "0: expected version byte 131"},
+        {"00", "0: expected version byte 131"},
+        {"83", "1: truncated"},
+        {"836a00", "2: trailing bytes"},
         {"836802", "3: more elements than bytes"},
-        {"83680261016100ff", "7: more bytes after the end"},
+        {"83680261016100ff", "7: trailing bytes"},
         {"8369ffffffff6a", "6: more elements than bytes"},
         {"836cffffffff6a", "6: more elements than bytes"},
         {"8374ffffffff6a", "6: more elements than bytes"},
-        {"836dffffffff61", "7: cut off"},
-        {"836fffffffff0061", "8: cut off"},
-        {"8350000000016a", "1: a tag that is not known here"},  // compressed
+        {"836dffffffff61", "7: truncated"},
+        {"836fffffffff0061", "8: truncated"},
+        {"8350000000016a", "1: unknown tag"},  // compressed
         {"8352"
          "00",
-         "1: a tag that is not known here"},  // an atom of the cache
+         "1: unknown tag"},  // an atom of the cache
         {"8379"
          "00",
-         "1: a tag that is not known here"},  // a local term
+         "1: unknown tag"},  // a local term
         {"8344"
          "00",
-         "1: a tag that is not known here"},  // a distribution header
-        {"83467ff0000000000000", "2: a float that is not finite"},
-        {"83467ff8000000000000", "2: a float that is not finite"},
-        {"8363" + std::string(62, '0'), "2: a float that is not a number"},
-        {"836e010207", "3: an integer with a wrong sign"},
-        {"834d000000010961", "2: a bit string with a wrong number of bits"},
-        {"834d000000010061", "2: a bit string with a wrong number of bits"},
-        {"834d0000000003", "2: a bit string with a wrong number of bits"},
-        {"837702c328", "1: an atom that is not UTF-8"},
-        {"837703eda080", "1: an atom that is not UTF-8"},    // a surrogate
-        {"837702c080", "1: an atom that is not UTF-8"},      // overlong
-        {"837704f5808080", "1: an atom that is not UTF-8"},  // beyond Unicode
-        {"837701c3", "1: an atom that is not UTF-8"},        // an unfinished character
-        {"83760100" + std::string(512, '6'), "1: an atom that is too long"},
+         "1: unknown tag"},  // a distribution header
+        {"83467ff0000000000000", "2: float is not finite"},
+        {"83467ff8000000000000", "2: float is not finite"},
+        {"8363" + std::string(62, '0'), "2: invalid float"},
+        {"836e010207", "3: invalid sign in an integer"},
+        {"834d000000010961", "2: invalid bit count in a bit string"},
+        {"834d000000010061", "2: invalid bit count in a bit string"},
+        {"834d0000000003", "2: invalid bit count in a bit string"},
+        {"837702c328", "1: atom is not valid UTF-8"},
+        {"837703eda080", "1: atom is not valid UTF-8"},    // a surrogate
+        {"837702c080", "1: atom is not valid UTF-8"},      // overlong
+        {"837704f5808080", "1: atom is not valid UTF-8"},  // beyond Unicode
+        {"837701c3", "1: atom is not valid UTF-8"},        // an unfinished character
+        {"83760100" + std::string(512, '6'), "1: atom is too long"},
         {"8367"
          "6101"
          "000000010000000201",
-         "2: not an atom where one must be"},
+         "2: expected an atom"},
         {"835a0000"
          "770161"
          "00000001",
-         "2: a reference of a wrong length"},
+         "2: invalid reference length"},
         {"835a0006"
          "770161"
          "00000001" +
              std::string(48, '0'),
-         "2: a reference of a wrong length"},
+         "2: invalid reference length"},
         {"8371"
          "770161"
          "770162"
          "6a",
-         "8: not the arity of a fun where it must be"},
+         "8: expected the arity of a fun"},
         {"8370"
          "00000003",
-         "1: a fun of a wrong size"},
+         "1: invalid size of a fun"},
         {"8370"
          "ffffffff",
-         "1: a fun of a wrong size"},
+         "1: invalid size of a fun"},
     };
     for (const auto& [hex, expected] : malformed) {
         INFO(hex);
@@ -273,18 +273,18 @@ TEST_CASE("the terms of a fun lie within its size") {
     CHECK_THAT(error_of(from_hex(fun("00000037", "00000001",
                                      "6107"
                                      "6a"))),
-               Catch::Contains("byte 1: a fun of a wrong size"));
+               Catch::Contains("byte 1: invalid size of a fun"));
     CHECK_THAT(error_of(from_hex(fun("00000035", "00000001", "6107"))),
-               Catch::Contains("byte 1: a fun of a wrong size"));
+               Catch::Contains("byte 1: invalid size of a fun"));
     CHECK_THAT(error_of(from_hex(fun("00000036", "ffffffff", "6107"))),
-               Catch::Contains("byte 1: a fun of a wrong size"));
+               Catch::Contains("byte 1: invalid size of a fun"));
     CHECK_THAT(error_of(from_hex(fun("0000001d", "00000001", "6107"))),
-               Catch::Contains("byte 1: a fun of a wrong size"));
+               Catch::Contains("byte 1: invalid size of a fun"));
     // A tuple in the fun may not reach for terms behind it.
     CHECK_THAT(error_of(from_hex(fun("00000036", "00000001",
                                      "6801"
                                      "6a"))),
-               Catch::Contains("byte 1: a fun of a wrong size"));
+               Catch::Contains("byte 1: invalid size of a fun"));
 }
 
 TEST_CASE("a message cut at any length is refused") {
@@ -324,7 +324,7 @@ TEST_CASE("deep nesting is checked without recursion and refused before it can h
 TEST_CASE("a message of very many tiny terms is not decoded") {
     std::string bytes = "l\x00\x40\x00\x00"s + std::string(0x400000 + 1, 'j');
     CHECK(check_term(bytes).terms == 0x400000 + 2);
-    CHECK_THROWS_WITH(decode_item(bytes), "an Erlang term has more than 4000000 parts");
+    CHECK_THROWS_WITH(decode_item(bytes), "an Erlang term has more than 4000000 elements");
 }
 
 TEST_CASE("what has no external form is not encoded") {
@@ -362,7 +362,7 @@ TEST_CASE("a list is read item by item") {
     CHECK_THROWS_AS(items_of(encoded(atom("a"))), Error);
     CHECK_THROWS_AS(items_of(encoded(Term(List{{atom("a")}, {atom("b")}}))), Error);
     CHECK_THROWS_WITH(items_of(from_hex("836c000000026101506a")),
-                      "malformed Erlang term at byte 8: a tag that is not known here");
+                      "malformed Erlang term at byte 8: unknown tag");
 }
 
 }  // namespace external_term_cases

@@ -228,11 +228,10 @@ TEST_CASE("a frame that is too long is refused before it is read") {
     Wires wires;
     wires.in.put("\x0a\x00\x00\x01zzzz"s);  // 160 MiB and one byte
     CHECK_THROWS_WITH(wires.ours.read(soon()),
-                      "the broker sent a message of 167772161 bytes, which is more than the "
-                      "167772160 allowed");
+                      "the broker sent a message of 167772161 bytes, but the limit is 167772160");
     // What follows is not a header: no frame can be found any more.
-    CHECK_THROWS_WITH(wires.ours.read(soon()), Catch::Contains("which is more than"));
-    CHECK_THROWS_WITH(wires.ours.write("x", soon()), Catch::Contains("which is more than"));
+    CHECK_THROWS_WITH(wires.ours.read(soon()), Catch::Contains("but the limit is"));
+    CHECK_THROWS_WITH(wires.ours.write("x", soon()), Catch::Contains("but the limit is"));
     Frames narrow(wires.in.reader(), wires.out.writer(), "the broker", 10);
     CHECK_THROWS_AS(narrow.write("eleven byte", soon()), Error);
 }
@@ -258,11 +257,11 @@ TEST_CASE("writing to a side that does not read ends at the deadline") {
     const std::string large(1'000'000, 'x');
     const auto started = Clock::now();
     CHECK_THROWS_WITH(wires.ours.write(large, Clock::now() + 50ms),
-                      "the broker does not read what it is sent");
+                      "the broker is not reading from the connection");
     CHECK(Clock::now() - started >= 50ms);
     // Half a frame is out.
-    CHECK_THROWS_WITH(wires.ours.write("x", soon()), Catch::Contains("does not read"));
-    CHECK_THROWS_WITH(wires.ours.read(soon()), Catch::Contains("does not read"));
+    CHECK_THROWS_WITH(wires.ours.write("x", soon()), Catch::Contains("is not reading"));
+    CHECK_THROWS_WITH(wires.ours.read(soon()), Catch::Contains("is not reading"));
 }
 
 TEST_CASE("every error of a frame has a hint") {
@@ -277,12 +276,13 @@ TEST_CASE("every error of a frame has a hint") {
     Wires wires;
     const std::string large(1'000'000, 'x');
     Frames narrow(wires.in.reader(), wires.out.writer(), "the broker", 10);
-    CHECK_THAT(hint_of([&] { narrow.write("eleven byte", soon()); }), Catch::Contains("release"));
+    CHECK_THAT(hint_of([&] { narrow.write("eleven byte", soon()); }),
+               Catch::Contains("same version"));
     CHECK_THAT(hint_of([&] { wires.ours.write(large, Clock::now()); }), Catch::Contains("load"));
-    CHECK_THAT(hint_of([&] { Frames(-1, -1, "the broker"); }), Catch::Contains("by hand"));
+    CHECK_THAT(hint_of([&] { Frames(-1, -1, "the broker"); }), Catch::Contains("manually"));
     StdioChannel terms(wires.in.reader(), wires.out.writer());
     wires.in.put("\0\0\0\1x"s);
-    CHECK_THAT(hint_of([&] { terms.receive(soon()); }), Catch::Contains("release"));
+    CHECK_THAT(hint_of([&] { terms.receive(soon()); }), Catch::Contains("same version"));
 }
 
 TEST_CASE("a stdio channel carries terms") {

@@ -88,7 +88,7 @@ TEST_CASE("recorded hellos") {
     }
     Session session;
     session.plugin.add(message("hello_plugin_newer"));
-    CHECK_THROWS_WITH(session.connection.hello({}), Catch::Contains("the plugin knows 3, 2"));
+    CHECK_THROWS_WITH(session.connection.hello({}), Catch::Contains("the plugin supports 3, 2"));
 }
 
 TEST_CASE("recorded requests and their replies") {

@@ -68,9 +68,9 @@ TEST_CASE("functions are evaluated in a node") {
           list({atom("a"), integer(1)}));
     // We are hidden: other nodes do not see us as one of theirs.
     CHECK(connection.call("erlang", "nodes", {}, 30s) == list({}));
-    CHECK_THROWS_WITH(connection.call("erlang", "error", {atom("boom")}, 30s),
-                      Catch::Contains("erlang:error failed in the node " + node().name()) &&
-                          Catch::Contains("boom"));
+    CHECK_THROWS_WITH(
+        connection.call("erlang", "error", {atom("boom")}, 30s),
+        Catch::Contains("erlang:error failed on node " + node().name()) && Catch::Contains("boom"));
     CHECK(connection.rpc("erlang", "throw", {atom("ball")}, 30s) == atom("ball"));
 }
 
@@ -127,7 +127,7 @@ TEST_CASE("messages in place of an answer are kept up to a bound") {
     for (int n = 0; n < 64; ++n) {
         REQUIRE_NOTHROW(send_to_us());
     }
-    CHECK_THROWS_WITH(send_to_us(), Catch::Contains("more than 64 messages in place of an answer"));
+    CHECK_THROWS_WITH(send_to_us(), Catch::Contains("more than 64 messages instead of a reply"));
     CHECK(connection.receive(soon()).message == atom("early"));
 }
 
@@ -194,8 +194,8 @@ TEST_CASE("long messages pass in both directions") {
 TEST_CASE("a message over the cap ends the session before it takes memory") {
     NodeChannel channel(node().connect());
     channel.send(tuple({atom("blob"), integer(max_message + 100'000)}), soon());
-    CHECK_THROWS_WITH(channel.receive(soon()), Catch::Contains("which is more than"));
-    CHECK_THROWS_WITH(channel.receive(soon()), Catch::Contains("which is more than"));
+    CHECK_THROWS_WITH(channel.receive(soon()), Catch::Contains("but the limit is"));
+    CHECK_THROWS_WITH(channel.receive(soon()), Catch::Contains("but the limit is"));
 }
 
 TEST_CASE("the end of the plugin's session is the end of the channel") {
@@ -270,7 +270,7 @@ TEST_CASE("a wrong cookie is told") {
     options.cookie = "wrong";
     const auto error = connect_error(options);
     CHECK(error.code() == ErrorCode::unreachable);
-    CHECK_THAT(error.what(), Catch::Contains("the Erlang cookie is not its own"));
+    CHECK_THAT(error.what(), Catch::Contains("the Erlang cookie is probably wrong"));
     CHECK_THAT(error.hint(), Catch::Contains(".erlang.cookie"));
 }
 
@@ -284,14 +284,15 @@ TEST_CASE("what stands between us and a node is told") {
     SECTION("an unknown host") {
         const auto error = connect_error({.node = "rabbit@no-such-host.invalid", .cookie = "c"});
         CHECK(error.code() == ErrorCode::unreachable);
-        CHECK_THAT(error.what(), Catch::Contains("no-such-host.invalid has no known IPv4 address"));
+        CHECK_THAT(error.what(),
+                   Catch::Contains("cannot resolve host no-such-host.invalid to an IPv4 address"));
     }
     SECTION("no such node, others are named") {
         const auto other = node().name().substr(0, node().name().find('@'));
         const auto error = connect_error({.node = "absent@localhost", .cookie = "c"});
         CHECK(error.code() == ErrorCode::unreachable);
         CHECK_THAT(error.what(),
-                   Catch::Contains("no node absent runs on localhost: its epmd knows only ") &&
+                   Catch::Contains("node absent is not running on localhost: epmd lists only ") &&
                        Catch::Contains(other));
     }
     SECTION("a name without a host is one of this host") {
@@ -324,7 +325,7 @@ TEST_CASE("a node that is stopped does not answer") {
     const auto error = connect_error(options);
     stopped.process().signal(SIGCONT);
     CHECK(error.code() == ErrorCode::unreachable);
-    CHECK(error.what() == "the node " + stopped.name() + " does not answer");
+    CHECK(error.what() == "the node " + stopped.name() + " does not respond");
 }
 
 }  // namespace node_channel_cases

@@ -94,13 +94,13 @@ TEST_CASE("a node that talks TLS answers, however long question and answer are")
 
 TEST_CASE("what stands in the way of TLS is said") {
     auto options = node().connect();
-    CHECK_THAT(error_of(options), Catch::Contains("refuses the connection"));
+    CHECK_THAT(error_of(options), Catch::Contains("rejected the connection"));
 
     SECTION("a certificate of an unknown authority") {
         const Certificates others;
         options.tls = certificates().options();
         options.tls->authorities = others.file("ca.pem");
-        CHECK_THAT(error_of(options), Catch::Contains("its certificate is refused"));
+        CHECK_THAT(error_of(options), Catch::Contains("its certificate was rejected"));
     }
     SECTION("a wrong password") {
         options.tls = certificates().options();
@@ -112,7 +112,7 @@ TEST_CASE("what stands in the way of TLS is said") {
         options = plain.connect();
         options.tls = certificates().options();
         options.timeout = 5s;
-        CHECK_THAT(error_of(options), Catch::Contains("cannot talk TLS to the node"));
+        CHECK_THAT(error_of(options), Catch::Contains("TLS handshake with the node"));
     }
 }
 

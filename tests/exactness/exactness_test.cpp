@@ -71,7 +71,7 @@ Standstill standstill_of(const hot_backup::Summary& summary) {
 // How many files the backup took over from the one before, without reading them.
 std::uint64_t taken_over(const hot_backup::Summary& summary) {
     for (const auto& event : summary.log) {
-        if (event.text.find("files are as they were") != std::string::npos) {
+        if (event.text.find("files are unchanged") != std::string::npos) {
             return std::stoull(event.text);
         }
     }

@@ -83,7 +83,7 @@ TEST_CASE("where no ID is left, the error says which file or clock is to blame")
     const Timestamp beyond = *parse_timestamp("9999-12-31T23:59:59Z") + std::chrono::seconds{1};
     const Error clock = error_of([&] { next_backup_id(beyond, ""); });
     CHECK(clock.code() == ErrorCode::failed);
-    CHECK(has(clock.what(), "the clock says 10000-01-01"));
+    CHECK(has(clock.what(), "the system time 10000-01-01"));
     CHECK_FALSE(clock.hint().empty());
 }
 
@@ -159,10 +159,10 @@ TEST_CASE("a foreign file is told from a damaged one") {
     MemoryFileSystem disk;
     disk.put("/foreign", "{\"some\":\"configuration\"}\n");
     CHECK(has(error_of([&] { ChecksummedTextReader(disk, "/foreign"); }).what(),
-              "/foreign is damaged: it is not a file of RabbitMQ Hot Backup"));
+              "/foreign is corrupt: it is not a RabbitMQ Hot Backup file"));
     disk.put("/cut", "{\"format\":\"rabbitmq-hot-backup manifest\",\"versi");
     CHECK(has(error_of([&] { ChecksummedTextReader(disk, "/cut"); }).what(),
-              "/cut is damaged: its last line is not a seal"));
+              "/cut is corrupt: its last line is not a checksum"));
 }
 
 }  // namespace basics_cases

@@ -82,7 +82,7 @@ void check_damaged(const std::string& what, const std::function<void(Lines&)>& c
     change(lines);
     const Error error = error_of([&] { lines.read(); });
     CHECK(error.code() == ErrorCode::damaged);
-    CHECK(has(error.what(), "/m is damaged: "));
+    CHECK(has(error.what(), "/m is corrupt: "));
     CHECK(has(error.what(), what));
 }
 
@@ -144,20 +144,22 @@ TEST_CASE("a cluster manifest that makes no sense is damaged") {
     check_damaged("out of order", [](Lines& l) { std::swap(l.lines[2], l.lines[3]); });
     check_damaged("out of order", [](Lines& l) { std::swap(l.lines[3], l.lines[4]); });
     check_damaged("out of order", [](Lines& l) { std::swap(l.lines[5], l.lines[6]); });
-    check_damaged("comes twice", [](Lines& l) { l.missing(1)["node"] = "rabbit@c"; });
-    check_damaged("comes twice", [](Lines& l) { l.affected(1)["name"] = "q1"; });
+    check_damaged("contain a duplicate", [](Lines& l) { l.missing(1)["node"] = "rabbit@c"; });
+    check_damaged("contain a duplicate", [](Lines& l) { l.affected(1)["name"] = "q1"; });
     check_damaged("\"affected\" is missing", [](Lines& l) { l.lines.push_back({{"new", 1}}); });
     check_damaged("the same part", [](Lines& l) { l.part(1)["backup"] = l.part(0)["backup"]; });
-    check_damaged("not the ID of a part", [](Lines& l) { l.part(0)["backup"] = cid; });
+    check_damaged("not the ID of one of its parts", [](Lines& l) { l.part(0)["backup"] = cid; });
     check_damaged("which part has the metadata", [](Lines& l) { l.part(1)["metadata"] = true; });
     check_damaged("which part has the metadata", [](Lines& l) { l.part(0)["metadata"] = false; });
     check_damaged("do not add up", [](Lines& l) { l.part(0)["bytes"] = 99; });
     check_damaged("no node is missing",
                   [](Lines& l) { l.lines.erase(l.lines.begin() + 4, l.lines.begin() + 6); });
-    check_damaged("is missing and has a part", [](Lines& l) { l.missing(0)["node"] = "rabbit@b"; });
-    check_damaged("before it stood still", [](Lines& l) { l.part(0)["cut"]["began_us"] = 2101; });
-    check_damaged("has no meaning", [](Lines& l) { l.summary()["stop"]["proof"] = "faith"; });
-    check_damaged("has no meaning", [](Lines& l) { l.affected(0)["effect"] = "none"; });
+    check_damaged("is listed as missing but has a part",
+                  [](Lines& l) { l.missing(0)["node"] = "rabbit@b"; });
+    check_damaged("ends before it begins", [](Lines& l) { l.part(0)["cut"]["began_us"] = 2101; });
+    check_damaged("has the invalid value",
+                  [](Lines& l) { l.summary()["stop"]["proof"] = "faith"; });
+    check_damaged("has the invalid value", [](Lines& l) { l.affected(0)["effect"] = "none"; });
     check_damaged("\"present\" is too large", [](Lines& l) { l.affected(1)["present"] = 4; });
 }
 
@@ -188,7 +190,7 @@ TEST_CASE("what could not be read is not written") {
     manifest.summary.metadata_node = "rabbit@elsewhere";
     const Error error = error_of([&] { to_text(manifest, cid); });
     CHECK(error.code() == ErrorCode::failed);
-    CHECK(has(error.what(), "is not published"));
+    CHECK(has(error.what(), "was not published"));
 }
 
 TEST_CASE(

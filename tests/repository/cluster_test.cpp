@@ -155,7 +155,7 @@ TEST_CASE("a published part can be withdrawn until the cluster manifest is there
             sample_cluster({write_part(repository, "rabbit@b", true, cid, &lock)}).parts.front();
         repository.publish_cluster(lock, cid, to_text(sample_cluster({part}), cid));
         const Error error = error_of([&] { writer.withdraw(); });
-        CHECK(has(error.what(), "is published"));
+        CHECK(has(error.what(), "is already published"));
         CHECK(repository.parts_here(cid).size() == 2);
     }
 }
@@ -169,7 +169,8 @@ TEST_CASE("a part names the cluster backup that it was begun for, a backup of it
         BackupWriter writer(place.repository, lock, sample_time(), options);
         const auto wrong =
             begun_for.empty() ? sample_part_summary("rabbit@a", true) : sample_summary();
-        CHECK(has(error_of([&] { writer.publish(wrong); }).what(), "not of the cluster backup"));
+        CHECK(has(error_of([&] { writer.publish(wrong); }).what(),
+                  "does not belong to the cluster backup"));
     }
     CHECK(place.disk.list(place.repository.manifests()).empty());
 }
@@ -192,7 +193,7 @@ TEST_CASE("a cluster manifest is published once, and only with its parts", "[pla
         publish(text);
         CHECK(repository.list() == std::vector{cid});
         const Error other = error_of([&] { publish(to_text(sample_cluster({part}), cid)); });
-        CHECK(has(other.what(), "another one with this ID"));
+        CHECK(has(other.what(), "a cluster backup with this ID already exists"));
         CHECK(place.disk.content(repository.cluster_path(cid)) == text);
     }
     SECTION("a part that is not as named") {
@@ -214,7 +215,7 @@ TEST_CASE("a cluster manifest is published once, and only with its parts", "[pla
         named.backup = "20271122T073241.512Z";
         named.repository = "another";
         CHECK(has(error_of([&] { publish(to_text(sample_cluster({named}), taken), taken); }).what(),
-                  "a backup of a node has this ID"));
+                  "a node backup with this ID already exists"));
         CHECK(has(error_of([&] { write_part(repository, "rabbit@b", false, taken); }).what(),
                   "the ID of the cluster backup"));
     }
@@ -235,7 +236,7 @@ TEST_CASE("a deletion removes the cluster manifest first, then the parts, and no
     CHECK(has(error_of([&] {
                   place.locked([&](const Lock& l) { discard_doubtful(repository, l, cid); });
               }).what(),
-              "is not discarded"));
+              "cannot discard"));
     protect(repository, cid, {sample_time(), ""});
     CHECK(read_annotations(repository, cid).protection);
     CHECK(place.collect_garbage().packs == 0);

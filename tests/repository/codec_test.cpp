@@ -188,7 +188,7 @@ TEST_CASE("a compressed extent that is not its content is damage with file, pack
         CAPTURE(what);
         const Error error = error_of([&] { read_backup(backup.repository, backup.id); });
         CHECK(error.code() == ErrorCode::damaged);
-        CHECK(has(error.what(), "data/file is damaged"));
+        CHECK(has(error.what(), "data/file is corrupt"));
         CHECK(has(error.what(), backup.repository.pack_path(good.pack.text()).string()));
         CHECK(has(error.what(), "at offset 128"));
         const VerifyReport report = verify_backup(backup.repository, backup.id);

@@ -167,7 +167,7 @@ TEST_CASE("a reader of a file never gets damaged bytes") {
     sample.disk.content(pack).back() ^= 1;
     const Error error = error_of([&] { read_backup(sample.repository, id); });
     CHECK(error.code() == ErrorCode::damaged);
-    CHECK(has(error.what(), "metadata/snapshot is damaged: "));
+    CHECK(has(error.what(), "metadata/snapshot is corrupt: "));
     CHECK(has(error.what(), pack.string()));
     CHECK(has(error.what(), "offset "));
     CHECK_FALSE(error.hint().empty());

@@ -249,7 +249,7 @@ TEST_CASE("a backup in which a file was given up is not published") {
         auto file = writer.add_file("metadata/snapshot", "metadata");
         file.append("half");
     }
-    CHECK(has(error_of([&] { writer.publish(sample_summary()); }).what(), "was given up"));
+    CHECK(has(error_of([&] { writer.publish(sample_summary()); }).what(), "was aborted"));
     CHECK(repository.list().empty());
 }
 
@@ -340,7 +340,7 @@ TEST_CASE("a backup whose manifest this program could not read is not published"
         writer.add_file("configuration/rabbitmq.conf", "configuration", origin).close();
         const Error error = error_of([&] { writer.publish(summary); });
         CHECK(error.code() == ErrorCode::failed);
-        CHECK(has(error.what(), "is not published"));
+        CHECK(has(error.what(), "was not published"));
         CHECK_FALSE(error.hint().empty());
     }
     CHECK(repository.list().empty());

@@ -74,7 +74,7 @@ void check_damaged(const std::string& what, const std::function<void(Lines&)>& c
     change(lines);
     const Error error = error_of([&] { read(lines); });
     CHECK(error.code() == ErrorCode::damaged);
-    CHECK(has(error.what(), "/m is damaged: "));
+    CHECK(has(error.what(), "/m is corrupt: "));
     CHECK(has(error.what(), what));
 }
 
@@ -124,8 +124,7 @@ TEST_CASE("every key must be there and have its type") {
 
 TEST_CASE("paths stay within the backup") {
     for (const char* path : {"", "/a", "../a", "a/../../b", "a/./b", "a//b", "a/"}) {
-        check_damaged("is not a path within a backup",
-                      [&](Lines& l) { l.files[0]["file"] = path; });
+        check_damaged("invalid path", [&](Lines& l) { l.files[0]["file"] = path; });
     }
 }
 
@@ -140,14 +139,14 @@ TEST_CASE("extents are within their bounds") {
     };
     extent("is empty", "size", 0);
     extent("\"size\" is too large", "size", max_extent_size + 1);
-    extent("\"size\" is not a whole number", "size", -1);
-    extent("\"size\" is not a whole number", "size", 1.5);
+    extent("\"size\" is not an integer", "size", -1);
+    extent("\"size\" is not an integer", "size", 1.5);
     extent("do not add up", "size", 11);
     extent("inside the header", "offset", 127);
     extent("\"offset\" is too large", "offset", INT64_MAX);
     extent("\"offset\" is too large", "offset", UINT64_MAX);
     extent("is not a digest", "xxh3_128", "00");
-    extent("is not the name of a pack", "pack", "../../etc/passwd");
+    extent("invalid pack name", "pack", "../../etc/passwd");
     extent("is newer than the backup", "pack", "20261122T073241.513Z.0001");
     check_damaged("\"stored\"", [](Lines& l) { l.extent()["codec"] = "zstd"; });
 }
@@ -164,8 +163,8 @@ TEST_CASE("directories and symbolic links have no content, and only links a targ
     entry("the symbolic link \"b\" has no target", "symlink", nullptr);
     entry("the symbolic link \"b\" has no target", "symlink", "");
     entry("\"target\" is not a string", "symlink", 1);
-    entry("\"b\" has a target but is no symbolic link", "directory", "/x");
-    entry("\"b\" has a target but is no symbolic link", "data", "/x");
+    entry("\"b\" has a target but is not a symbolic link", "directory", "/x");
+    entry("\"b\" has a target but is not a symbolic link", "data", "/x");
     for (const std::string empty : {"directory", "symlink"}) {
         check_damaged("\"a\" has content but is a " + empty, [&](Lines& l) {
             l.files[0]["kind"] = empty;
@@ -260,10 +259,9 @@ TEST_CASE("files add up to the summary") {
 }
 
 TEST_CASE("packs that a backup made bear its ID") {
-    check_damaged("another backup made",
+    check_damaged("belongs to another backup",
                   [](Lines& l) { l.of_summary("packs")[0]["name"] = "20261122T073241.511Z.0001"; });
-    check_damaged("is not the name of a pack",
-                  [](Lines& l) { l.of_summary("packs")[0]["name"] = id; });
+    check_damaged("invalid pack name", [](Lines& l) { l.of_summary("packs")[0]["name"] = id; });
 }
 
 TEST_CASE("a manifest of a newer version is refused with a hint to upgrade") {
@@ -272,7 +270,7 @@ TEST_CASE("a manifest of a newer version is refused with a hint to upgrade") {
     lines.summary = {{"something", "else"}};
     const Error error = error_of([&] { read(lines); });
     CHECK(error.code() == ErrorCode::failed);
-    CHECK(has(error.what(), "/m has format version 4, and this program knows up to 3"));
+    CHECK(has(error.what(), "/m has format version 4, but this version supports only up to 3"));
     CHECK(has(error.hint(), "Upgrade rabbitmq-hot-backup"));
 }
 

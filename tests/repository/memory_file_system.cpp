@@ -169,10 +169,10 @@ std::vector<std::string> MemoryFileSystem::list(const Path& path) {
 
 void MemoryFileSystem::make_directory(const Path& path) {
     if (!find(path.parent_path())) {
-        throw SystemError(ENOENT, "make the directory", path);
+        throw SystemError(ENOENT, "create the directory", path);
     }
     if (!find(path)) {
-        directory(path.parent_path(), "make the directory")
+        directory(path.parent_path(), "create the directory")
             .entries.emplace(path.filename().string(), make_node(FileStatus::Type::directory));
     }
 }
@@ -192,7 +192,7 @@ bool MemoryFileSystem::punch_holes(const Path& path,
                                    const std::vector<hot_backup::ByteRange>& ranges) {
     const NodePointer node = find(path);
     if (!node) {
-        throw SystemError(ENOENT, "give back space of", path);
+        throw SystemError(ENOENT, "release space in", path);
     }
     if (refuses_holes_) {
         return false;

@@ -72,7 +72,7 @@ TEST_CASE("each thing that is no repository has its own error") {
             const Error foreign = error_of(action);
             CHECK(foreign.code() == ErrorCode::failed);
             CHECK(has(foreign.what(), std::string(path) + " is not a repository"));
-            CHECK(has(foreign.hint(), "Choose"));
+            CHECK(has(foreign.hint(), "Check the path"));
         }
     }
     CHECK(disk.list("/foreign") == std::vector<std::string>{"photo.jpg"});
@@ -104,7 +104,7 @@ TEST_CASE("a repository.json that says something else is damage") {
         CAPTURE(text);
         const Error error = open_error(disk);
         CHECK(error.code() == ErrorCode::damaged);
-        CHECK(has(error.what(), "/r/repository.json is damaged: "));
+        CHECK(has(error.what(), "/r/repository.json is corrupt: "));
     }
 }
 
@@ -115,7 +115,7 @@ TEST_CASE("a repository with a part missing is damaged") {
         disk.remove(Path("/r") / part);
         const Error error = open_error(disk);
         CHECK(error.code() == ErrorCode::damaged);
-        CHECK(error.what() == std::string("repository /r is damaged: ") + part + " is missing");
+        CHECK(error.what() == std::string("repository /r is corrupt: ") + part + " is missing");
     }
 }
 

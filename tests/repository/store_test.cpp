@@ -220,13 +220,13 @@ TEST_CASE("what the format does not allow ends the backup") {
     const auto refused_entry = [&](const char* reason, const FileEntry& entry) {
         check_refused(reason, [&](BackupWriter& writer) { writer.add_entry(entry); });
     };
-    refused_entry("is not a name", empty_entry("data/../x", "data"));
-    refused_entry("is not a name", empty_entry("data/\xff", "data"));
-    refused_entry("is taken", empty_entry("data/taken", "data"));
+    refused_entry("invalid or duplicate file name", empty_entry("data/../x", "data"));
+    refused_entry("invalid or duplicate file name", empty_entry("data/\xff", "data"));
+    refused_entry("invalid or duplicate file name", empty_entry("data/taken", "data"));
     refused_entry("has no target", empty_entry("data/x", "symlink"));
-    refused_entry("is no symbolic link", empty_entry("data/x", "data", "y"));
+    refused_entry("is not a symbolic link", empty_entry("data/x", "data", "y"));
     refused_entry("is not UTF-8", empty_entry("data/x", "symlink", "\xff"));
-    refused_entry("is not the name of a pack", data_entry("data/x", {{"x", 128, 1, {}, {}}}));
+    refused_entry("invalid pack name", data_entry("data/x", {{"x", 128, 1, {}, {}}}));
     refused_entry("is newer",
                   data_entry("data/x", {{"20301122T073241.512Z.0001", 128, 1, {}, {}}}));
 
@@ -251,7 +251,7 @@ TEST_CASE("what the format does not allow ends the backup") {
     check_refused("cannot have 16777217 bytes", [](BackupWriter& writer) {
         writer.store(std::string(max_extent_size + 1, 'x'));
     });
-    check_refused("was given up", [](BackupWriter& writer) {
+    check_refused("was aborted", [](BackupWriter& writer) {
         auto file = writer.add_file("metadata/snapshot", "metadata");
         file.append("x");
         writer.store("in the middle of an extent");

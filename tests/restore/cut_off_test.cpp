@@ -152,7 +152,7 @@ TEST_CASE("a directory of that name that no restore made is left alone") {
     }
     SECTION("with something in it") {
         write_file(staging(backup) / "precious", "");
-        CHECK(has(error_of([&] { backup.restore(id); }).what(), "is in the way"));
+        CHECK(has(error_of([&] { backup.restore(id); }).what(), "was not created by a restore"));
         CHECK(fs::exists(staging(backup) / "precious"));
     }
 }

@@ -104,8 +104,9 @@ TEST_CASE("a link out of the restored directory is refused, or left out and name
         backup.directory("data/directory").link("data/directory/link", "../file");
         backup.link("data/msg_stores", target).file("data/file", "x");
         const std::string id = backup.write();
-        CHECK(has(error_of([&] { backup.restore(id); }).what(),
-                  "msg_stores: it is a symbolic link out of the restored directory, to " + target));
+        CHECK(has(
+            error_of([&] { backup.restore(id); }).what(),
+            "msg_stores: it is a symbolic link to " + target + ", outside the restored directory"));
         CHECK(backup.around().empty());
         const auto node = backup.restore(id, {.salvage = true});
         REQUIRE(node.lost.size() == 1);
@@ -178,7 +179,7 @@ TEST_CASE("a backup without the node's files is refused, and one with unknown on
     const std::string sample = repository_test::write_sample(bare);
     const Error error = error_of([&] { restore_node(bare, sample, {.target = backup.target()}); });
     CHECK(error.code() == ErrorCode::failed);
-    CHECK(has(error.what(), "holds no files of the node"));
+    CHECK(has(error.what(), "contains no data files"));
 
     backup.root("tiered", "/tiered").file("tiered/file", "");
     const std::string id = backup.write();
@@ -222,7 +223,7 @@ TEST_CASE("an empty directory is replaced, a full one only by force and never de
     }
     SECTION("what lies beside it is in the way, too") {
         write_file(backup.target().string() + "-feature_flags", "of another node");
-        CHECK(has(error_of([&] { backup.restore(id); }).what(), "-feature_flags is there already"));
+        CHECK(has(error_of([&] { backup.restore(id); }).what(), "-feature_flags already exists"));
         const RestoredNode node = backup.restore(id, {.force = true});
         CHECK(node.data_directory == backup.target());
         REQUIRE(node.moved_aside.size() == 1);
@@ -250,15 +251,15 @@ TEST_CASE("targets that cannot be are refused before anything is done") {
         CHECK_FALSE(error.hint().empty());
         return std::string(error.what());
     };
-    CHECK(has(refused(backup.parent() / "missing/rabbit@here"), "there is no directory"));
+    CHECK(has(refused(backup.parent() / "missing/rabbit@here"), "does not exist"));
     fs::create_directory(backup.parent() / "real");
     fs::create_directory_symlink(backup.parent() / "real", backup.parent() / "link");
     CHECK(has(refused(backup.parent() / "link"), "symbolic link"));
-    CHECK(has(refused(backup.repository().directory() / "node"), "lie within each other"));
-    CHECK(has(refused(backup.repository().directory()), "lie within each other"));
-    CHECK(has(refused(backup.repository().directory().parent_path()), "lie within each other"));
+    CHECK(has(refused(backup.repository().directory() / "node"), "overlaps the repository"));
+    CHECK(has(refused(backup.repository().directory()), "overlaps the repository"));
+    CHECK(has(refused(backup.repository().directory().parent_path()), "overlaps the repository"));
     CHECK(has(refused("/proc"), "mount point"));
-    CHECK(has(refused("/"), "no directory to restore to"));
+    CHECK(has(refused("/"), "invalid target directory"));
     CHECK(backup.around() == Names{"link", "real"});
 }
 

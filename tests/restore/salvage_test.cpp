@@ -55,7 +55,7 @@ Outcome salvage(const std::vector<std::string>& damaged, std::size_t extent = 1)
     Outcome outcome;
     for (const LostFile& lost : node.lost) {
         INFO(lost.path);
-        CHECK(has(lost.reason, "damaged"));
+        CHECK(has(lost.reason, "corrupt"));
         outcome.lost.insert(lost.path);
     }
     for (const auto& [path, size] : whole) {

@@ -75,7 +75,7 @@ TEST_CASE("what will not get better is not tried again, and is said plainly") {
         return error;
     };
     CHECK_THAT(error_with(refusal(403, "AccessDenied", "<Message>Access Denied.</Message>")),
-               Contains("(403 AccessDenied, Access Denied)") && Contains("may do with the bucket"));
+               Contains("(403 AccessDenied, Access Denied)") && Contains("bucket permissions"));
     CHECK_THAT(error_with(refusal(403, "SignatureDoesNotMatch")),
                Contains("Check AWS_SECRET_ACCESS_KEY"));
     CHECK_THAT(error_with(refusal(404, "NoSuchBucket")), Contains("Create the bucket"));
@@ -83,7 +83,7 @@ TEST_CASE("what will not get better is not tried again, and is said plainly") {
 
     StandInAnswer late = refusal(403, "RequestTimeTooSkewed");
     late.headers["Date"] = http_date(std::time(nullptr) + 20 * 60);
-    CHECK_THAT(error_with(late), Contains("is 20 minutes behind that of the store"));
+    CHECK_THAT(error_with(late), Contains("is 20 minutes behind the object storage's clock"));
 }
 
 TEST_CASE("the time for tries is limited, and they can be interrupted") {
@@ -91,7 +91,7 @@ TEST_CASE("the time for tries is limited, and they can be interrupted") {
     S3Place place = place_of(server);
     place.patience = std::chrono::milliseconds(700);
     CHECK_THAT(error_of([&] { open_s3_store(place)->put("a", "b"); }),
-               Contains("it does not answer"));
+               Contains("timed out waiting for a response"));
     CHECK(server.requests().size() >= 2);
 
     place.patience = place.silence = std::chrono::hours(1);
@@ -228,7 +228,7 @@ TEST_CASE("a long list comes in pages, and has an end") {
 
     const StandIn endless([&](const StandInRequest&) { return page(entry("a"), "same"); });
     CHECK_THAT(error_of([&] { open_s3_store(place_of(endless))->list(""); }),
-               Contains("the rest of a long list"));
+               Contains("no usable continuation token"));
 }
 
 TEST_CASE("only uploads below the prefix are aborted") {

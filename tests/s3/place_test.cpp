@@ -43,9 +43,10 @@ TEST_CASE("an address has a bucket and a prefix") {
     CHECK(place.bucket == "backups");
     CHECK(place.prefix == "mq/node 1/");
     CHECK_THAT(refusal_of("http://backups"), Contains("s3://"));
-    CHECK_THAT(refusal_of("s3://"), Contains("name of a bucket"));
-    CHECK_THAT(refusal_of("s3://backups/a/../b"), Contains("empty or dots"));
-    CHECK_THAT(refusal_of("s3://backups//a"), Contains("empty or dots"));
+    CHECK_THAT(refusal_of("s3://"), Contains("invalid bucket name"));
+    CHECK_THAT(refusal_of("s3://backups/a/../b"),
+               Contains("has an empty, \".\" or \"..\" component"));
+    CHECK_THAT(refusal_of("s3://backups//a"), Contains("has an empty, \".\" or \"..\" component"));
     CHECK_THAT(refusal_of("s3://KEY:SECRET@backups/a"), !Contains("SECRET"));
 }
 
@@ -92,7 +93,8 @@ TEST_CASE("each setting that is wrong is named") {
                Contains("HTTPS_PROXY") && !Contains("SECRET"));
     CHECK_THAT(refusal_with("HOT_BACKUP_S3_SSE", "yes"), Contains("SSE is yes"));
     CHECK_THAT(refusal_with("HOT_BACKUP_S3_KMS_KEY_ID", "a\r\nb: c"), Contains("KMS_KEY_ID"));
-    CHECK_THAT(refusal_with("HOT_BACKUP_S3_STORAGE_CLASS", "GLACIER"), Contains("read at once"));
+    CHECK_THAT(refusal_with("HOT_BACKUP_S3_STORAGE_CLASS", "GLACIER"),
+               Contains("read immediately"));
     CHECK_THAT(refusal_with("AWS_PROFILE", "absent"), Contains("no profile absent"));
 }
 

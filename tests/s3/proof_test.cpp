@@ -163,8 +163,9 @@ TEST_CASE("a list of objects is complete, or an error") {
             in_turn({{.body = "<ListBucketResult>" + content + "</ListBucketResult>"}}), list);
     };
     const std::string last = "<IsTruncated>false</IsTruncated>";
-    CHECK_THAT(failure(""), Contains("whether the list is complete"));
-    CHECK_THAT(failure("<IsTruncated>true</IsTruncated>"), Contains("the rest of a long list"));
+    CHECK_THAT(failure(""), Contains("whether the listing is complete"));
+    CHECK_THAT(failure("<IsTruncated>true</IsTruncated>"),
+               Contains("no usable continuation token"));
     CHECK_THAT(failure(last + "<KeyCount>2</KeyCount>"), Contains("fewer entries"));
     CHECK_THAT(failure(last + "<Prefix>q/</Prefix>"), Contains("another prefix"));
     CHECK_THAT(failure(last + "<CommonPrefixes><Prefix>q/</Prefix></CommonPrefixes>"),
@@ -177,7 +178,7 @@ TEST_CASE("a list of objects is complete, or an error") {
     CHECK_THAT(
         failure_of(in_turn({page(entry("a"), "1"), page(entry("b"), "2"), page(entry("c"), "1")}),
                    list),
-        Contains("the rest of a long list"));
+        Contains("no usable continuation token"));
     CHECK_THAT(failure_of(in_turn({page(entry("a"), "1"), page(entry("a"))}), list),
                Contains("lists p/a again"));
 }
@@ -196,10 +197,10 @@ TEST_CASE("lists of versions and uploads are complete, or an error") {
     const std::string truncated = "<IsTruncated>true</IsTruncated>";
     for (const std::string& content :
          {truncated, truncated + "<NextKeyMarker>p/a</NextKeyMarker>"}) {
-        CHECK_THAT(versions(content), Contains("the rest of a long list"));
-        CHECK_THAT(uploads(content), Contains("the rest of a long list"));
+        CHECK_THAT(versions(content), Contains("no usable continuation token"));
+        CHECK_THAT(uploads(content), Contains("no usable continuation token"));
     }
-    CHECK_THAT(versions(""), Contains("whether the list is complete"));
+    CHECK_THAT(versions(""), Contains("whether the listing is complete"));
     CHECK_THAT(versions("<IsTruncated>false</IsTruncated><Version>" + entry("a") + "</Version>"),
                Contains("lacks its key, version"));
     CHECK_THAT(uploads("<Upload><Key>p/a</Key></Upload>"), Contains("lacks its ID"));
@@ -259,7 +260,7 @@ TEST_CASE("an object is missing only when S3 says so") {
 
 TEST_CASE("a deletion that is not acknowledged is checked") {
     const auto remove = [](const S3Place& place) { open_s3_store(place)->remove({"a"}); };
-    CHECK_THAT(failure_of(in_turn({{}, described(5)}), remove), Contains("still there"));
+    CHECK_THAT(failure_of(in_turn({{}, described(5)}), remove), Contains("still exists"));
     const StandIn gone(in_turn({{}, {.status = 404}, refusal(404, "NoSuchKey")}));
     CHECK_NOTHROW(remove(place_of(gone)));
 

@@ -183,7 +183,7 @@ TEST_CASE("a protection or a damage record that is newer than the listing counts
     SECTION("for a new backup") {
         schedule.site.write("marks/" + first + ".0001.corrupt", "");
         CHECK_THROWS_WITH(writer.publish(repository_test::sample_summary()),
-                          Catch::Contains("found damaged"));
+                          Catch::Contains("which is corrupt"));
     }
     SECTION("for a deletion") {
         auto summary = repository.read_manifest(first).summary();

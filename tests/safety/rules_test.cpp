@@ -252,7 +252,7 @@ TEST_CASE("a backup is not published on a pack that was found damaged while it w
     writer.add_entry(repository.find_file(first, "data/2"));
     write_damage_record(repository, first + ".0001", {});
     CHECK_THAT(error_of([&] { writer.publish(repository_test::sample_summary()); }).what(),
-               Catch::Contains("found damaged"));
+               Catch::Contains("which is corrupt"));
     CHECK(repository.list() == Ids{first});
 }
 

@@ -61,7 +61,7 @@ TEST_CASE("a drill is refused where it would bring the running node below its di
     const auto result = run_cli(drill_arguments(node.repository(), node.backup, scratch.path()),
                                 {.environment = environment});
     set_limit(50'000'000);
-    CHECK_THAT(error_of(result, 1), Catch::Contains("have to stay free for the running node"));
+    CHECK_THAT(error_of(result, 1), Catch::Contains("must remain free for the running node"));
     CHECK(names_in(scratch.path()).empty());
 }
 
@@ -81,7 +81,8 @@ TEST_CASE("a sandbox is ended when the disk that it shares with a node runs shor
     const auto result = Process("unshare", arguments).wait();
     INFO(result.error_output);
     CHECK(result.exit_code == 1);
-    CHECK_THAT(result.output, Catch::Contains("the sandbox was ended to protect the running node"));
+    CHECK_THAT(result.output,
+               Catch::Contains("the sandbox was stopped to protect the running node"));
 }
 
 TEST_CASE("a broker that does not boot leaves its log and nothing else") {
@@ -97,7 +98,7 @@ TEST_CASE("a broker that does not boot leaves its log and nothing else") {
     const TempDir scratch;
     const auto result = drill(node.repository(), broken, scratch.path());
     CHECK(error_of(result, 1) ==
-          "the sandbox broker of " + node.broker.node() + " ended while it booted");
+          "the sandbox broker of " + node.broker.node() + " exited during boot");
     const auto left = names_in(scratch.path());
     REQUIRE(left.size() == 1);
     CHECK(left.front().ends_with(".log"));
@@ -138,19 +139,18 @@ TEST_CASE("only a server that can boot the backup is booted") {
         arguments.insert(arguments.end(), more.begin(), more.end());
         return error_of(drill(node.repository(), node.backup, scratch.path(), arguments), 1);
     };
-    CHECK(with(files.path()) == files.path().string() + " holds no RabbitMQ server");
+    CHECK(with(files.path()) == files.path().string() + " contains no RabbitMQ server");
     make_server(files / "later", "99.0.1");
     const auto [major, minor, patch] = tested_version();
     const std::string line = std::to_string(major) + "." + std::to_string(minor) + ".";
     const std::string version = line + std::to_string(patch);
-    CHECK(with(files / "later").ends_with("is version 99.0.1, the backup is of " + version));
+    CHECK(with(files / "later").ends_with("is version 99.0.1, but the backup is from " + version));
     make_server(files / "earlier", line + std::to_string(patch - 1));
     CHECK(with(files / "earlier", {"--any-version"})
-              .ends_with("the backup is of " + version + ": an earlier version cannot read it"));
+              .ends_with("the backup is from " + version + ": an older version cannot read it"));
     CHECK(names_in(scratch.path()).empty());
     // Then it is booted, and this one ends at once.
-    CHECK(with(files / "later", {"--any-version"}).find("ended while it booted") !=
-          std::string::npos);
+    CHECK(with(files / "later", {"--any-version"}).find("exited during boot") != std::string::npos);
 }
 
 TEST_CASE("a machine without RabbitMQ, and a scratch directory that is not there, are named") {
@@ -167,7 +167,7 @@ TEST_CASE("a machine without RabbitMQ, and a scratch directory that is not there
         run("unshare", arguments, {.environment = {{"PATH", "/usr/bin:/bin"}}}, 1min);
     INFO(result.output << result.error_output);
     CHECK(result.exit_code == 1);
-    CHECK(result.output.find("no RabbitMQ server on this machine") != std::string::npos);
+    CHECK(result.output.find("no RabbitMQ server found") != std::string::npos);
     CHECK(names_in(scratch.path()).empty());
 
     CHECK(error_of(drill(node.repository(), node.backup, "/nonexistent/scratch"), 1)

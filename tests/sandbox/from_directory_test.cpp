@@ -177,11 +177,11 @@ TEST_CASE("what cannot be backed up is said before anything is made") {
         CHECK(error.find(words) != std::string::npos);
         CHECK(names_in(files.path()).empty());
     };
-    refused("/nonexistent", 2, "there is no directory /nonexistent");
+    refused("/nonexistent", 2, "directory /nonexistent does not exist");
     refused("/usr/share", 2, "not the data directory of a node");
-    refused(dead.directory(), 2, "are of " + dead.node, {"--node-name", "rabbit@elsewhere"});
+    refused(dead.directory(), 2, "belong to " + dead.node, {"--node-name", "rabbit@elsewhere"});
     refused(dead.directory(), 2, "invalid RabbitMQ version", {"--rabbitmq-version", "latest"});
-    refused(dead.directory(), 1, "an earlier version cannot read it",
+    refused(dead.directory(), 1, "an older version cannot read it",
             {"--rabbitmq-version", "99.0.1"});
 
     CHECK(error_of(create_from(dead.directory(), files / "repository", dead.directory() / "quorum"),
@@ -216,7 +216,7 @@ TEST_CASE("of a damaged directory a file is named, and --salvage brings back wha
     };
     if (!khepri) {
         // RabbitMQ would start without a word, and without a queue.
-        refuse("is damaged");
+        refuse("is corrupt");
     }
     const auto serial = directory / "rabbit_serial";
     write_file(serial, "1");
@@ -273,7 +273,7 @@ TEST_CASE("--salvage makes a backup from the files where RabbitMQ cannot boot th
                                                             "membership => non_voter, $&"));
             }
         }
-        check_fallback("ended while it booted");
+        check_fallback("exited during boot");
     }
     const auto flags = directory.string() + "-feature_flags";
     write_file(flags, "['rabbitmq_4.99.0'," + read_file(flags).substr(1));

@@ -79,7 +79,7 @@ TEST_CASE("a node has all its messages under another name, and takes new ones") 
         REQUIRE(consumer.next_delivery(30s));
         REQUIRE(create_backup(broker, files / "repository").exit_code == 0);
     }
-    CHECK_THAT(restore_as("newhost", files, 2).output, Catch::Contains("no name of a node"));
+    CHECK_THAT(restore_as("newhost", files, 2).output, Catch::Contains("invalid node name"));
     restore_as("../x@y", files, 2);
     const auto restored = run_cli({"restore", "latest", "-r", files / "repository", "--as-node",
                                    new_name, "--target-dir", files / new_name},

@@ -90,7 +90,7 @@ TEST_CASE("what cannot be used as a place for a scratch directory is an error wi
         const ScratchDirectory scratch("/proc/self", 0);
         FAIL("it was made");
     } catch (const Error& error) {
-        CHECK_THAT(error.what(), Catch::StartsWith("cannot make a directory in /proc/"));
+        CHECK_THAT(error.what(), Catch::StartsWith("cannot create a directory in /proc/"));
         CHECK_THAT(error.hint(), Catch::Contains("--scratch"));
     }
 }

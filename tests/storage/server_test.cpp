@@ -103,9 +103,9 @@ TEST_CASE("a slow store is waited for; a full one and a wrong clock end in one c
     require_whole(2);
 
     clock_ahead = 20min;
-    CHECK_THROWS_WITH(back_up(), Contains("the clock of this machine is 20 minutes ahead"));
+    CHECK_THROWS_WITH(back_up(), Contains("the system clock is 20 minutes ahead"));
     clock_ahead = -20min;
-    CHECK_THROWS_WITH(back_up(), Contains("the clock of this machine is 20 minutes behind"));
+    CHECK_THROWS_WITH(back_up(), Contains("the system clock is 20 minutes behind"));
     clock_ahead = 0min;
 
     disk.leave_free(12'000'000);

@@ -47,7 +47,7 @@ void skip_value(FieldReader& reader) {
 }  // namespace
 
 void refuse_properties() {
-    throw Error(ErrorCode::failed, "a message has properties that AMQP 0-9-1 does not have",
+    throw Error(ErrorCode::failed, "a message has properties that AMQP 0-9-1 does not define",
                 "Please report this: the source broker sent them.");
 }
 

@@ -15,7 +15,7 @@ namespace {
 
 std::string_view store_bytes(std::string_view file, std::uint64_t offset, std::uint64_t size) {
     if (offset > file.size() || size > file.size() - offset) {
-        refuse_retained("it is truncated, or a pointer leads outside it");
+        refuse_retained("it is truncated, or a pointer is out of range");
     }
     return file.substr(offset, size);
 }
@@ -49,7 +49,7 @@ RetainedMessage retained_message_of(const erlang::Term& record) {
     const auto* stored = is_retained_record(record) ? record.element(2) : nullptr;
     if (stored == nullptr || stored->element(6) == nullptr ||
         !stored->element(0)->is_atom("mqtt_msg") || !stored->element(2)->as_unsigned()) {
-        refuse_retained("it has a record that is no retained message");
+        refuse_retained("it has a record that is not a retained message");
     }
     RetainedMessage message;
     message.qos = *stored->element(2)->as_unsigned();
@@ -87,7 +87,7 @@ std::vector<std::string_view> objects_of_dets_set(std::string_view file) {
     std::vector<std::string_view> found;
     const auto slots = store_word(file, 24);
     if (store_word(file, 4) != 0x0abcdef || store_word(file, 16) != 9 || slots > file.size() / 8) {
-        refuse_retained("it is no Dets file of version 9");
+        refuse_retained("it is not a version 9 Dets file");
     }
     std::uint64_t bytes_read = 0;
     for (std::uint64_t slot = 0; slot < slots; ++slot) {
@@ -121,7 +121,8 @@ std::vector<RetainedMessage> read_retained_dets(std::string_view file) {
     }
     if (messages.size() != store_word(file, 32)) {
         refuse_retained("it has " + std::to_string(messages.size()) +
-                        " messages, and its header says " + std::to_string(store_word(file, 32)));
+                        " messages, but its header declares " +
+                        std::to_string(store_word(file, 32)));
     }
     return messages;
 }
@@ -135,7 +136,7 @@ std::vector<RetainedMessage> read_retained_ets(std::string_view file) {
         const bool first = at == 8;
         const auto size = store_word(file, at);
         if (store_bytes(file, at + 4, 4) != "bWLA") {
-            refuse_retained("it is no dump of an ETS table");
+            refuse_retained("it is not an ETS table dump");
         }
         at += size < large ? 8U : 24U;
         const auto term = erlang::decode_message(store_bytes(file, at, size));

@@ -115,8 +115,8 @@ void property_of_term(TermView term, MessageHeaders& headers) {
 }  // namespace
 
 void refuse_stored_form(std::string_view what) {
-    throw Error(ErrorCode::failed, "a message is stored in an unknown form: " + std::string(what),
-                "Please report this, with the version of RabbitMQ.");
+    throw Error(ErrorCode::failed, "a message is stored in an unknown format: " + std::string(what),
+                "Please report this and include the RabbitMQ version.");
 }
 
 std::uint64_t integer_bits(TermView integer, unsigned divisor) {

@@ -23,7 +23,7 @@ void read_v2_segment(DataDirectory& data, const DataFile& index, const ConsumeIn
         return;
     }
     if (!content.starts_with("RCQI")) {
-        throw corrupt_file(index, 0, "this is no header of a queue index");
+        throw corrupt_file(index, 0, "invalid queue index header");
     }
     if (content[4] != 2) {
         throw UnsupportedQueue(index.path + " has an unknown format version");
@@ -69,7 +69,7 @@ void read_v1_file(DataDirectory& data, const DataFile& file, std::optional<std::
             return;
         }
         if (entry->kind == Kind::invalid) {
-            throw corrupt_file(file, at, "this is no entry of a queue index");
+            throw corrupt_file(file, at, "invalid queue index entry");
         }
         V1Sequence& sequence = sequences[first.value_or(0) + entry->sequence];
         if (entry->kind == Kind::mark) {

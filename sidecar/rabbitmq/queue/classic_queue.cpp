@@ -89,7 +89,7 @@ public:
         try {
             return {bytes->substr(0, 1 + erlang::TermView::of_message(*bytes).bytes().size())};
         } catch (const Error&) {
-            throw corrupt_file(file, location.offset, "a message is no Erlang term");
+            throw corrupt_file(file, location.offset, "a message is not a valid Erlang term");
         }
     }
 

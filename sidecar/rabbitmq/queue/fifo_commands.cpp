@@ -221,7 +221,7 @@ void requeue(State& state, TermView command) {
         return;
     }
     if (delivery.mapped().entry.index != static_cast<std::uint64_t>(command[3].integer())) {
-        throw UnsupportedQueue("the replay delivered another message than the broker did");
+        throw UnsupportedQueue("the replay delivered a different message than the broker did");
     }
     auto entry = decode_entry(state.index, command[4], state);
     entry.returns = capped_count(entry.returns + 1);

@@ -326,7 +326,7 @@ void return_all(State& state, const ConsumerKey& key, bool failed) {
 
 void require_ordered_map(const State& state, std::size_t keys) {
     if (state.version < 6 && keys > 32) {
-        throw UnsupportedQueue("its order depends on a hash function of Erlang");
+        throw UnsupportedQueue("its order depends on an Erlang hash function");
     }
 }
 

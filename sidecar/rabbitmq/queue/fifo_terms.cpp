@@ -44,7 +44,7 @@ std::pair<TermView, TermView> split_pair(TermView pair) {
     std::vector<TermView> heads;
     const auto tail = pair.for_each([&](TermView head) { heads.push_back(head); });
     if (heads.size() != 1 || !tail) {
-        throw UnsupportedQueue("its state has a pair of an unknown form");
+        throw UnsupportedQueue("its state has a pair in an unknown format");
     }
     return {heads.front(), *tail};
 }
@@ -57,7 +57,7 @@ Entry decode_message(TermView message, std::size_t skipped, State& state) {
                           ? std::optional(message)
                           : message.for_each([&](TermView part) { parts.push_back(part); });
     if (!last || parts.size() < skipped || parts.size() > skipped + 2) {
-        throw UnsupportedQueue("its state has a message of an unknown form");
+        throw UnsupportedQueue("its state has a message in an unknown format");
     }
     if (parts.size() == skipped) {
         constexpr unsigned index_bits = 44;
@@ -246,7 +246,7 @@ std::int64_t iodata_size(TermView data) {
 // The encodings of a node's name differ between Erlang releases, so bytes cannot be compared.
 Pid decode_pid(TermView pid) {
     if (pid.type() != Type::pid) {
-        throw UnsupportedQueue("a client is not named by a process");
+        throw UnsupportedQueue("a client is not identified by a process");
     }
     const auto bytes = pid.bytes();
     const auto node = bytes.substr(1, erlang::check_term(bytes, 1).length);
@@ -361,7 +361,7 @@ MessageFacts facts_of(TermView message) {
         std::int64_t ttl = 0;
         const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), ttl);
         if (error != std::errc() || ttl > never / 4) {
-            throw UnsupportedQueue("a message has an expiration of an unknown form");
+            throw UnsupportedQueue("a message has an expiration in an unknown format");
         }
         facts.ttl = ttl;
     }

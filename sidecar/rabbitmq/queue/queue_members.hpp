@@ -19,7 +19,7 @@ inline Error too_few_members(std::vector<std::string> members) {
     std::ranges::sort(members);
     return {ErrorCode::failed,
             "too few of its nodes are in the backup (" + joined(members, ", ") + ")",
-            "Use a backup that has them."};
+            "Use a backup that includes those nodes."};
 }
 
 }  // namespace hot_backup

@@ -141,7 +141,7 @@ std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> node
         }
     }
     if (!best) {
-        throw UnsupportedQueue("the backup has no log of it");
+        throw UnsupportedQueue("its log is not in the backup");
     }
     return std::make_unique<QuorumContents>(std::move(*best));
 }

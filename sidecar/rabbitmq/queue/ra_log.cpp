@@ -255,7 +255,7 @@ const RaSystem::Member* RaSystem::find_member(const std::string& vhost, const st
         return nullptr;
     }
     if (std::next(member) != end) {
-        throw UnsupportedQueue("a deleted queue of the same name has left its files");
+        throw UnsupportedQueue("files of a deleted queue with the same name remain");
     }
     return &member->second;
 }

@@ -60,8 +60,8 @@ std::string_view ChunkRecords::at(std::uint64_t record) {
             throw Error(ErrorCode::failed,
                         "cannot read a batch in the chunk at offset " + std::to_string(place_) +
                             " of " + segment_.path + ": " + error.what(),
-                        "RabbitMQ stores a batch as its publisher sent it. Restore the node, and "
-                        "read the stream with that publisher's client library.");
+                        "RabbitMQ stores a batch as the publisher sent it. Restore the node, and "
+                        "read the stream with the publisher's client library.");
         }
     }
     return batch_records_.at(record - entry.first_record);

@@ -87,8 +87,8 @@ void compare_with_shutdown(NodeCheck& check, QueueDirectory& queue, std::uint64_
         check.findings.damage.push_back(
             {queue.path, std::nullopt,
              "an index file is missing or truncated: the queue had " + messages_text(expected) +
-                 " at its shutdown, and its files have " + std::to_string(readable),
-             "read what is left"});
+                 " at shutdown, but its files contain " + std::to_string(readable),
+             "read the remaining files"});
         // A lost journal takes acknowledgements with it, and those hide further losses.
         queue.loss.possible = queue.loss.duplicates = readable > 0 && !queue.is_version_2;
     }

@@ -155,13 +155,13 @@ private:
     void take(std::uint64_t at, const V1Entry& entry,
               const std::optional<MessageSummary>& message) {
         if (!apply(entry)) {
-            report(at, "an index entry contradicts the earlier ones", "left it out and read on");
+            report(at, "an index entry contradicts the earlier ones", "skipped it and continued");
             queue_.loss.possible = queue_.loss.duplicates = true;
             return;
         }
         SequenceState& state = states_[entry.sequence];
         if (!message) {
-            report(at, "a message is damaged", "left it out and read on");
+            report(at, "a message is corrupt", "skipped it and continued");
             state.is_dropped = true;
         }
         if (state.is_dropped) {
@@ -174,7 +174,7 @@ private:
             keep(at, entry.size());
             return;
         }
-        report(at, "the id or the expiry time in an index entry is damaged", "rewrote the entry");
+        report(at, "the id or the expiry time in an index entry is corrupt", "rewrote the entry");
         constexpr std::uint64_t id_to_term = 32;
         const std::uint64_t head = entry.header_size - id_to_term;
         const auto fields = std::string(id.data(), id.size()) + to_big_endian(expiry, 8);
@@ -196,7 +196,7 @@ private:
         if (is_torn(at)) {
             if (!may_be_torn_ || written_end_ == 0) {
                 report(at, at < written_end_ ? "the file is truncated" : "the file ends with zeros",
-                       "read the entries before that");
+                       "read the preceding entries");
                 queue_.loss.possible = queue_.loss.duplicates = true;
             }
             return content_.size();
@@ -210,8 +210,8 @@ private:
         while (next < content_.size() && !is_certain_publication(next)) {
             ++next;
         }
-        report(at, "an index entry is damaged",
-               "skipped " + std::to_string(next - at) + " bytes and read on");
+        report(at, "an index entry is corrupt",
+               "skipped " + std::to_string(next - at) + " bytes and continued");
         queue_.loss.possible = queue_.loss.duplicates = true;
         return next;
     }
@@ -280,7 +280,7 @@ void check_index_v1(NodeCheck& check, const SharedStore& shared, QueueDirectory&
             check.findings.damage.push_back(
                 {queue.path + '/' + std::to_string(follows_gap ? *continued : number) + ".idx",
                  std::nullopt, follows_gap ? "the file is missing" : "the file is empty",
-                 "read on in the next segment"});
+                 "continued with the next segment"});
         }
         continued = is_live(states, segment_entries - 1) ? std::optional(number + 1) : std::nullopt;
     }
@@ -353,7 +353,7 @@ void check_indexes_v1(NodeCheck& check, const SharedStore& shared,
             check.data.replace(path, {"{segment_entry_count, " + std::to_string(entries) + "}.\n"});
             check.findings.damage.push_back(
                 {path, std::nullopt,
-                 config ? "the file is no list of settings" : "the file is missing",
+                 config ? "the file is not a list of settings" : "the file is missing",
                  "set segment_entry_count to " + std::to_string(entries)});
         }
     }

@@ -122,11 +122,11 @@ private:
             const QueueRecord record{slot.offset, slot.size};
             State state = State::elsewhere;
             if (!is_well_formed(bytes) && shared_.contains(slot.id)) {
-                blame_index(at, "an index entry is damaged");
+                blame_index(at, "an index entry is corrupt");
                 bytes = slot_bytes(V2Slot::in_shared_store, bytes.substr(4, 16),
                                    load_big_endian<4>(&bytes[20]));
             } else if (!is_well_formed(bytes)) {
-                blame_index(at, "an index entry is damaged");
+                blame_index(at, "an index entry is corrupt");
                 state = State::damaged;
             } else if (!slot.is_unacknowledged) {
                 state = State::unused;
@@ -134,7 +134,7 @@ private:
                 state = has_queue_record(store_, record) ? State::stored : State::missing;
             }
             if (state != State::unused && is_impossible_expiry(slot.expiry)) {
-                blame_index(at, "the expiry time in an index entry is damaged");
+                blame_index(at, "the expiry time in an index entry is corrupt");
                 bytes.replace(24, 8, 8, '\0');
             }
             slots_.push_back({state, std::move(bytes), record});
@@ -198,7 +198,7 @@ private:
             if (previous && *previous + 1 < n && offset_of(*previous + 1) % page == 0 &&
                 offset_of(n) % page == 0 && !queue_.shutdown) {
                 slots_[n - 1].state = State::damaged;
-                blame_index(offset_of(*previous + 1), "whole pages of the index are zeros");
+                blame_index(offset_of(*previous + 1), "entire pages of the index are zeroed");
             }
             previous = n;
         }
@@ -247,7 +247,7 @@ private:
                 may_lack_slots = true;
             }
         } else if (!has_header(index_, index_magic)) {
-            index_damage_ = FileDamage{index_path_, 0, "the header is damaged", ""};
+            index_damage_ = FileDamage{index_path_, 0, "the header is corrupt", ""};
             if (!slots_.empty() && slots_.front().state == State::unused &&
                 is_all_zeros(std::string_view(index_).substr(v2_header_size / 2, V2Slot::width))) {
                 slots_.front().state = State::damaged;
@@ -257,7 +257,7 @@ private:
             may_lack_slots = true;
         }
         if (is_short) {
-            blame_index(std::nullopt, "entries that the queue had at its shutdown are missing");
+            blame_index(std::nullopt, "entries that the queue had at shutdown are missing");
         }
         if (may_lack_slots) {
             slots_.emplace_back();
@@ -317,7 +317,7 @@ private:
         }
         const bool is_needed = count(State::stored) + count(State::missing) > 0 || index_damage_;
         if (is_needed && !store_.empty() && !has_header(store_, store_magic) && !store_damage_) {
-            store_damage_ = FileDamage{store_path_, 0, "the header is damaged", ""};
+            store_damage_ = FileDamage{store_path_, 0, "the header is corrupt", ""};
         }
     }
 
@@ -416,7 +416,7 @@ private:
         if (store_damage_) {
             queue_.loss.known += lost;
             store_damage_->repair = lost == 0 ? "rewrote the header"
-                                              : "left out " + messages_text(lost) + " and read on";
+                                              : "skipped " + messages_text(lost) + " and continued";
             check_.findings.damage.push_back(*store_damage_);
         } else {
             queue_.loss.possible |= lost > 0;
@@ -496,7 +496,7 @@ void check_index_v2(NodeCheck& check, const SharedStore& shared, QueueDirectory&
             queue.loss.possible = true;
             check.findings.damage.push_back({queue.path + '/' + std::to_string(number + 1) + ".qi",
                                              std::nullopt, "the file is missing",
-                                             "read on in the next segment"});
+                                             "continued with the next segment"});
         }
     }
     if (queue.shutdown && queue.shutdown->is_version_2 &&

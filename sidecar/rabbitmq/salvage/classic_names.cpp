@@ -97,8 +97,8 @@ private:
         // RabbitMQ writes the file anew at every start, so a crash may leave it empty.
         if (!is_all_zeros(read_text(queue.path + "/.queue_name"))) {
             check_.findings.damage.push_back({queue.path + "/.queue_name", std::nullopt,
-                                              "the name in the file is damaged",
-                                              "found the name by the hash of the directory"});
+                                              "the name in the file is corrupt",
+                                              "recovered the name from the directory's hash"});
             write_name_file(queue);
         }
     }
@@ -166,7 +166,7 @@ private:
         queue.name = std::string(derived_prefix) + last_component(queue.path);
         queue.name_is_derived = true;
         check_.findings.damage.push_back({queue.path + "/.queue_name", std::nullopt,
-                                          "no file has the name of this queue",
+                                          "no file contains the name of this queue",
                                           "named it " + *queue.name});
         write_name_file(queue);
         check_.data.move_directory(queue.path,
@@ -175,7 +175,7 @@ private:
 
     void move_vhost() {
         check_.findings.damage.push_back({directory_ + "/.vhost", std::nullopt,
-                                          "no file has the name of this vhost",
+                                          "no file contains the name of this vhost",
                                           "named it " + vhost_});
         check_.data.replace(directory_ + "/.vhost", {vhost_});
         check_.data.move_directory(directory_,

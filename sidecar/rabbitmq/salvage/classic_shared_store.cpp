@@ -152,12 +152,12 @@ void SharedStore::match_damaged_ids() {
         StoreFile& holder = files_[record->file];
         holder.copies.emplace_back(entry.id, *record);
         if (inner != by_inner_id_.end()) {
-            report(holder, record->offset + length_size, "the id of a message is damaged",
-                   "took the id from the message itself");
+            report(holder, record->offset + length_size, "the id of a message is corrupt",
+                   "recovered the id from the message");
         } else {
             holder.is_damaged = true;
             check_.findings.damage.push_back({entry.index, std::nullopt,
-                                              "the id in an index entry is damaged",
+                                              "the id in an index entry is corrupt",
                                               "found the message by the rest of its id"});
         }
     }
@@ -194,9 +194,9 @@ void SharedStore::find_damaged_records() {
             if (is_named) {
                 has_lost_messages_ = true;
                 report(searched, gap.offset,
-                       is_torn ? "the file ends within a message" : "a message is damaged",
+                       is_torn ? "the file ends within a message" : "a message is corrupt",
                        "skipped " + std::to_string(gap.size) + " bytes" +
-                           (is_torn ? "" : " and read on"));
+                           (is_torn ? "" : " and continued"));
             }
         }
     }
@@ -212,7 +212,7 @@ void SharedStore::find_blank_files() {
             has_lost_messages_ = true;
             report(blank, std::nullopt,
                    blank.file.size == 0 ? "the file is empty" : "the file has only zeros",
-                   "left out its messages");
+                   "skipped its messages");
         }
     }
 }
@@ -253,9 +253,9 @@ std::map<const QueueDirectory*, std::uint64_t> SharedStore::finish() {
         has_lost_messages_ = true;
         check_.findings.damage.push_back(
             {directory_, std::nullopt,
-             "a file is missing or truncated: the queue indexes name " +
-                 messages_text(missing_.size()) + " that no file has",
-             "left them out"});
+             "a file is missing or truncated: the queue indexes refer to " +
+                 messages_text(missing_.size()) + " that no file contains",
+             "skipped them"});
     }
     for (std::size_t number = 0; number < files_.size(); ++number) {
         if (files_[number].is_damaged) {

@@ -49,7 +49,7 @@ std::optional<MnesiaFault> fault_in_mnesia_log(DataDirectory& data, const DataFi
     }
     if (header != open_mnesia_log && header != closed_mnesia_log) {
         return header.empty() ? MnesiaFault{std::nullopt, "the file is empty"}
-                              : MnesiaFault{0, "the file header is wrong"};
+                              : MnesiaFault{0, "the file header is invalid"};
     }
     for (std::uint64_t place = mnesia_log_header; place < file.size;) {
         const auto entry =
@@ -77,7 +77,7 @@ std::optional<MnesiaFault> fault_in_mnesia_schema(DataDirectory& data) {
     }
     const std::string header(data.read(*file, 0, header_size));
     if (header.size() < header_size || load_big_endian<4>(&header[4]) != magic) {
-        return MnesiaFault{0, "the file header is wrong"};
+        return MnesiaFault{0, "the file header is invalid"};
     }
     if (load_big_endian<4>(&header[8]) == 1 && load_big_endian<4>(&header[0]) >= file->size) {
         return MnesiaFault{file->size, "the file is truncated"};
@@ -101,7 +101,7 @@ void check_mnesia_store(NodeCheck& check) {
     const auto report = [&](const std::string& path, const MnesiaFault& fault, bool has_records) {
         check.findings.damage.push_back(
             {path, fault.offset, fault.reason,
-             has_records ? "the readable records go into a new store" : "a new one is written"});
+             has_records ? "copied the readable records to a new store" : "wrote a new file"});
         check.findings.metadata_loss |= has_records;
     };
     // While Mnesia moves PREVIOUS.LOG into the tables, it creates LATEST.LOG and the .DCL files.
@@ -144,7 +144,7 @@ void check_mnesia(NodeCheck& check) {
     for (const char* name : node_term_files) {
         if (const auto file = data.find(name); file && !is_node_term_file(data, *file)) {
             check.findings.damage.push_back(
-                {name, std::nullopt, "the file has no valid term", "a new one is written"});
+                {name, std::nullopt, "the file has no valid term", "wrote a new file"});
         }
     }
 }

@@ -177,7 +177,7 @@ private:
         wal_.damage.push_back(
             {wal_.file.path, at, reason,
              "skipped " + std::to_string(next - at) +
-                 (next < data_end_ ? " bytes and read on" : " bytes at the end")});
+                 (next < data_end_ ? " bytes and continued" : " bytes at the end")});
         if (likely && next == record->end) {
             writer_of(*record).last_damage = at;
         } else {

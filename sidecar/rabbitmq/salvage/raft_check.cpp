@@ -282,7 +282,7 @@ private:
         }
         if (const auto last_index = rebuild_khepri(check_.data, remains_, server)) {
             note_new_log(server, *last_index);
-            report(std::move(damage), "rebuilt the metadata's log from what is readable");
+            report(std::move(damage), "rebuilt the metadata log from the readable entries");
         } else {
             has_lost_khepri_ = true;
             report(std::move(damage), "discarded the metadata store");
@@ -302,7 +302,7 @@ private:
             (!server.config.is_intact && server.name != "rabbit_stream_coordinator");
         check_.data.remove(server.directory);
         without_wal_.insert(server.uid);
-        report(std::move(damage), "removed the Raft server, which begins anew");
+        report(std::move(damage), "removed the Raft server, which restarts empty");
     }
 
     // A row may be missing, or be that of a deleted server, for seconds after a change.
@@ -413,7 +413,7 @@ QueueLoss rebuild_quorum_queue(RepairedDirectory& data, const std::string& node,
                                const QueueName& queue) {
     const auto uids = uids_of_quorum_queue(data, node, queue);
     if (uids.empty()) {
-        throw UnsupportedQueue("the node has no log of it");
+        throw UnsupportedQueue("its log is not on the node");
     }
     const auto names = read_ra_names(data, "quorum/" + node);
     const auto named =

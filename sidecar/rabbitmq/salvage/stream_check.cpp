@@ -194,7 +194,7 @@ private:
             count_lost(scan_.records_from(place_, offset_, chunk.place), header.first_offset);
             report_segment(place_, "a chunk has a wrong header, size or checksum",
                            "skipped " + std::to_string(chunk.place - place_) +
-                               " bytes and read on" + lost_offsets(header.first_offset));
+                               " bytes and continued" + lost_offsets(header.first_offset));
             builder_.fill(offset_, header.first_offset, stream_.last_chunk.value_or(header));
         }
         if (chunk.bad_header) {
@@ -215,7 +215,7 @@ private:
     std::string lost_offsets(std::uint64_t end) const {
         return end <= offset_ ? ""
                               : "; the offsets " + std::to_string(offset_) + " to " +
-                                    std::to_string(end - 1) + " stay unused";
+                                    std::to_string(end - 1) + " remain unused";
     }
 
     // The offsets up to `end`, less those that the index shows to be tracking.
@@ -255,7 +255,7 @@ private:
                                " bytes" + lost_offsets(end));
         } else {
             report_segment(place_, "the chunks or segments that follow are missing",
-                           "went on without them" + lost_offsets(end));
+                           "continued without them" + lost_offsets(end));
         }
         // Osiris would begin an empty stream at 0, whatever its segment is named.
         const bool stays_empty = end == files_.number && end > 0;
@@ -296,7 +296,7 @@ private:
     void check_file_header() {
         if (!(segment_damaged_ && place_ == stream_file_header) &&
             stream_bytes(data_, files_.segment, 0, stream_file_header) != stream_segment_header) {
-            report_segment(0, "the file header is wrong", "corrected it");
+            report_segment(0, "the file header is invalid", "corrected it");
         }
     }
 
@@ -309,7 +309,7 @@ private:
             static_cast<std::uint64_t>(std::ranges::mismatch(found, wanted).in1 - found.begin());
         if (same < stream_file_header) {
             if (file.size > 0) {
-                report_index(0, "the file header is wrong");
+                report_index(0, "the file header is invalid");
             } else if (!may_be_expired) {
                 report_index(std::nullopt, absence_of(file));
             }

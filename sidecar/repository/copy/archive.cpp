@@ -42,8 +42,8 @@ private:
 };
 
 Error damaged(const Path& path, const std::string& reason) {
-    return {ErrorCode::damaged, path.string() + " is damaged: " + reason,
-            "Run `verify` to see all that is damaged, and use another backup."};
+    return {ErrorCode::damaged, path.string() + " is corrupt: " + reason,
+            "Run `verify` to list all corruption, and use another backup."};
 }
 
 }  // namespace
@@ -82,8 +82,8 @@ void Archive::choose_manifests() {
             throw Error(ErrorCode::not_found,
                         "the part of " + part.node + ", " + part.backup +
                             ", is not in repository " + repository_.directory().string(),
-                        "Archive each part by its own ID, in the repository that has it; this one "
-                        "was made in " +
+                        "Archive each part by its own ID, from the repository that contains it. "
+                        "This part was created in " +
                             part.path + " on host " + part.host + '.');
         }
         manifests_.push_back(part.backup);
@@ -321,7 +321,7 @@ void Archive::write_sealed(const Path& path, std::uint64_t size, const Sink& sin
     const auto read = [&](std::uint64_t offset, std::uint64_t count) {
         buffer.resize(count);
         if (file->read_at(offset, buffer) != count) {
-            throw damaged(path, "it became shorter while it was read");
+            throw damaged(path, "it was truncated while it was read");
         }
     };
     for (std::uint64_t done = 0; done < text_size; done += buffer.size()) {
@@ -331,7 +331,7 @@ void Archive::write_sealed(const Path& path, std::uint64_t size, const Sink& sin
     }
     read(text_size, seal_size);
     if (buffer != seal_line(checksum.digest())) {
-        throw damaged(path, "its content does not match its seal");
+        throw damaged(path, "its content does not match its checksum");
     }
     sink(buffer);
 }

@@ -66,8 +66,9 @@ auto from_source(Read&& read) {
 }
 
 NotCopied taken(const std::string& id, const Repository& target) {
-    return {ErrorCode::failed, "another backup " + id + " is in " + target.directory().string(),
-            "Copy each repository to a directory of its own."};
+    return {ErrorCode::failed,
+            "a different backup with the ID " + id + " is in " + target.directory().string(),
+            "Copy each repository to its own directory."};
 }
 
 void forget(std::vector<Piece>& pieces) {
@@ -334,7 +335,7 @@ std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
             if (part.repository == source_.id()) {
                 throw NotCopied(ErrorCode::damaged,
                                 "the part of " + part.node + " in cluster backup " + cluster_id +
-                                    " is missing, or not the one that was made");
+                                    " is missing or does not match the cluster manifest");
             }
         } else if (has_damaged_manifest(target_, part.backup) || !target_.has_part(part)) {
             manifests.push_back(choose_manifest(part.backup).front());
@@ -350,7 +351,7 @@ std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestRea
     for (const PackSize& pack : manifest.summary().packs) {
         if (from_source([&] { return source_.open_pack(pack.name).size(); }) != pack.bytes) {
             throw NotCopied(ErrorCode::damaged, source_.pack_path(pack.name).string() +
-                                                    " is damaged: it has another length");
+                                                    " is corrupt: it has the wrong size");
         }
         packs.try_emplace(pack.name);
     }
@@ -451,9 +452,9 @@ void BackupCopy::require_room(std::uint64_t bytes) const {
     if (bytes > space.available) {
         throw Error(ErrorCode::failed,
                     "the copy needs " + megabytes(bytes) + " more in " +
-                        target_.directory().string() + ", and " + megabytes(space.available) +
-                        " are free there",
-                    "Free some space, such as with `prune` there.");
+                        target_.directory().string() + ", but only " + megabytes(space.available) +
+                        " are free",
+                    "Free disk space there, for example with `prune`.");
     }
 }
 
@@ -475,7 +476,7 @@ std::unique_ptr<NewFile> BackupCopy::stage(const ManifestReader& manifest) const
     }
     if (file->content().status().size != size || checksum.digest() != manifest.digest()) {
         throw NotCopied(ErrorCode::damaged,
-                        manifest.path().string() + " is damaged: it changed while it was read");
+                        manifest.path().string() + " is corrupt: it changed while it was read");
     }
     return file;
 }

@@ -20,7 +20,7 @@ PackReader open_source(const Repository& repository, const std::string& name) {
 }  // namespace
 
 DamagedPack::DamagedPack(const Path& path, std::uint64_t offset, const std::string& reason)
-    : Error(ErrorCode::damaged, path.string() + " is damaged" +
+    : Error(ErrorCode::damaged, path.string() + " is corrupt" +
                                     (offset == 0 ? "" : " at offset " + std::to_string(offset)) +
                                     ": " + reason),
       offset_(offset) {}

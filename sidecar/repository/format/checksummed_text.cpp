@@ -94,9 +94,9 @@ void ChecksummedTextReader::check_seal() {
     if (!seal) {
         const std::string begin = read_text(0, family.size());
         if (family.starts_with(begin)) {
-            throw damaged("its last line is not a seal");
+            throw damaged("its last line is not a checksum");
         }
-        throw damaged("it is not a file of RabbitMQ Hot Backup, or nothing is left of it");
+        throw damaged("it is not a RabbitMQ Hot Backup file, or it is completely overwritten");
     }
     Checksum checksum;
     std::string buffer(std::min<std::uint64_t>(buffer_size, text_size_), '\0');
@@ -105,14 +105,14 @@ void ChecksummedTextReader::check_seal() {
         const auto wanted = std::min<std::uint64_t>(buffer.size(), text_size_ - offset);
         const std::size_t got = read_at(offset, {buffer.data(), wanted});
         if (got != wanted) {
-            throw damaged("it became shorter while it was read");
+            throw damaged("it was truncated while it was read");
         }
         checksum.update({buffer.data(), got});
         last = buffer[got - 1];
         offset += got;
     }
     if (checksum.digest() != *seal || last != '\n') {
-        throw damaged("its content does not match its seal");
+        throw damaged("its content does not match its checksum");
     }
     digest_ = *seal;
 }
@@ -144,15 +144,15 @@ void ChecksummedTextReader::read_more() {
     buffer_.resize(old_size + wanted);
     const std::size_t got = read_at(read_, {buffer_.data() + old_size, wanted});
     if (got != wanted) {
-        throw damaged("it became shorter while it was read");
+        throw damaged("it was truncated while it was read");
     }
     read_ += got;
 }
 
 Error ChecksummedTextReader::damaged(const std::string& reason) const {
-    return {ErrorCode::damaged, path_.string() + " is damaged: " + reason,
-            "Make a new backup now; then look for the reason on the disk. Another copy of this "
-            "file, byte by byte, mends it."};
+    return {ErrorCode::damaged, path_.string() + " is corrupt: " + reason,
+            "Create a new backup now, then check the disk. To repair the file, replace it with an "
+            "intact copy."};
 }
 
 std::string_view read_format_line(ChecksummedTextReader& reader, std::string_view format,
@@ -171,8 +171,8 @@ std::string_view read_format_line(ChecksummedTextReader& reader, std::string_vie
         if (found > version) {
             throw Error(ErrorCode::failed,
                         reader.path().string() + " has format version " + std::to_string(found) +
-                            ", and this program knows up to " + std::to_string(version),
-                        "Upgrade rabbitmq-hot-backup: a newer one wrote this.");
+                            ", but this version supports only up to " + std::to_string(version),
+                        "Upgrade rabbitmq-hot-backup: this was written by a newer version.");
         }
         if (found == 0) {
             throw BadField("version 0 does not exist");

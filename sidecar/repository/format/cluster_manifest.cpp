@@ -92,7 +92,7 @@ std::string one_of(const Fields& fields, const char* key,
                    const std::array<std::string_view, 3>& words) {
     std::string text = fields.text(key);
     if (std::find(words.begin(), words.end(), text) == words.end()) {
-        throw BadField('"' + std::string(key) + "\" is \"" + text + "\", which has no meaning");
+        throw BadField('"' + std::string(key) + "\" has the invalid value \"" + text + "\"");
     }
     return text;
 }
@@ -229,7 +229,7 @@ template <class Line>
 void check_order(const std::vector<Line>& lines, const char* what) {
     for (std::size_t i = 1; i < lines.size(); ++i) {
         if (!(order_of(lines[i - 1]) < order_of(lines[i]))) {
-            throw BadField(std::string(what) + " are out of order, or one comes twice");
+            throw BadField(std::string(what) + " are out of order or contain a duplicate");
         }
     }
 }
@@ -237,17 +237,17 @@ void check_order(const std::vector<Line>& lines, const char* what) {
 void check_part(const ClusterPart& part, const ClusterManifest& manifest,
                 std::string_view cluster_id) {
     if (!is_backup_id(part.backup) || part.backup <= cluster_id) {
-        throw BadField('"' + part.backup + "\" is not the ID of a part of it");
+        throw BadField('"' + part.backup + "\" is not the ID of one of its parts");
     }
     if (part.metadata != (part.node == manifest.summary.metadata_node)) {
-        throw BadField("it does not agree with itself about which part has the metadata");
+        throw BadField("it is inconsistent about which part has the metadata");
     }
     if (part.began_us > part.ended_us) {
-        throw BadField("node " + part.node + " went on before it stood still");
+        throw BadField("the pause of node " + part.node + " ends before it begins");
     }
     for (const MissingNode& missing : manifest.missing) {
         if (missing.node == part.node) {
-            throw BadField("node " + part.node + " is missing and has a part");
+            throw BadField("node " + part.node + " is listed as missing but has a part");
         }
     }
 }
@@ -260,7 +260,7 @@ void check(const ClusterManifest& manifest, std::string_view cluster_id) {
     check_order(manifest.missing, "its missing nodes");
     check_order(manifest.affected, "its affected queues");
     if (manifest.missing.empty() && !manifest.affected.empty()) {
-        throw BadField("queues are affected, and no node is missing");
+        throw BadField("queues are listed as affected, but no node is missing");
     }
     ClusterSummary sums;
     bool has_metadata = false;
@@ -346,8 +346,8 @@ std::string to_text(const ClusterManifest& manifest, std::string_view cluster_id
     } catch (const Error& error) {
         throw Error(ErrorCode::failed,
                     "cluster backup " + std::string(cluster_id) +
-                        " is not published, because it could not be read: " + error.what(),
-                    "Report this: it is a mistake in rabbitmq-hot-backup.");
+                        " was not published, because it could not be read back: " + error.what(),
+                    "This is a bug in rabbitmq-hot-backup. Please report it.");
     }
     return text;
 }

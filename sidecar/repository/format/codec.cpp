@@ -25,7 +25,7 @@ struct Free {
 template <class Context>
 Context& existing(const std::unique_ptr<Context, Free>& context) {
     if (!context) {
-        throw Error(ErrorCode::failed, "there is no memory for compression",
+        throw Error(ErrorCode::failed, "out of memory for compression",
                     "Give the backup more memory.");
     }
     return *context;

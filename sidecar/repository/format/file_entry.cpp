@@ -15,7 +15,7 @@ std::string problem_of_kind(const FileEntry& entry) {
         return "the symbolic link \"" + entry.path + "\" has no target";
     }
     if (!symlink && !entry.target.empty()) {
-        return "\"" + entry.path + "\" has a target but is no symbolic link";
+        return "\"" + entry.path + "\" has a target but is not a symbolic link";
     }
     if (!is_utf8(entry.target)) {
         return "the target of \"" + entry.path + "\" is not UTF-8";
@@ -28,7 +28,7 @@ std::string problem_of_kind(const FileEntry& entry) {
 
 std::string problem_of_pack(const std::string& name, std::string_view backup_id) {
     if (!is_pack_name(name)) {
-        return "\"" + name + "\" is not the name of a pack";
+        return "invalid pack name \"" + name + "\"";
     }
     if (backup_of_pack(name) > backup_id) {
         return "pack \"" + name + "\" is newer than the backup";
@@ -95,7 +95,7 @@ std::string problem_of(const Extent& extent) {
 
 std::string problem_of(const FileEntry& entry, std::string_view backup_id) {
     if (!is_path_in_backup(entry.path)) {
-        return "\"" + entry.path + "\" is not a path within a backup";
+        return "invalid path \"" + entry.path + "\"";
     }
     std::string problem = problem_of_kind(entry);
     return problem.empty() ? problem_of_extents(entry, backup_id) : problem;

@@ -38,13 +38,13 @@ private:
         }
         if (rest_.empty()) {
             if (lines_ != list_.lines) {
-                throw BadField("a list of files has another number of lines than it should");
+                throw BadField("a file list has the wrong number of lines");
             }
             return;
         }
         const std::size_t end = rest_.find('\n');
         if (end == std::string_view::npos) {
-            throw BadField("a list of files ends within a line");
+            throw BadField("a file list ends within a line");
         }
         file_ = parse(rest_.substr(0, end));
         rest_.remove_prefix(end + 1);

@@ -43,13 +43,14 @@ std::string next_backup_id(Timestamp start, std::string_view last) {
         const std::string highest(last);
         throw Error(
             ErrorCode::failed,
-            "the repository has files of backup " + highest + ", and no ID follows that one",
-            "Move the files whose names begin with " + highest +
-                " out of the repository's manifests and packs, and its file highest-id: the clock "
-                "was wrong when they were made.");
+            "the repository has files of backup " + highest + ", which is the highest possible ID",
+            "The clock was wrong when they were created. Move highest-id, and the files in "
+            "manifests and packs whose names begin with " +
+                highest + ", out of the repository.");
     }
-    throw Error(ErrorCode::failed, "the clock says " + to_text(start) + ", which no ID can name",
-                "Set the clock of this host, then try again.");
+    throw Error(ErrorCode::failed,
+                "the system time " + to_text(start) + " is out of range for a backup ID",
+                "Correct the system clock, then try again.");
 }
 
 bool is_backup_id(std::string_view text) {

@@ -99,7 +99,7 @@ std::vector<FileList> parse_lists(const Fields& fields) {
                          parse_extents(list.array("copy"), names)});
         if (lists.back().extents.empty() ||
             lists.back().extents.size() != lists.back().copy.size()) {
-            throw BadField("a list of files has no copy as long as it is");
+            throw BadField("a file list has no copy of the same length");
         }
     }
     return lists;
@@ -110,7 +110,7 @@ std::vector<PackUse> parse_uses(const Fields& fields) {
     for (const JsonValue& use : fields.array("uses")) {
         const auto pair = use.items();
         if (pair.size() != 2 || !is_pack_name(pair[0].text().value_or("")) || !pair[1].number()) {
-            throw BadField("\"uses\" names something else than packs and bytes");
+            throw BadField("\"uses\" is not a list of packs and sizes");
         }
         uses.push_back({std::string(*pair[0].text()), *pair[1].number()});
     }
@@ -123,10 +123,10 @@ std::vector<PackSize> read_packs(const Fields& fields, std::string_view backup_i
         const Fields pack(json);
         packs.push_back({pack.text("name"), pack.number("bytes")});
         if (!is_pack_name(packs.back().name)) {
-            throw BadField("\"" + packs.back().name + "\" is not the name of a pack");
+            throw BadField("invalid pack name \"" + packs.back().name + "\"");
         }
         if (backup_of_pack(packs.back().name) != backup_id) {
-            throw BadField("another backup made pack \"" + packs.back().name + "\"");
+            throw BadField("pack \"" + packs.back().name + "\" belongs to another backup");
         }
     }
     return packs;
@@ -137,7 +137,7 @@ PartSummary read_part(const Fields& fields, std::string_view backup_id) {
                      fields.boolean("metadata")};
     if (!is_backup_id(part.cluster_backup) || part.cluster_backup >= backup_id) {
         throw BadField("\"" + part.cluster_backup +
-                       "\" is not the ID of a cluster backup that it can be a part of");
+                       "\" is not a valid cluster backup ID for this part");
     }
     return part;
 }
@@ -285,7 +285,7 @@ ManifestReader::ManifestReader(FileSystem& file_system, ChecksummedTextReader te
         const auto version = head.number("version");
         has_lists_ = version == version_with_lists;
         if (!has_lists_ && summary_.part.has_value() != (version == version_of_part)) {
-            throw BadField("its version is not that of its kind");
+            throw BadField("its format version does not match its kind");
         }
         if (summary_.part.has_value() != head.has("cluster_backup") ||
             (summary_.part && summary_.part->cluster_backup != head.text("cluster_backup"))) {
@@ -328,9 +328,9 @@ void ManifestReader::read_lists() {
         return;
     }
     try {
-        const Fields third = parse_object(next_line("lists of files"));
+        const Fields third = parse_object(next_line("file lists"));
         lists_ = parse_lists(third);
-        const Fields fourth = parse_object(next_line("list of the packs that it needs"));
+        const Fields fourth = parse_object(next_line("list of required packs"));
         uses_ = parse_uses(fourth);
     } catch (const BadField& bad) {
         throw text_.damaged(bad.what());
@@ -404,10 +404,10 @@ std::optional<ListedFile> ManifestReader::next_listed() {
             !file_system_->status(path())) {
             throw Error(ErrorCode::not_found,
                         "backup " + backup_id_ + " was deleted while it was read",
-                        "See `list` for the backups that are left, or use `latest`.");
+                        "Run `list` to see the remaining backups, or use `latest`.");
         }
         if (error.code() == ErrorCode::not_found) {
-            throw text_.damaged(std::string("a list of its files is missing: ") + error.what());
+            throw text_.damaged(std::string("a file list is missing: ") + error.what());
         }
         throw;
     }

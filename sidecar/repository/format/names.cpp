@@ -12,8 +12,8 @@ bool is_in_store(const Path& place) {
 
 Path absolute_directory(const Path& directory) {
     if (directory.empty()) {
-        throw Error(ErrorCode::usage, "the path of the repository is empty",
-                    "Name the directory of the repository, such as /var/backups/rabbitmq.");
+        throw Error(ErrorCode::usage, "the repository path is empty",
+                    "Specify the repository directory, such as /var/backups/rabbitmq.");
     }
     if (is_in_store(directory)) {
         const std::string& text = directory.native();
@@ -26,7 +26,7 @@ Path absolute_directory(const Path& directory) {
         throw Error(
             ErrorCode::failed,
             "cannot find the absolute path of " + directory.string() + ": " + error.message(),
-            "Name the repository with a path that begins with a slash.");
+            "Specify the repository as an absolute path.");
     }
     path = path.lexically_normal();
     return path.has_filename() ? path : path.parent_path();

@@ -140,26 +140,27 @@ void PackReader::check_header() {
         header_problem_ = "it is shorter than its header";
     } else if (!view.starts_with(magic) ||
                view.substr(digest_offset) != raw(checksum(view.substr(0, digest_offset)))) {
-        header_problem_ = "its header is not what was written";
+        header_problem_ = "its header is invalid";
     } else if (const auto found = from_big_endian(view.substr(magic.size(), 4));
                found > cut_down_version) {
         throw Error(ErrorCode::failed,
                     path_.string() + " has format version " + std::to_string(found) +
-                        ", and this program knows up to " + std::to_string(cut_down_version),
-                    "Upgrade rabbitmq-hot-backup: a newer one wrote this.");
+                        ", but this version supports only up to " +
+                        std::to_string(cut_down_version),
+                    "Upgrade rabbitmq-hot-backup: this was written by a newer version.");
     } else if (const auto ranges =
                    static_cast<std::uint32_t>(from_big_endian(view.substr(ranges_offset, 4)));
                header == pack_header(name_, ranges)) {
         read_table(ranges);
     } else {
-        header_problem_ = "its header is that of another pack";
+        header_problem_ = "its header belongs to another pack";
     }
 }
 
 void PackReader::read_table(std::uint32_t ranges) {
     table_ = PackTable::read(*file_, pack_header_size, ranges);
     if (!table_) {
-        header_problem_ = "its table of what it has is not what was written";
+        header_problem_ = "its table of contents is invalid";
         return;
     }
     content_begin_ = pack_header_size + PackTable::text_size(ranges);
@@ -229,19 +230,19 @@ std::string_view PackReader::read_unchecked(std::uint64_t offset, std::uint64_t 
     }
     const auto place = place_of(offset, size);
     if (!place) {
-        throw damaged_at(offset, "these bytes were left out of an archive");
+        throw damaged_at(offset, "these bytes were omitted from an archive");
     }
     buffer_.resize(size);
     if (file_->read_at(*place, buffer_) != size) {
-        throw damaged_at(offset, "it became shorter while it was read");
+        throw damaged_at(offset, "it was truncated while it was read");
     }
     return buffer_;
 }
 
 Error PackReader::damaged_at(std::uint64_t offset, const std::string& reason) const {
     return {ErrorCode::damaged,
-            path_.string() + " is damaged at offset " + std::to_string(offset) + ": " + reason,
-            "Run `verify` to see all that is damaged, and use another backup."};
+            path_.string() + " is corrupt at offset " + std::to_string(offset) + ": " + reason,
+            "Run `verify` to list all corruption, and use another backup."};
 }
 
 }  // namespace hot_backup

@@ -22,18 +22,18 @@ void throw_unless_here(const std::string& id, const PlacedPart& placed) {
     switch (placed.state) {
         case PartState::here:
             if (!placed.repository->has_part(part)) {
-                throw Error(ErrorCode::damaged, what + " is not the one that was made",
-                            "Run verify, which says what is damaged; another backup may be whole.");
+                throw Error(ErrorCode::damaged, what + " does not match the cluster manifest",
+                            "Run `verify` to list the corruption. Another backup may be intact.");
             }
             return;
         case PartState::missing:
             throw Error(ErrorCode::damaged,
-                        what + " is missing in the repository that it was made in",
-                        "Take another backup: this one is not whole any more.");
+                        what + " is missing from the repository where it was created",
+                        "Use another backup: this one is incomplete.");
         case PartState::elsewhere:
             throw Error(ErrorCode::not_found, what + " is not in this repository",
-                        "It was made in " + part.path + " on host " + part.host +
-                            ": mount or copy that repository here, and name it with --with.");
+                        "It was created in " + part.path + " on host " + part.host +
+                            ". Mount or copy that repository here, and specify it with --with.");
     }
 }
 

@@ -54,13 +54,13 @@ VerifyReport verify_part(const PlacedPart& placed, const VerifyCallbacks& callba
     if (placed.repository == nullptr) {
         report.findings.push_back(of_manifest(
             part,
-            "the part of " + part.node + " is missing in the repository that it was made in"));
+            "the part of " + part.node + " is missing from the repository where it was created"));
         return report;
     }
     report = verify_backup(*placed.repository, part.backup, callbacks, trusted);
     if (report.whole() && !placed.repository->has_part(part)) {
         report.findings.push_back(
-            of_manifest(part, "it is not the manifest that belongs to the cluster backup"));
+            of_manifest(part, "the manifest does not match the cluster backup"));
     }
     return report;
 }

@@ -72,7 +72,7 @@ ExtentCollector::ParsedList ExtentCollector::parse(const FileList& list, bool is
         }
     } catch (const BadField& bad) {
         throw Error(ErrorCode::damaged,
-                    "a file list of backup " + manifest_id + " is damaged: " + bad.what());
+                    "a file list of backup " + manifest_id + " is corrupt: " + bad.what());
     }
     std::ranges::sort(parsed.paths, {}, &Digest::bytes);
     return parsed;

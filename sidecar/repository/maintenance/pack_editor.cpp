@@ -160,7 +160,7 @@ void PackEditor::refuse_conflicts(const std::string& pack, std::uint64_t length,
         return PackConflict(
             ErrorCode::failed,
             path + " belongs to another backup with the ID " + std::string(backup_of_pack(pack)),
-            "Copy each repository to a directory of its own.");
+            "Copy each repository to its own directory.");
     };
     if (original_length(repository_, pack).value_or(length) != length ||
         (!kept.empty() && kept.back().end() > length)) {
@@ -175,11 +175,11 @@ void PackEditor::refuse_conflicts(const std::string& pack, std::uint64_t length,
         }
         if (!named.complete && old != nullptr && !is_blank(*old, piece)) {
             throw PackConflict(ErrorCode::failed,
-                               path + " holds other bytes at offset " +
+                               path + " has different data at offset " +
                                    std::to_string(piece.offset) +
-                                   ", which a backup that cannot be read may need",
+                                   ", which an unreadable backup may need",
                                "Run `verify --all` in that repository, and delete the backup whose "
-                               "manifest is damaged.");
+                               "manifest is corrupt.");
         }
     }
 }
@@ -224,8 +224,8 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
         throw PackConflict(
             ErrorCode::failed,
             repository_.pack_path(pack).string() + " is in cold storage, and other backups need it",
-            "Move the object back to a storage class that can be read, and remove the lifecycle "
-            "rule that archived it.");
+            "Move the object back to a readable storage class, and remove the lifecycle rule that "
+            "archived it.");
     }
     kept.insert(kept.end(), present.begin(), present.end());
     auto lost = layout_known ? read_damage_record(repository_, pack) : std::nullopt;

@@ -74,8 +74,8 @@ std::string_view read_segment(const PackRewrite& rewrite, const Segment& segment
         return *bytes;
     }
     throw Error(ErrorCode::damaged,
-                path.string() + " is damaged at offset " + std::to_string(piece.offset) +
-                    ", and is left as it is",
+                path.string() + " is corrupt at offset " + std::to_string(piece.offset) +
+                    " and was left unchanged",
                 "Run `verify --all` in that repository.");
 }
 

@@ -40,10 +40,10 @@ std::vector<std::string> Removal::manifests_of(const std::string& backup_id) {
     if (repository_.has_manifest(backup_id)) {
         if (const auto whole = repository_.cluster_of(backup_id);
             whole && repository_.file_system().probe(repository_.cluster_path(*whole))) {
-            throw Error(
-                ErrorCode::failed,
-                backup_id + " is a part of cluster backup " + *whole + ", and goes only with it",
-                "Delete the whole: `rabbitmq-hot-backup delete " + *whole + "`.");
+            throw Error(ErrorCode::failed,
+                        backup_id + " is a part of cluster backup " + *whole +
+                            " and cannot be deleted separately",
+                        "Delete the cluster backup: `rabbitmq-hot-backup delete " + *whole + "`.");
         }
         return {backup_id};
     }
@@ -123,7 +123,8 @@ std::optional<Error> reason_to_keep(const Repository& repository, std::string_vi
         return Error(
             ErrorCode::kept,
             "backup " + std::string(backup_id) + " is under object lock until " + to_text(*until),
-            "Nobody can lift that. Delete it afterwards, or leave it to `prune`.");
+            "The lock cannot be removed. Delete the backup after it expires, or let `prune` delete "
+            "it.");
     }
     return std::nullopt;
 }
@@ -141,10 +142,9 @@ GcResult discard_doubtful(const Repository& repository, const Lock& lock,
                           std::string_view cluster_id) {
     if (repository.file_system().probe(repository.cluster_path(cluster_id))) {
         throw Error(ErrorCode::failed,
-                    "cluster backup " + std::string(cluster_id) +
-                        " is not discarded: its manifest is in repository " +
-                        repository.directory().string(),
-                    "If it is to go, delete it.");
+                    "cannot discard cluster backup " + std::string(cluster_id) +
+                        ": its manifest is in repository " + repository.directory().string(),
+                    "To remove it, use `delete`.");
     }
     GcResult collected;
     lock.exclusively([&] {

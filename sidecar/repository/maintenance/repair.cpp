@@ -236,7 +236,7 @@ RepairResult repair_pack(const Repository& repository, const Lock& lock, const s
             const auto supplied = supply(*extents.at(piece.offset));
             if (!supplied) {
                 throw Error(ErrorCode::failed,
-                            "the bytes for the repair of pack " + pack + " can no longer be read",
+                            "the data needed to repair pack " + pack + " can no longer be read",
                             "Try again.");
             }
             bytes += *supplied;

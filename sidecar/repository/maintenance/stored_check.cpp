@@ -87,9 +87,8 @@ private:
             // Only packs have holes, and never where their header is.
             const bool hole = !head && offset > 0 && name.starts_with("packs/") && is_hole(block);
             if (block.empty() || (!head && !hole) || ended) {
-                report_.findings.push_back({name, "its bytes from " + std::to_string(offset) +
-                                                      " on are not what was "
-                                                      "written"});
+                report_.findings.push_back(
+                    {name, "checksum mismatch from offset " + std::to_string(offset)});
                 return;
             }
             ended = head && head->last;
@@ -101,7 +100,7 @@ private:
             }
         }
         if (!ended && has_end(name) && !is_hole(block)) {
-            report_.findings.push_back({name, "it ends too early"});
+            report_.findings.push_back({name, "it is truncated"});
         }
     }
 

@@ -103,8 +103,7 @@ public:
             const auto damage = manifest.damaged_list();
             lists_intact = damage.empty();
             if (!lists_intact) {
-                add_manifest("a list of its files is damaged, and was read from its copy: " +
-                             damage);
+                add_manifest("a file list is corrupt and was read from its copy: " + damage);
             }
         } catch (const Error& error) {
             if (!is_damage(error)) {
@@ -211,7 +210,7 @@ private:
                 if (period_ && is_trusted(extent)) {
                     report_.partial = true;
                 } else if (const auto problem = check_extent(extent); !problem.empty()) {
-                    add_manifest("the copy of a list of its files is damaged: " + problem);
+                    add_manifest("the copy of a file list is corrupt: " + problem);
                 }
             }
         }

@@ -12,7 +12,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr auto mistake_hint = "Report this: it is a mistake in rabbitmq-hot-backup.";
+constexpr auto mistake_hint = "This is a bug in rabbitmq-hot-backup. Please report it.";
 
 // Of a new backup, after what earlier ones left is gone.
 std::string choose_id(const Repository& repository, const Lock& lock, Timestamp started,
@@ -31,7 +31,7 @@ std::string choose_id(const Repository& repository, const Lock& lock, Timestamp 
             throw Error(ErrorCode::failed,
                         "repository " + repository.directory().string() +
                             " has a backup with the ID of the cluster backup, " + cluster_backup,
-                        "Make the backup again: it gets another ID.");
+                        "Retry the backup: it will get a new ID.");
         }
         id = next_backup_id(started, std::max({collected.last_id, cluster_backup, chosen}));
         lock.choose(id);
@@ -40,10 +40,8 @@ std::string choose_id(const Repository& repository, const Lock& lock, Timestamp 
 }
 
 Error unusable_path(const std::string& path) {
-    return {ErrorCode::failed,
-            "cannot store \"" + path + "\": it is not a name for a file of a backup, or is taken",
-            "A file of the node needs a name in UTF-8 that no other one has: rename it, "
-            "then make the backup again."};
+    return {ErrorCode::failed, "cannot store \"" + path + "\": invalid or duplicate file name",
+            "File names must be unique and valid UTF-8. Rename the file, then retry the backup."};
 }
 
 constexpr std::uint64_t longest_streamed_extent = std::uint64_t{4} << 20;
@@ -128,7 +126,7 @@ public:
     Step(BackupWriter& writer, State expected) : writer_(writer) {
         const State found = writer.state_;
         if (found == State::published || found == State::withdrawn) {
-            throw Error(ErrorCode::failed, "backup " + writer.id_ + " is published already",
+            throw Error(ErrorCode::failed, "backup " + writer.id_ + " is already published",
                         mistake_hint);
         }
         writer.state_ = State::failed;
@@ -137,8 +135,8 @@ public:
         }
         if (found != expected) {
             throw Error(ErrorCode::failed,
-                        "backup " + writer.id_ + " was given up before it was complete",
-                        "Look for the error that came first, then make the backup again.");
+                        "backup " + writer.id_ + " was aborted before it was complete",
+                        "Fix the preceding error, then retry the backup.");
         }
     }
     void done(State next) { writer_.state_ = next; }
@@ -276,14 +274,14 @@ Summary BackupWriter::publish(Summary summary, Timestamp finished,
 
 void BackupWriter::withdraw() {
     if (state_ != State::published || options_.cluster_backup.empty()) {
-        throw Error(ErrorCode::failed, "backup " + id_ + " is no part that is in doubt",
-                    mistake_hint);
+        throw Error(ErrorCode::failed,
+                    "backup " + id_ + " is not an in-doubt part of a cluster backup", mistake_hint);
     }
     if (repository_.has_cluster(options_.cluster_backup)) {
         throw Error(ErrorCode::failed,
                     "part " + id_ + " belongs to cluster backup " + options_.cluster_backup +
                         ", which is published",
-                    "If it is to go, delete the cluster backup.");
+                    "To remove it, delete the cluster backup.");
     }
     discard();
     state_ = State::withdrawn;
@@ -293,7 +291,7 @@ void BackupWriter::check_kind(const Summary& summary) const {
     const auto named = summary.part ? summary.part->cluster_backup : std::string();
     if (named != options_.cluster_backup || summary.part.has_value() == named.empty()) {
         throw Error(ErrorCode::failed,
-                    "backup " + id_ + " is not of the cluster backup that its summary names",
+                    "backup " + id_ + " does not belong to the cluster backup in its summary",
                     mistake_hint);
     }
 }
@@ -399,9 +397,9 @@ void BackupWriter::publish_manifest(const Summary& summary,
     for (const PackUse& use : used) {
         if (backup_of_pack(use.pack) != id_ && has_damage_record(repository_, use.pack)) {
             throw Error(ErrorCode::failed,
-                        "backup " + id_ + " is not published: it needs pack " + use.pack +
-                            ", which has been found damaged",
-                        "Make the backup again: it will not use that pack.");
+                        "backup " + id_ + " was not published: it needs pack " + use.pack +
+                            ", which is corrupt",
+                        "Retry the backup: it will not use that pack.");
         }
     }
     const auto file = file_system_.new_file(repository_.manifest_path(id_));
@@ -447,9 +445,9 @@ ManifestReader BackupWriter::read_back(OpenFile& file) const {
 
 Error BackupWriter::not_readable(const char* reason) const {
     return {ErrorCode::failed,
-            "backup " + id_ + " is not published, because it could not be read: " + reason,
-            "Check the clocks of this host and the node, then make the backup again. "
-            "Report this if that ends in the same way."};
+            "backup " + id_ + " was not published, because it could not be read back: " + reason,
+            "Check the clocks of this host and the node, then retry the backup. If this happens "
+            "again, report it."};
 }
 
 void BackupWriter::discard() {

@@ -17,7 +17,7 @@ namespace {
 constexpr const char* api_version = "2021-12-02";
 
 constexpr const char* not_azure_hint =
-    "Check that the endpoint is a blob service, and what a proxy in front of it answers.";
+    "Check that the endpoint is a blob service, and check any proxy in front of it.";
 
 HttpOptions http_options_of(const AzurePlace& place) {
     return {place.ca_file, place.silence, place.while_waiting, "HOT_BACKUP_AZURE_CA_FILE"};
@@ -80,7 +80,7 @@ std::string advice_for(const std::string& code, const HttpAnswer& answer,
                        const AzureCredentials& credentials) {
     static const std::map<std::string, const char*> advice{
         {"AccountIsDisabled", "Enable the storage account or its subscription."},
-        {"AccountRequiresHttps", "The endpoint has to begin with https://."},
+        {"AccountRequiresHttps", "The endpoint must begin with https://."},
         {"BlobArchived",
          "Rehydrate the blob with `az storage blob set-tier --tier Hot`, then try again. Exclude "
          "the repository from lifecycle rules that archive blobs."},
@@ -89,17 +89,16 @@ std::string advice_for(const std::string& code, const HttpAnswer& answer,
          "A repository needs a container without an immutability policy."},
         {"ContainerNotFound", "Create the container, or check its name and the account."},
         {"InvalidBlockList",
-         "Another writer has written the same blob meanwhile, which discards this upload. Try "
-         "again."},
+         "A concurrent write to the same blob discarded this upload. Try again."},
         {"KeyBasedAuthenticationNotPermitted",
-         "The account allows no shared keys: use a managed or workload identity."},
+         "The account does not allow shared keys. Use a managed or workload identity."},
         {"SnapshotsPresent", "Delete the snapshots of the blob first."}};
     if (const auto found = advice.find(code); found != advice.end()) {
         return found->second;
     }
     if (answer.status == 401 || answer.status == 403 || code == "InvalidAuthenticationInfo") {
         return std::string(
-                   credentials.shared_key ? "Check the name of the account, its key"
+                   credentials.shared_key ? "Check the account name and key"
                    : credentials.sas
                        ? "Check that the shared access signature has not expired and allows read, "
                          "write, delete and list on the container"
@@ -165,8 +164,8 @@ Error AzureClient::refusal(const std::string& subject, const HttpAnswer& answer,
         answer.status == 404 &&
         (code == "BlobNotFound" || (code == "ContainerNotFound" && !has_seen_container_));
     return {is_absent ? ErrorCode::not_found : ErrorCode::failed,
-            subject + ": the store refuses it (" + std::to_string(answer.status) +
-                (code.empty() ? "" : ' ' + code) + ')',
+            subject + ": the object storage rejected the request (" +
+                std::to_string(answer.status) + (code.empty() ? "" : ' ' + code) + ')',
             hint};
 }
 
@@ -184,7 +183,7 @@ HttpAnswer AzureClient::call(const AzureRequest& request) {
         const bool is_misplaced = code == "BlobNotFound" && request.method != "HEAD" &&
                                   request.method != "DELETE" && request.into.empty();
         if ((is_success && code.empty()) || is_expected(request, answer, code) || is_misplaced) {
-            const std::string doubt = is_misplaced    ? "it is the answer to another request"
+            const std::string doubt = is_misplaced    ? "it is the response to another request"
                                       : request.doubt ? request.doubt(answer)
                                                       : "";
             if (doubt.empty()) {
@@ -193,8 +192,8 @@ HttpAnswer AzureClient::call(const AzureRequest& request) {
             }
             if (!retries.after_doubt()) {
                 throw Error(ErrorCode::failed,
-                            subject + ": the store's answer (" + std::to_string(answer.status) +
-                                ") is invalid: " + as_part(doubt),
+                            subject + ": invalid response from the object storage (" +
+                                std::to_string(answer.status) + "): " + as_part(doubt),
                             not_azure_hint);
             }
             return std::nullopt;

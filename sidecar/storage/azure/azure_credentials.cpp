@@ -12,8 +12,8 @@ constexpr const char* storage_resource = "https://storage.azure.com/";
 std::string checked_key(const std::string& text, const std::string& source) {
     auto key = from_base64(trimmed(text, " \t\r\n"));
     if (!key || key->empty()) {
-        throw Error(ErrorCode::usage, source + " does not hold an account key",
-                    "The key is one line of base64, as `az storage account keys list` shows it.");
+        throw Error(ErrorCode::usage, source + " does not contain an account key",
+                    "Expected one line of base64, as printed by `az storage account keys list`.");
     }
     return std::move(*key);
 }
@@ -21,8 +21,8 @@ std::string checked_key(const std::string& text, const std::string& source) {
 std::string checked_sas(const std::string& text, const std::string& source) {
     auto sas = parse_sas(trimmed(text, " \t\r\n"));
     if (!sas) {
-        throw Error(ErrorCode::usage, source + " does not hold a shared access signature",
-                    "It is one line that looks like sv=...&sp=...&sig=....");
+        throw Error(ErrorCode::usage, source + " does not contain a shared access signature",
+                    "Expected one line such as sv=...&sp=...&sig=....");
     }
     return std::move(*sas);
 }
@@ -76,8 +76,8 @@ TokenSource managed_identity(StoreRole role) {
     static constexpr const char* variable = "AZURE_POD_IDENTITY_AUTHORITY_HOST";
     const auto url = parse_http_url(environment_value(variable).value_or("http://169.254.169.254"));
     if (!url) {
-        throw Error(ErrorCode::usage, std::string(variable) + " is not the address of a service",
-                    "It looks like http://169.254.169.254.");
+        throw Error(ErrorCode::usage, std::string(variable) + " is not a valid URL",
+                    "Expected a URL such as http://169.254.169.254.");
     }
     HttpRequest request;
     request.url = *url;

@@ -37,13 +37,13 @@ public:
             return "it is not a list of blobs";
         }
         if (page.find("NextMarker") == nullptr) {
-            return "it does not say whether the list is complete";
+            return "it does not indicate whether the listing is complete";
         }
         if (page["Prefix"] != prefix_ || page["Delimiter"] != delimiter_) {
-            return "it is the list of another prefix";
+            return "it is the listing of another prefix";
         }
         if (page["Marker"].empty() != marker_.empty() || markers_.contains(page["NextMarker"])) {
-            return "it is another page of the list";
+            return "it is another page of the listing";
         }
         for (const XmlElement& entry : page.find("Blobs")->children) {
             const std::string& name = entry["Name"];

@@ -19,15 +19,15 @@ void read_address(std::string_view url, AzurePlace& place) {
         return is_lower_alphanumeric(letter) || letter == '-';
     };
     if (!std::ranges::all_of(place.container, is_allowed)) {
-        throw Error(ErrorCode::usage, place.container + " is not the name of a container",
-                    "It has lower-case letters, digits and hyphens. The storage account is not "
-                    "part of the address: set hot_backup.azure.account or AZURE_STORAGE_ACCOUNT.");
+        throw Error(ErrorCode::usage, "invalid container name " + place.container,
+                    "Use lower-case letters, digits and hyphens. The storage account is not part "
+                    "of the location: set hot_backup.azure.account or AZURE_STORAGE_ACCOUNT.");
     }
     // Azure would drop the dot when it writes, but not when it lists.
     if (place.prefix.find("./") != std::string::npos) {
         throw Error(ErrorCode::usage,
-                    "the prefix " + place.prefix + " has a part that ends with a dot",
-                    "Azure does not keep such names. Choose another prefix.");
+                    "the prefix " + place.prefix + " has a component that ends with a dot",
+                    "Azure does not preserve such names. Choose another prefix.");
     }
 }
 
@@ -40,7 +40,7 @@ ConnectionString configured_connection(StoreRole role) {
         const auto parsed = parse_connection_string(*text);
         if (!parsed) {
             throw Error(ErrorCode::usage, "AZURE_STORAGE_CONNECTION_STRING is malformed",
-                        "It looks like AccountName=NAME;AccountKey=KEY.");
+                        "Expected AccountName=NAME;AccountKey=KEY.");
         }
         return *parsed;
     }
@@ -57,23 +57,24 @@ void read_account(const ConnectionString& connection, AzurePlace& place) {
     const bool is_needed =
         place.credentials.shared_key || connection.endpoint.starts_with("https://.");
     if (place.account.empty() && is_needed) {
-        throw Error(ErrorCode::usage, "no Azure storage account is named",
+        throw Error(ErrorCode::usage, "no Azure storage account is configured",
                     "Set hot_backup.azure.account or AZURE_STORAGE_ACCOUNT.");
     }
     // It becomes a part of the host's name. It is not repeated: it may be the key.
     if (!std::ranges::all_of(place.account, is_lower_alphanumeric)) {
-        throw Error(ErrorCode::usage,
-                    "the name of an Azure storage account has lower-case letters and digits only",
-                    "Check hot_backup.azure.account or AZURE_STORAGE_ACCOUNT.");
+        throw Error(
+            ErrorCode::usage,
+            "invalid Azure storage account name: only lower-case letters and digits are allowed",
+            "Check hot_backup.azure.account or AZURE_STORAGE_ACCOUNT.");
     }
 }
 
 void read_blob_endpoint(const ConnectionString& connection, AzurePlace& place) {
     const auto url = parse_http_url(connection.endpoint);
     if (!url || !url->user_info.empty() || url->target.find('?') != std::string::npos) {
-        throw Error(ErrorCode::usage, "the Azure endpoint is not the address of a blob service",
-                    "HOT_BACKUP_AZURE_ENDPOINT looks like https://ACCOUNT.blob.core.windows.net, "
-                    "without a container or a signature.");
+        throw Error(ErrorCode::usage, "the Azure endpoint is not a valid blob service URL",
+                    "Set HOT_BACKUP_AZURE_ENDPOINT to a URL such as "
+                    "https://ACCOUNT.blob.core.windows.net, without a container or a signature.");
     }
     place.endpoint = place.credentials.token_source
                          ? confidential_url(connection.endpoint, "the Azure endpoint")

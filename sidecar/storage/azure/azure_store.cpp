@@ -58,7 +58,7 @@ std::optional<StoredObject> AzureStore::find(const std::string& key) {
         blob = answer.status == 200 ? described_blob(key, answer) : std::nullopt;
         return blob || answer.status == 404 ? "" : "its headers do not describe a blob";
     };
-    client_.call({.purpose = "look at",
+    client_.call({.purpose = "read the metadata of",
                   .method = "HEAD",
                   .key = key,
                   .expected = "BlobNotFound",
@@ -109,9 +109,8 @@ void AzureStore::remove(const std::vector<std::string>& keys) {
         const auto doubt = [&](const HttpAnswer& answer) {
             const bool is_acknowledged =
                 answer.status == 202 && !answer.header("x-ms-request-id").empty();
-            return is_acknowledged || answer.status == 404 || !find(key)
-                       ? ""
-                       : "the blob is still there";
+            return is_acknowledged || answer.status == 404 || !find(key) ? ""
+                                                                         : "the blob still exists";
         };
         client_.call({.purpose = "delete",
                       .method = "DELETE",

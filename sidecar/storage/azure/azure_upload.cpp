@@ -20,7 +20,7 @@ void put_checked(AzureClient& client, AzureRequest request) {
         const std::string digest = answer.header("content-md5");
         return digest.empty() || digest == request.headers.at("content-md5")
                    ? ""
-                   : "it acknowledges other content";
+                   : "it acknowledges different content";
     };
     client.call(request);
 }

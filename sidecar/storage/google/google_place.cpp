@@ -33,7 +33,7 @@ AccessKey checked_hmac_key(const std::string& id, const std::string& secret,
         });
     };
     if (!is_word(id) || !is_word(secret)) {
-        throw Error(ErrorCode::usage, source + " does not hold a complete HMAC key",
+        throw Error(ErrorCode::usage, source + " does not contain a complete HMAC key",
                     "Set both GS_ACCESS_KEY_ID and GS_SECRET_ACCESS_KEY, or write the one line "
                     "ACCESS_ID:SECRET into the file.");
     }
@@ -54,8 +54,8 @@ TokenSource metadata_server() {
         "http://" + environment_value("GCE_METADATA_HOST").value_or("169.254.169.254") +
         "/computeMetadata/v1/instance/service-accounts/default/token");
     if (!url || !url->target.starts_with("/computeMetadata/")) {
-        throw Error(ErrorCode::usage, "GCE_METADATA_HOST is not the address of a server",
-                    "It looks like HOST or HOST:PORT.");
+        throw Error(ErrorCode::usage, "GCE_METADATA_HOST is not a valid server address",
+                    "Expected HOST or HOST:PORT.");
     }
     HttpRequest request;
     request.url = *url;
@@ -94,8 +94,8 @@ HttpUrl google_endpoint(const S3Dialect& dialect, StoreRole role) {
         store_value(role, variable).value_or("https://storage.googleapis.com");
     const auto url = parse_http_url(address);
     if (!url || url->target != "/" || !url->user_info.empty()) {
-        throw Error(ErrorCode::usage, std::string(variable) + " is not the address of a store",
-                    "It looks like https://storage.googleapis.com, without a path.");
+        throw Error(ErrorCode::usage, std::string(variable) + " is not a valid endpoint",
+                    "Expected a URL such as https://storage.googleapis.com, without a path.");
     }
     return dialect.token_source ? confidential_url(address, variable) : *url;
 }

@@ -20,8 +20,9 @@ std::string to_base64_url(std::string_view bytes) {
 }
 
 [[noreturn]] void refuse_account_file(const std::string& path, const std::string& reason) {
-    throw Error(ErrorCode::usage, path + " is not the key file of a service account: " + reason,
-                "`gcloud iam service-accounts keys create FILE --iam-account ACCOUNT` makes one.");
+    throw Error(
+        ErrorCode::usage, path + " is not a service account key file: " + reason,
+        "Create one with `gcloud iam service-accounts keys create FILE --iam-account ACCOUNT`.");
 }
 
 }  // namespace
@@ -33,7 +34,7 @@ IssuedToken service_account_token(const HttpOptions& options, const std::string&
         return is_there ? file[name].get<std::string>() : std::string();
     };
     if (const std::string type = field("type"); type != "service_account") {
-        refuse_account_file(path, type.empty() ? "it is not JSON with a type"
+        refuse_account_file(path, type.empty() ? "it is not a JSON object with a type"
                                                : "the type " + as_part(type) + " is not supported");
     }
     if (field("client_email").empty() || field("token_uri").empty()) {

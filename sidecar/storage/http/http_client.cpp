@@ -51,9 +51,10 @@ void trust_certificates(asio::ssl::context& context, const HttpOptions& options)
     const bool has_directories = options.ca_file.empty() && trust_certificate_directories(context);
     const auto file = options.ca_file.empty() ? system_ca_file() : options.ca_file;
     if (!file && !has_directories) {
-        throw HttpFailure("this system has no list of authorities that it trusts", false,
-                          std::string("Install the package ca-certificates, or name a file by ") +
-                              options.ca_variable + '.');
+        throw HttpFailure(
+            "no trusted CA certificates were found on this system", false,
+            std::string("Install the package ca-certificates, or specify a CA file with ") +
+                options.ca_variable + '.');
     }
     error_code error;
     if (file) {
@@ -61,7 +62,7 @@ void trust_certificates(asio::ssl::context& context, const HttpOptions& options)
     }
     if (error) {
         throw HttpFailure("cannot read certificates from " + *file, false,
-                          "It has to be a file with certificates in the form PEM.");
+                          "The file must contain certificates in PEM format.");
     }
 }
 
@@ -157,9 +158,10 @@ private:
         const bool is_cut = error == http::error::end_of_stream ||
                             error == http::error::partial_message || error == asio::error::eof ||
                             error == asio::ssl::error::stream_truncated;
-        const std::string reason = error == beast::error::timeout ? "it does not answer"
-                                   : is_cut                       ? "the connection ended too early"
-                                                                  : error.message();
+        const std::string reason = error == beast::error::timeout
+                                       ? "timed out waiting for a response"
+                                   : is_cut ? "the connection was closed unexpectedly"
+                                            : error.message();
         // Who answers with something else than HTTP will do so again.
         const error_code http_error = http::error::end_of_stream;
         throw HttpFailure(what + ": " + reason,
@@ -173,9 +175,8 @@ private:
         const auto found =
             asio::ip::tcp::resolver(io_).resolve(next.host, std::to_string(next.port), error);
         if (error) {
-            throw HttpFailure("the name " + next.host + " is not known here: " + error.message(),
-                              error != asio::error::host_not_found,
-                              "Check the address of the store.");
+            throw HttpFailure("cannot resolve " + next.host + ": " + error.message(),
+                              error != asio::error::host_not_found, "Check the endpoint.");
         }
         // Each address has a time of its own: a host may have one that leads nowhere from here.
         for (const auto& entry : found) {
@@ -209,13 +210,14 @@ private:
             });
         }
         if (error) {
-            fail("cannot reach " + server_.origin() + " by the proxy " + proxy_->origin(), error);
+            fail("cannot reach " + server_.origin() + " through the proxy " + proxy_->origin(),
+                 error);
         }
         const unsigned status = parser.get().result_int();
         if (status / 100 != 2) {
-            throw HttpFailure("the proxy " + proxy_->origin() + " refuses the way to " +
+            throw HttpFailure("the proxy " + proxy_->origin() + " refused to connect to " +
                                   server_.origin() + " (" + std::to_string(status) + ")",
-                              status >= 500, "NO_PROXY names the hosts that need no proxy.");
+                              status >= 500, "List hosts that need no proxy in NO_PROXY.");
         }
     }
 
@@ -247,7 +249,7 @@ private:
                           SSL_set1_host(handle, host) == 1
                     : X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(handle), host) == 1;
         if (!is_ready) {
-            throw HttpFailure("OpenSSL does not take the name " + server_.host, false);
+            throw HttpFailure("OpenSSL rejected the host name " + server_.host, false);
         }
         error = run([&](auto done) {
             tls_stream_->async_handshake(asio::ssl::stream_base::client, std::move(done));
@@ -259,15 +261,15 @@ private:
             throw HttpFailure("the certificate of " + server_.origin() +
                                   " is not trusted: " + X509_verify_cert_error_string(verdict),
                               false,
-                              std::string(options_.ca_variable) +
-                                  " names a file with the certificate of its authority.");
+                              "Set " + std::string(options_.ca_variable) +
+                                  " to a file with the certificate of its CA.");
         }
         if (error.category() == asio::error::get_ssl_category()) {
             const int reason = ERR_GET_REASON(static_cast<unsigned long>(error.value()));
             throw HttpFailure(
-                server_.origin() + " does not speak TLS as expected: " + error.message(),
+                "TLS handshake with " + server_.origin() + " failed: " + error.message(),
                 reason != SSL_R_WRONG_VERSION_NUMBER,
-                "Check whether its address begins with https or http.");
+                "Check whether the endpoint should begin with https or http.");
         }
         fail("cannot connect to " + server_.origin(), error);
     }
@@ -342,7 +344,7 @@ private:
             if (!is_into) {
                 if (received >= most_text) {
                     throw Error(ErrorCode::failed,
-                                server_.origin() + " answers more than was asked for");
+                                server_.origin() + " sent more data than was requested");
                 }
                 answer.body.resize(received + piece);
             }

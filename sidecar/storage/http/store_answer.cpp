@@ -58,8 +58,8 @@ std::optional<Error> clock_error(const HttpAnswer& answer, bool is_named) {
                                               (ahead.count() < 0 ? "behind" : "ahead of")
                                         : "too far from";
     return Error(ErrorCode::failed,
-                 "the clock of this machine is " + difference + " that of the store",
-                 "Set the clock; `timedatectl` says whether it is synchronized.");
+                 "the system clock is " + difference + " the object storage's clock",
+                 "Correct the clock. `timedatectl` shows whether it is synchronized.");
 }
 
 std::string as_part(const std::string& text) {

@@ -50,9 +50,10 @@ IssuedToken token_in(const HttpAnswer& answer, const std::string& service,
         if (auto token = parse_token_answer(answer.body)) {
             return std::move(*token);
         }
-        throw Error(ErrorCode::failed, "the answer of " + service + " has no token in it", hint);
+        throw Error(ErrorCode::failed, "the response of " + service + " contains no token", hint);
     }
-    const std::string refusal = service + " gives no token (" + stated_reason(answer, secret) + ')';
+    const std::string refusal =
+        service + " returned no token (" + stated_reason(answer, secret) + ')';
     // Azure's metadata service says 410 while it is being updated.
     if (is_transient_status(answer.status) || answer.status == 410) {
         throw HttpFailure(refusal, true, hint);
@@ -89,10 +90,9 @@ IssuedToken exchange_for_token(const HttpOptions& options, const HttpUrl& servic
     request.url = service;
     request.headers = {{"content-type", "application/x-www-form-urlencoded"}};
     request.body = body;
-    return token_in(HttpClient(options).exchange(request),
-                    "the token service at " + service.origin(), secret,
-                    "Check that the identity exists and trusts this credential, and the clock of "
-                    "this machine.");
+    return token_in(
+        HttpClient(options).exchange(request), "the token service at " + service.origin(), secret,
+        "Check that the identity exists and trusts this credential, and check the system clock.");
 }
 
 IssuedToken ask_metadata_service(const HttpOptions& options, HttpRequest request,
@@ -114,7 +114,7 @@ IssuedToken ask_metadata_service(const HttpOptions& options, HttpRequest request
                 continue;
             }
             throw HttpFailure(
-                std::string("no credentials were found, and no metadata service answers (") +
+                std::string("no credentials were found, and no metadata service responds (") +
                     failure.what() + ')',
                 false, hint);
         }
@@ -125,13 +125,13 @@ IssuedToken ask_metadata_service(const HttpOptions& options, HttpRequest request
 HttpUrl confidential_url(const std::string& address, const std::string& setting) {
     const auto url = parse_http_url(address);
     if (!url || !url->user_info.empty()) {
-        throw Error(ErrorCode::usage, setting + " is not the address of a service",
-                    "It begins with https://.");
+        throw Error(ErrorCode::usage, setting + " is not a valid URL",
+                    "The URL must begin with https://.");
     }
     if (!url->tls && !is_loopback(url->host)) {
         throw Error(ErrorCode::usage,
                     setting + " would send a token to " + url->host + " unencrypted",
-                    "Without https it can only name this machine.");
+                    "Use https. Plain http is allowed only for this machine.");
     }
     return *url;
 }
@@ -155,7 +155,7 @@ std::string read_credentials_file(const std::string& path) {
                     "cannot read credentials from " +
                         (path.starts_with('/') ? path : "a file with a relative path") + ": " +
                         (error == 0 ? "it is empty" : std::generic_category().message(error)),
-                    "Name a file that the user who runs the backup may read.");
+                    "Specify a file that the user who runs the backup can read.");
     }
     return std::string(text);
 }

@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view blanks = " \t\r\n";
 
 [[noreturn]] void refuse_xml(const char* what) {
-    throw Error(ErrorCode::damaged, std::string("the answer is no XML: ") + what);
+    throw Error(ErrorCode::damaged, std::string("the response is not valid XML: ") + what);
 }
 
 // Between & and ;.
@@ -38,7 +38,7 @@ void append_reference(std::string& text, std::string_view name) {
     const char* end = name.data() + name.size();
     const auto read = std::from_chars(name.data(), end, code, is_hexadecimal ? 16 : 10);
     if (read.ec != std::errc() || read.ptr != end || code > 0x10ffff) {
-        refuse_xml("it has a character that there is not");
+        refuse_xml("it has an invalid character reference");
     }
     append_utf8(text, code);
 }
@@ -56,7 +56,7 @@ public:
         XmlElement root = element(0);
         skip_markup();
         if (!rest_.empty()) {
-            refuse_xml("something follows its end");
+            refuse_xml("it has trailing content");
         }
         return root;
     }
@@ -74,7 +74,7 @@ private:
     std::string_view take_until(std::string_view end) {
         const auto at = rest_.find(end);
         if (at == rest_.npos) {
-            refuse_xml("it ends too early");
+            refuse_xml("it is truncated");
         }
         const auto before = rest_.substr(0, at);
         rest_.remove_prefix(at + end.size());
@@ -153,7 +153,7 @@ private:
                 std::string_view name = take_until(">");
                 name = name.substr(0, name.find_first_of(blanks));
                 if (name != full_name) {
-                    refuse_xml("an element ends that did not begin");
+                    refuse_xml("a closing tag has no opening tag");
                 }
                 return;
             } else if (!skip_instruction()) {

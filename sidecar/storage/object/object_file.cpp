@@ -35,7 +35,7 @@ void UnchangingFile::append(std::string_view bytes) {
 }
 
 void UnchangingFile::write_at(std::uint64_t /*offset*/, std::string_view /*bytes*/) {
-    throw SystemError(EOPNOTSUPP, "change a part of", path_);
+    throw SystemError(EOPNOTSUPP, "modify part of", path_);
 }
 
 void UnchangingFile::clear() {

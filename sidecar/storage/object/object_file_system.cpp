@@ -30,7 +30,7 @@ public:
     std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override {
         const std::string* content = object_->content();
         if (content == nullptr) {
-            throw SystemError(EOPNOTSUPP, "read while it is written", path());
+            throw SystemError(EOPNOTSUPP, "read the incomplete upload", path());
         }
         return offset < content->size() ? content->copy(buffer.data(), buffer.size(), offset) : 0;
     }
@@ -250,7 +250,7 @@ void ObjectFileSystem::make_directory(const Path& path) {
         return;
     }
     const auto key = key_of(path);
-    ask_store(path, "make the directory", [&] { store_->put(key + '/', ""); });
+    ask_store(path, "create the directory", [&] { store_->put(key + '/', ""); });
     index_.note_written(key + '/');
 }
 

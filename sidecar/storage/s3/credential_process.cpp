@@ -52,13 +52,13 @@ std::string objection_to(const ProfileFile& file) {
     const uid_t owner = file.status.st_uid;
     const bool is_root = ::geteuid() == 0;
     if ((file.status.st_mode & S_IWOTH) != 0) {
-        return "everybody can write to that file";
+        return "that file is world-writable";
     }
     if (owner != 0) {
         return is_root || owner == ::geteuid() ? "" : "that file belongs to another user";
     }
     if (file.is_named_by_node) {
-        return "the node chose that file, which is root's";
+        return "the node selected that file, which is owned by root";
     }
     if (is_root && (file.status.st_mode & S_IWGRP) != 0 && file.status.st_gid != 0) {
         return "a group other than root's can write to that file";
@@ -121,7 +121,7 @@ int await_shell(pid_t pid, const std::string& subject, const std::function<void(
     try {
         while (retry([&] { return ::waitpid(pid, &status, WNOHANG); }) == 0) {
             if (std::chrono::steady_clock::now() > deadline) {
-                throw Error(ErrorCode::failed, subject + " did not end within a minute",
+                throw Error(ErrorCode::failed, subject + " did not finish within a minute",
                             "It must not wait for input.");
             }
             if (while_waiting) {
@@ -159,9 +159,9 @@ std::string run_credential_process(const Profile& profile,
         objection = user ? "" : "the owner of that file is not in /etc/passwd";
     }
     if (!objection.empty()) {
-        throw Error(ErrorCode::failed, subject + " is not run: " + objection,
-                    "Run this as the user whom the profile is for, as with `sudo -u rabbitmq`, and "
-                    "let only the owner write to the file.");
+        throw Error(ErrorCode::failed, "refusing to run " + subject + ": " + objection,
+                    "Run this as the profile's owner, such as with `sudo -u rabbitmq`, and make "
+                    "the file writable only by its owner.");
     }
     const Descriptor output(::memfd_create("output", MFD_CLOEXEC));
     const Descriptor error_output(::memfd_create("error output", MFD_CLOEXEC));
@@ -180,7 +180,7 @@ std::string run_credential_process(const Profile& profile,
                         (WIFEXITED(status) ? " exited with " + std::to_string(WEXITSTATUS(status))
                                            : " was killed") +
                         (said.empty() ? "" : ": " + said.substr(0, said.find('\n'))),
-                    "Try the command as the user whom the profile is for.");
+                    "Test the command as the profile's owner.");
     }
     return captured_text(output, 64 << 10);
 }

@@ -26,7 +26,7 @@ std::string read_token(const std::string& name) {
     token.erase(std::find(token.begin(), token.end(), '\n'), token.end());
     if (token.empty()) {
         throw Error(ErrorCode::failed, "there is no token in " + name,
-                    "The credentials for the store depend on it.");
+                    "The token is required to obtain credentials for the object storage.");
     }
     return token;
 }
@@ -41,7 +41,7 @@ HttpAnswer ask_service(HttpClient& http, const HttpRequest& request, const std::
     const XmlElement* error = document ? document->find("Error") : nullptr;
     const std::string code = error == nullptr ? "" : (*error)["Code"];
     const std::string message = error == nullptr ? "" : (*error)["Message"];
-    const std::string refusal = service + " gives no credentials (" +
+    const std::string refusal = service + " returned no credentials (" +
                                 std::to_string(answer.status) +
                                 (code.empty() ? "" : ' ' + as_part(code)) +
                                 (message.empty() ? "" : ", " + as_part(message)) + ')';
@@ -49,8 +49,7 @@ HttpAnswer ask_service(HttpClient& http, const HttpRequest& request, const std::
         code == "Throttling" || code == "RequestLimitExceeded") {
         throw HttpFailure(refusal, true);
     }
-    throw Error(ErrorCode::failed, refusal,
-                "Check the role that it is asked for, and whom its trust policy admits.");
+    throw Error(ErrorCode::failed, refusal, "Check the requested role and its trust policy.");
 }
 
 // RFC 3339. Programs also write it with an offset from UTC.
@@ -70,7 +69,7 @@ std::optional<Timestamp> parse_expiration(const std::string& text) {
 IssuedKey issued_key(AccessKey key, const std::string& end, const std::string& service) {
     const auto time = parse_expiration(end);
     if (key.id.empty() || key.secret.empty() || (!end.empty() && !time)) {
-        throw Error(ErrorCode::failed, "the answer of " + service + " has no credentials in it");
+        throw Error(ErrorCode::failed, "the response of " + service + " contains no credentials");
     }
     IssuedKey issued{std::move(key), std::nullopt, service};
     if (time) {
@@ -94,7 +93,7 @@ IssuedKey key_in_json(const std::string& text, const std::string& service,
 HttpUrl service_url(const std::string& text, const std::string& variable) {
     const auto url = parse_http_url(text);
     if (!url) {
-        throw Error(ErrorCode::usage, variable + " is no address of a service");
+        throw Error(ErrorCode::usage, variable + " is not a valid URL");
     }
     return *url;
 }
@@ -183,7 +182,7 @@ std::optional<HttpUrl> container_service() {
     if (!url.tls && !is_neighbour(url.host)) {
         throw Error(ErrorCode::usage,
                     std::string(variable) + " would send a token to " + url.host + " unencrypted",
-                    "Without https it can only name this machine.");
+                    "Use https. Plain http is allowed only for this machine.");
     }
     return url;
 }
@@ -202,7 +201,7 @@ std::optional<IssuedKey> key_of_container(const CredentialContext& context) {
         request.headers["authorization"] = *token;
     }
     HttpClient http(context.options);
-    const std::string service = "the service for containers at " + url->origin();
+    const std::string service = "the container credentials service at " + url->origin();
     return key_in_json(ask_service(http, request, service).body, service);
 }
 
@@ -218,7 +217,7 @@ std::optional<IssuedKey> key_of_instance(const CredentialContext& context) {
     HttpClient http(brief);
     HttpRequest request;
     request.is_direct = true;
-    const std::string service = "the metadata service of this machine";
+    const std::string service = "the instance metadata service";
     const auto ask = [&](const std::string& method, const std::string& path) {
         request.method = method;
         request.url = service_url(base, variable);

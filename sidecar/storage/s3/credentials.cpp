@@ -18,8 +18,9 @@ std::optional<IssuedKey> key_of_environment(StoreRole role) {
     }
     if (!id || !secret) {
         throw Error(ErrorCode::usage,
-                    variable_for(role, id ? "AWS_SECRET_ACCESS_KEY" : "AWS_ACCESS_KEY_ID") +
-                        " is not set, but the other half of the key is");
+                    "incomplete access key: " +
+                        variable_for(role, id ? "AWS_SECRET_ACCESS_KEY" : "AWS_ACCESS_KEY_ID") +
+                        " is not set");
     }
     const auto token = own_store_setting(role, "AWS_SESSION_TOKEN");
     return IssuedKey{{id->value, secret->value, token ? token->value : ""}, {}, id->name};
@@ -73,19 +74,20 @@ std::optional<IssuedKey> key_of_credential_source(const CredentialContext& conte
     if (source == "Ec2InstanceMetadata") {
         return key_of_instance(context);
     }
-    throw profile_error(profile, "has the credential_source " + source,
-                        "It can be Environment, EcsContainer or Ec2InstanceMetadata.");
+    throw profile_error(profile, "has the invalid credential_source " + source,
+                        "Expected Environment, EcsContainer or Ec2InstanceMetadata.");
 }
 
 // `chain`: the profiles that are waiting for this one's key.
 IssuedKey key_of_role(const CredentialContext& context, const Profile& profile,
                       std::set<std::string> chain = {}) {
     if (!chain.insert(profile.name()).second) {
-        throw profile_error(profile, "is its own source", "Check each source_profile on the way.");
+        throw profile_error(profile, "has a circular source_profile",
+                            "Check each source_profile in the chain.");
     }
     if (!profile["mfa_serial"].empty()) {
         throw profile_error(profile, "needs a one-time password (mfa_serial)",
-                            "Backups run unattended: use a role that needs none.");
+                            "Backups run unattended. Use a role that does not require MFA.");
     }
     const RoleRequest role{profile["role_arn"], profile["role_session_name"],
                            profile["external_id"], profile["duration_seconds"]};
@@ -107,8 +109,9 @@ IssuedKey key_of_role(const CredentialContext& context, const Profile& profile,
         caller = key_in_profile(context, profile);
     }
     if (!caller) {
-        throw profile_error(profile, "has no credentials with which to assume its role_arn",
-                            "Give it a source_profile or a credential_source that has some.");
+        throw profile_error(
+            profile, "has no credentials with which to assume its role_arn",
+            "Set a source_profile or a credential_source that provides credentials.");
     }
     return assume_role(context, role, caller->key);
 }
@@ -141,7 +144,7 @@ IssuedKey Credentials::find_key() const {
     }
     const std::string message = "no credentials were found";
     if (key_) {
-        throw HttpFailure(message + " in the place of those that have ended", true);
+        throw HttpFailure(message + " to replace the expired ones", true);
     }
     throw Error(ErrorCode::failed, message,
                 "Set " + variable_for(role, "AWS_ACCESS_KEY_ID") + " and " +

@@ -27,7 +27,7 @@ HttpUrl bucket_server(const S3Place& place, const std::string& region) {
         place.endpoint.empty() ? aws_s3_endpoint(region, place.variant) : place.endpoint;
     auto url = parse_http_url(endpoint);
     if (!url) {
-        throw Error(ErrorCode::usage, "there is no store at " + endpoint);
+        throw Error(ErrorCode::usage, "there is no object storage at " + endpoint);
     }
     if (!place.path_style) {
         url->host = place.bucket + '.' + url->host;
@@ -165,18 +165,18 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
     std::string hint = refusal_hint(place_, request, answer.status, complaint.code);
     if (const std::string source = answer.status == 403 ? credentials_.source() : "";
         !source.empty()) {
-        hint += " The key in use comes from " + source + '.';
+        hint += " The access key in use comes from " + source + '.';
     }
     return {is_absent ? ErrorCode::not_found : ErrorCode::failed,
-            subject(request) + ": the store refuses it (" + reason + ')', hint, answer.status,
-            complaint.code};
+            subject(request) + ": the object storage rejected the request (" + reason + ')', hint,
+            answer.status, complaint.code};
 }
 
 S3Refusal S3Client::unproven(const S3Request& request, const HttpAnswer& answer,
                              const std::string& doubt) const {
     return {ErrorCode::failed,
-            subject(request) + ": the store's answer (" + std::to_string(answer.status) +
-                ") is invalid: " + as_part(doubt),
+            subject(request) + ": invalid response from the object storage (" +
+                std::to_string(answer.status) + "): " + as_part(doubt),
             not_s3_hint,
             answer.status,
             {}};

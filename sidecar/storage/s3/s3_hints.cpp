@@ -24,13 +24,14 @@ std::string permission_for(const S3Request& request) {
 std::string access_denied_hint(const S3Place& place, const S3Request& request) {
     const std::string permission = permission_for(request);
     const std::string hint =
-        "Check what this access key may do with the bucket: it needs s3:" + permission + " here";
+        "Check the bucket permissions of this access key: it needs s3:" + permission + " here";
     if (permission == "PutObject" && place.sse.empty()) {
-        return hint + ". If a policy demands server-side encryption, set " +
+        return hint + ". If a policy requires server-side encryption, set " +
                setting_name(place.role, "sse") + '.';
     }
     if (permission == "PutObject") {
-        return hint + ", with the encryption that the policy demands (" + place.sse + " was sent)" +
+        return hint + ", with the encryption that the policy requires (" + place.sse +
+               " was sent)" +
                (place.sse == "AES256" ? "." : ", and kms:GenerateDataKey and kms:Decrypt.");
     }
     return hint + (permission == "GetObject" ? ", and kms:Decrypt if KMS encrypts it." : ".");
@@ -44,17 +45,18 @@ std::string refusal_hint(const S3Place& place, const S3Request& request, unsigne
         return place.dialect.access_hint;
     }
     const std::map<std::string, std::string> hints{
-        {"AllAccessDisabled", "The account of the store is closed."},
+        {"AllAccessDisabled", "The storage account is disabled."},
         {"AuthorizationHeaderMalformed",
-         variable_for(place.role, "AWS_REGION") + " has to name the region of the bucket."},
+         "Set " + variable_for(place.role, "AWS_REGION") + " to the bucket's region."},
         {"ExpiredToken", "Get a new session token."},
-        {"InvalidAccessKeyId", "Check AWS_ACCESS_KEY_ID: the store does not know that key."},
-        {"InvalidStorageClass",
-         "The store does not have the class in " + setting_name(place.role, "storage_class") + '.'},
+        {"InvalidAccessKeyId", "Check AWS_ACCESS_KEY_ID: the access key is unknown."},
+        {"InvalidStorageClass", "The provider does not support the storage class in " +
+                                    setting_name(place.role, "storage_class") + '.'},
         {"InvalidToken", "AWS_SESSION_TOKEN does not belong to this access key."},
         {"NoSuchBucket", "Create the bucket, or check its name and the endpoint."},
         {"QuotaExceeded",
-         "The bucket or its user has no room left: `prune` there, or raise the quota."},
+         "The quota of the bucket or its user is exhausted. Run `prune` there, or raise the "
+         "quota."},
         {"SignatureDoesNotMatch", "Check AWS_SECRET_ACCESS_KEY."},
     };
     if (const auto found = hints.find(code); found != hints.end()) {
@@ -70,11 +72,11 @@ std::string refusal_hint(const S3Place& place, const S3Request& request, unsigne
     }
     if ((status == 400 || status == 501) &&
         request.headers.contains("x-amz-server-side-encryption")) {
-        return "Check that the store supports the encryption in " +
+        return "Check that the provider supports the encryption in " +
                setting_name(place.role, "sse") + '.';
     }
     if (status >= 500) {
-        return "See whether the store has space left, and what its own log says.";
+        return "Check the free space and the log of the storage server.";
     }
     return status == 404 && code.empty() ? not_s3_hint : "";
 }

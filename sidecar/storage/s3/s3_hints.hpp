@@ -6,7 +6,7 @@
 namespace hot_backup {
 
 inline constexpr const char* not_s3_hint =
-    "Check that the endpoint is an S3 service, and what a proxy in front of it answers.";
+    "Check that the endpoint is an S3 service, and check any proxy in front of it.";
 
 // `code` is S3's error code, which the answer to a HEAD lacks. Empty when there is no advice.
 std::string refusal_hint(const S3Place& place, const S3Request& request, unsigned status,

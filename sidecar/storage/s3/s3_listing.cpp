@@ -50,7 +50,7 @@ void for_each_page(S3Client& client, const PagedRequest& paged,
             return "it is <" + page.name + ">, not <" + std::string(paged.root) + '>';
         }
         if (page["IsTruncated"] == "true" && positions.contains(paged.next(page))) {
-            return "it does not lead to the rest of a long list";
+            return "the listing is truncated and has no usable continuation token";
         }
         return paged.doubt(page);
     };
@@ -85,10 +85,10 @@ bool is_of_prefix(const XmlElement& page, const std::string& prefix) {
 std::string doubt_about_objects(const XmlElement& page, const std::string& prefix,
                                 const std::map<std::string, StoredObject>& known) {
     if (!says_whether_truncated(page)) {
-        return "it does not say whether the list is complete";
+        return "it does not indicate whether the listing is complete";
     }
     if (!is_of_prefix(page, prefix)) {
-        return "it is the list of another prefix";
+        return "it is the listing of another prefix";
     }
     std::uint64_t entries = 0;
     for (const XmlElement& entry : page.children) {
@@ -109,7 +109,7 @@ std::string doubt_about_objects(const XmlElement& page, const std::string& prefi
         }
     }
     // Not every store counts the common prefixes.
-    return size_in(page["KeyCount"]).value_or(0) > entries ? "it has fewer entries than it counts"
+    return size_in(page["KeyCount"]).value_or(0) > entries ? "it has fewer entries than it declares"
                                                            : "";
 }
 
@@ -119,7 +119,7 @@ bool is_version(const XmlElement& entry) {
 
 std::string doubt_about_versions(const XmlElement& page) {
     if (!says_whether_truncated(page)) {
-        return "it does not say whether the list is complete";
+        return "it does not indicate whether the listing is complete";
     }
     const bool is_malformed = std::ranges::any_of(page.children, [](const XmlElement& entry) {
         return is_version(entry) && (!is_well_formed(entry) || entry["VersionId"].empty());
@@ -145,14 +145,15 @@ Query after_markers(const XmlElement& page, const char* id_parameter, const char
 // long list, or not allowed.
 std::optional<XmlElement> all_uploads_in_one_page(S3Client& client, const PagedRequest& paged) {
     try {
-        XmlElement page = client.call_for_xml(
-            {.purpose = paged.purpose,
-             .method = "GET",
-             .is_bucket = true,
-             .query = {{"uploads", ""}}},
-            [&paged](const XmlElement& answer) {
-                return answer.name == paged.root ? paged.doubt(answer) : "it is no list of uploads";
-            });
+        XmlElement page = client.call_for_xml({.purpose = paged.purpose,
+                                               .method = "GET",
+                                               .is_bucket = true,
+                                               .query = {{"uploads", ""}}},
+                                              [&paged](const XmlElement& answer) {
+                                                  return answer.name == paged.root
+                                                             ? paged.doubt(answer)
+                                                             : "it is not a list of uploads";
+                                              });
         return page["IsTruncated"] == "true" ? std::nullopt : std::optional(std::move(page));
     } catch (const S3Refusal& refusal) {
         if (refusal.status() != 403) {

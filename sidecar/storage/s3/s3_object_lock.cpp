@@ -22,7 +22,7 @@ StoredObject read_back_retention(S3Client& client, const std::string& key,
                                  std::chrono::sys_seconds until) {
     const auto object = find_object(client, key);
     if (!object || object->retained_until < until) {
-        throw object_lock_error(client, "the store accepts an object lock for s3://" +
+        throw object_lock_error(client, "the object storage accepted an object lock for s3://" +
                                             client.place().bucket + '/' + client.place().prefix +
                                             key + ", but does not report it afterwards");
     }
@@ -58,7 +58,11 @@ StoredObject set_retention(S3Client& client, const std::string& key,
 
 // This program sets no such retention: it is the bucket's default.
 bool has_governance_retention(S3Client& client, const std::string& key) {
-    return client.call({.purpose = "look at", .method = "HEAD", .key = key, .expected = 404})
+    return client
+               .call({.purpose = "read the metadata of",
+                      .method = "HEAD",
+                      .key = key,
+                      .expected = 404})
                .header("x-amz-object-lock-mode") == "GOVERNANCE";
 }
 
@@ -73,8 +77,8 @@ void try_object_lock(S3Client& client, const std::string& key, std::chrono::sys_
     }
     const StoredObject after = set_retention(client, key, until);
     if (after.tag != before.tag || after.size != before.size) {
-        throw object_lock_error(client,
-                                "the store overwrites an object when it is given an object lock");
+        throw object_lock_error(
+            client, "the object storage overwrites an object when an object lock is set");
     }
 }
 

@@ -23,8 +23,8 @@ void read_endpoint(S3Place& place) {
     }
     const auto url = parse_http_url(setting->value);
     if (!url || url->target != "/" || !url->user_info.empty()) {
-        throw Error(ErrorCode::usage, setting->name + " is no address of a store",
-                    "It looks like https://s3.example.com:9000, without a path.");
+        throw Error(ErrorCode::usage, setting->name + " is not a valid endpoint",
+                    "Expected a URL such as https://s3.example.com:9000, without a path.");
     }
     place.endpoint = url->origin();
 }
@@ -42,8 +42,8 @@ void read_region(S3Place& place) {
     };
     // It becomes a part of the host's name.
     if (!std::all_of(place.region.begin(), place.region.end(), is_allowed)) {
-        throw Error(ErrorCode::usage, "there is no region " + place.region,
-                    setting->name + " looks like eu-central-1.");
+        throw Error(ErrorCode::usage, "invalid region " + place.region,
+                    "Set " + setting->name + " to a region such as eu-central-1.");
     }
 }
 
@@ -61,8 +61,8 @@ void read_path_style(S3Place& place) {
         const auto url = parse_http_url(place.endpoint);
         place.path_style = url && (is_ip_address(url->host) || is_loopback(url->host));
     } else {
-        throw Error(ErrorCode::usage, setting->name + " is " + style,
-                    "It can be auto, true or false.");
+        throw Error(ErrorCode::usage, setting->name + " has the invalid value " + style,
+                    "Expected auto, true or false.");
     }
 }
 
@@ -70,8 +70,8 @@ void read_path_style(S3Place& place) {
 std::optional<StoreSetting> header_setting(std::optional<StoreSetting> setting) {
     if (setting && !std::ranges::all_of(
                        setting->value, [](char letter) { return letter > ' ' && letter <= '~'; })) {
-        throw Error(ErrorCode::usage, setting->name + " has a blank or a special character",
-                    "It is one word.");
+        throw Error(ErrorCode::usage, setting->name + " contains a space or a special character",
+                    "Expected a single word.");
     }
     return setting;
 }
@@ -82,8 +82,8 @@ void read_server_side_encryption(S3Place& place) {
     const auto sse = own_store_setting(role, "HOT_BACKUP_S3_SSE");
     const auto key = header_setting(own_store_setting(role, "HOT_BACKUP_S3_KMS_KEY_ID"));
     if (sse && sse->value != "AES256" && sse->value != "aws:kms" && sse->value != "aws:kms:dsse") {
-        throw Error(ErrorCode::usage, sse->name + " is " + sse->value,
-                    "It can be AES256, aws:kms or aws:kms:dsse.");
+        throw Error(ErrorCode::usage, sse->name + " has the invalid value " + sse->value,
+                    "Expected AES256, aws:kms or aws:kms:dsse.");
     }
     if (key && sse && sse->value == "AES256") {
         throw Error(ErrorCode::usage, key->name + " is set, but " + sse->name + " is AES256",
@@ -96,10 +96,11 @@ void read_server_side_encryption(S3Place& place) {
 void read_storage_class(S3Place& place) {
     const auto setting = header_setting(store_setting(place.role, "HOT_BACKUP_S3_STORAGE_CLASS"));
     if (setting && is_cold_storage(setting->value)) {
-        throw Error(
-            ErrorCode::usage,
-            setting->name + " is " + setting->value + ", which cannot be read at once",
-            "Backups are verified and build on each other: take STANDARD_IA or GLACIER_IR.");
+        throw Error(ErrorCode::usage,
+                    setting->name + " is " + setting->value +
+                        ", an archive class that cannot be read immediately",
+                    "Verification and incremental backups read existing objects. Use STANDARD_IA "
+                    "or GLACIER_IR.");
     }
     place.storage_class = setting ? setting->value : "";
 }
@@ -114,8 +115,8 @@ void read_lock(S3Place& place) {
     int days = 0;
     const char* unit = std::from_chars(value.data(), value.data() + value.size(), days).ptr;
     if (days < 1 || days > most_days || std::string_view(unit) != "d") {
-        throw Error(ErrorCode::usage, setting->name + " is " + value,
-                    "It is a number of days from 1d to 9999d, such as 30d.");
+        throw Error(ErrorCode::usage, setting->name + " has the invalid value " + value,
+                    "Expected a number of days from 1d to 9999d, such as 30d.");
     }
     place.lock = std::chrono::days(days);
 }
@@ -124,8 +125,9 @@ void read_as_of(S3Place& place) {
     if (const auto setting = store_setting(place.role, "HOT_BACKUP_S3_AS_OF")) {
         place.as_of = parse_timestamp(setting->value);
         if (!place.as_of) {
-            throw Error(ErrorCode::usage, setting->name + " is " + setting->value,
-                        "It is a time in UTC, such as 2026-12-18T14:05:00Z.");
+            throw Error(ErrorCode::usage,
+                        setting->name + " has the invalid value " + setting->value,
+                        "Expected a UTC timestamp, such as 2026-12-18T14:05:00Z.");
         }
     }
 }

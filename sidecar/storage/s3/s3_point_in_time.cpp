@@ -22,7 +22,7 @@ public:
                      std::span<char> buffer) override {
         const auto found = versions_.find(key);
         if (found == versions_.end()) {
-            throw Error(ErrorCode::not_found, "there was no " + key + " at that time");
+            throw Error(ErrorCode::not_found, key + " did not exist at that time");
         }
         return read_object(client_, key, offset, buffer, found->second.id);
     }
@@ -56,7 +56,7 @@ public:
 
 private:
     static Error unchanging() {
-        return {ErrorCode::failed, "nothing is written to a store while HOT_BACKUP_S3_AS_OF is set",
+        return {ErrorCode::failed, "object storage is read-only while HOT_BACKUP_S3_AS_OF is set",
                 "Restore from it, or `copy` its backups into a directory."};
     }
 

@@ -38,7 +38,7 @@ bool is_proven_absent(S3Client& client, const HttpAnswer& answer, const std::str
     }
     try {
         std::array<char, 1> first{};
-        client.call(range_request("look at", key, version, 0, first));
+        client.call(range_request("read the metadata of", key, version, 0, first));
         return false;
     } catch (const S3Refusal& refusal) {
         if (refusal.code() != ErrorCode::not_found || refusal.s3_code() == "NoSuchBucket") {
@@ -71,7 +71,7 @@ std::optional<StoredObject> described_object(const std::string& key, const HttpA
 std::optional<StoredObject> find_object(S3Client& client, const std::string& key,
                                         const std::string& version) {
     std::optional<StoredObject> object;
-    S3Request request = object_request("look at", "HEAD", key, version);
+    S3Request request = object_request("read the metadata of", "HEAD", key, version);
     request.expected = 404;
     request.doubt = [&](const HttpAnswer& answer) {
         if (answer.status == 404) {

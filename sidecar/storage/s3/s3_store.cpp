@@ -165,7 +165,7 @@ StoreTime S3Store::now() {
         return time ? "" : "it has no date";
     };
     // Any key will do, but not the bucket itself: a policy may allow nothing outside the prefix.
-    client_.call({.purpose = "look at",
+    client_.call({.purpose = "read the metadata of",
                   .method = "HEAD",
                   .key = "repository.json",
                   .expected = 404,

@@ -50,7 +50,7 @@ S3Upload::S3Upload(S3Client& client, std::string key) : client_(client), key_(st
     const auto doubt = [this](const HttpAnswer& answer) {
         const auto document = xml_in(answer);
         id_ = document ? (*document)["UploadId"] : "";
-        return id_.empty() ? "it has no ID of an upload" : "";
+        return id_.empty() ? "it has no upload ID" : "";
     };
     const HttpAnswer answer = client_.call({.purpose = "write",
                                             .method = "POST",
@@ -120,7 +120,7 @@ void S3Upload::complete() {
     const auto doubt = [](const XmlElement& result) {
         const bool is_result =
             result.name == "CompleteMultipartUploadResult" && !result["ETag"].empty();
-        return is_result ? "" : "it does not say that the upload is complete";
+        return is_result ? "" : "it does not confirm that the upload is complete";
     };
     try {
         send({.purpose = "write",
@@ -148,7 +148,7 @@ bool S3Upload::is_complete() {
 
 void abort_upload(S3Client& client, const std::string& key, const std::string& id,
                   std::chrono::milliseconds patience) {
-    client.call({.purpose = "end the upload of",
+    client.call({.purpose = "abort the upload of",
                  .method = "DELETE",
                  .key = key,
                  .query = {{"uploadId", id}},
@@ -158,7 +158,7 @@ void abort_upload(S3Client& client, const std::string& key, const std::string& i
                          return proves_deletion(answer, "NoSuchUpload") ||
                                         s3_code_in(answer) == "NoSuchKey"
                                     ? ""
-                                    : "it does not say that the upload is gone";
+                                    : "it does not confirm that the upload was aborted";
                      }},
                 patience);
 }
@@ -183,7 +183,7 @@ void delete_object(S3Client& client, const std::string& key) {
     const auto doubt = [&](const HttpAnswer& answer) {
         return proves_deletion(answer, "NoSuchKey") || !find_object(client, key)
                    ? ""
-                   : "the object is still there";
+                   : "the object still exists";
     };
     client.call(
         {.purpose = "delete", .method = "DELETE", .key = key, .expected = 404, .doubt = doubt});

@@ -199,7 +199,7 @@ TEST_CASE("a damaged chunk costs its own messages, and the others keep their off
     CHECK(outcome.loss.known == 2);
     CHECK(outcome.findings.damage.at(0).offset == 74);
     CHECK(outcome.findings.damage.at(0).repair ==
-          "skipped 75 bytes and read on; the offsets 1 to 2 stay unused");
+          "skipped 75 bytes and continued; the offsets 1 to 2 remain unused");
 }
 
 TEST_CASE("a lost segment of a stream is counted by the numbers of its neighbors") {
