@@ -209,6 +209,16 @@ std::string_view trimmed(std::string_view text, std::string_view around) noexcep
     return text.substr(0, text.find_last_not_of(around) + 1);
 }
 
+std::string to_ascii_lower(std::string_view text) {
+    std::string lower(text);
+    for (char& letter : lower) {
+        if (letter >= 'A' && letter <= 'Z') {
+            letter = static_cast<char>(letter - 'A' + 'a');
+        }
+    }
+    return lower;
+}
+
 std::string joined(const std::vector<std::string>& texts, std::string_view separator) {
     std::string all;
     for (std::size_t n = 0; n < texts.size(); ++n) {

@@ -43,6 +43,8 @@ std::string exported_argument(std::string_view bytes);
 
 // `text` without the characters of `around` at both ends; a view into it.
 std::string_view trimmed(std::string_view text, std::string_view around = " \t\r") noexcept;
+// Converts A to Z only, whatever the locale.
+std::string to_ascii_lower(std::string_view text);
 std::string joined(const std::vector<std::string>& texts, std::string_view separator);
 
 // "41.2 MB", "812 B": powers of 1,000, at most four digits.

@@ -123,7 +123,7 @@ TEST_CASE("a pod gets its key for its web identity") {
                                  Contains("RoleArn=arn%3Aaws%3Aiam%3A%3A1%3Arole%2Fbackup"));
     status = 403;
     CHECK_THROWS_WITH(Credentials(brief(), "r").key(),
-                      Contains("gives no credentials (403)") && !Contains("a.b"));
+                      Contains("returned no credentials (403)") && !Contains("a.b"));
     harness::write_file(files / "token", "");
     CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("no token"));
 }
@@ -279,8 +279,33 @@ sso_session = company
     CHECK_THAT(requests[1].headers.at("authorization"), Contains("=assumed/"));
     CHECK_THAT(requests[1].body, Contains("RoleArn=two") && Contains("ExternalId=outer"));
     CHECK_THAT(requests[2].headers.at("authorization"), Contains("=own/"));
-    CHECK_THROWS_WITH(id_of("hen"), Contains("its own source"));
+    CHECK_THROWS_WITH(id_of("hen"), Contains("circular source_profile"));
     CHECK_THROWS_WITH(id_of("sso"), Contains("single sign-on"));
+}
+
+TEST_CASE("setting names in the AWS files are case-insensitive, and profile names are not") {
+    const harness::TempDir files;
+    harness::write_file(files / "credentials",
+                        "[default]\r\nAWS_ACCESS_KEY_ID=Key\r\nAws_Secret_Access_Key = Secret\r\n"
+                        "[Default]\r\nAWS_ACCESS_KEY_ID=other\r\n");
+    const Variables set{{"AWS_SHARED_CREDENTIALS_FILE", files / "credentials"}};
+    CHECK(Credentials(brief(), "r").key() == AccessKey{"Key", "Secret", ""});
+}
+
+TEST_CASE("the default profile's role_arn is assumed even if the profile has a static key") {
+    const harness::TempDir files;
+    harness::write_file(files / "credentials",
+                        "[default]\naws_access_key_id = static\naws_secret_access_key = s\n");
+    const std::string source = GENERATE(as<std::string>{}, "", "source_profile = default\n");
+    harness::write_file(files / "config", "[default]\nrole_arn = backup\n" + source);
+    const StandIn service([](const StandInRequest&) { return assumed("AssumeRole", "assumed"); });
+    const Variables set{{"AWS_SHARED_CREDENTIALS_FILE", files / "credentials"},
+                        {"AWS_CONFIG_FILE", files / "config"},
+                        {"AWS_ENDPOINT_URL_STS", service.url()}};
+    CHECK(Credentials(brief(), "r").key().id == "assumed");
+    const StandInRequest request = service.requests().at(0);
+    CHECK_THAT(request.headers.at("authorization"), Contains("=static/"));
+    CHECK_THAT(request.body, Contains("RoleArn=backup"));
 }
 
 TEST_CASE("the copy destination inherits all credentials or none") {
@@ -308,7 +333,7 @@ TEST_CASE("a profile's command prints the key, or says why not") {
     write_process_profile(files / "config", "printed");
     CHECK(Credentials(brief(), "r").key() == AccessKey{"printed", "s", "t"});
     std::filesystem::permissions(files / "config", std::filesystem::perms(0666));
-    CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("everybody can write"));
+    CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("world-writable"));
 
     write_process_profile(files / "config", "hidden'\"}'; echo sealed >&2; exit 3; echo ");
     CHECK_THROWS_WITH(Credentials(brief(), "r").key(),
@@ -339,7 +364,7 @@ TEST_CASE("root runs no command as root that another user could have chosen") {
 
     ::unsetenv("AWS_CONFIG_FILE");
     adopt_variable("AWS_CONFIG_FILE", config);
-    CHECK_THROWS_WITH(id(), Contains("the node chose that file"));
+    CHECK_THROWS_WITH(id(), Contains("the node selected that file"));
 
     REQUIRE(::chown(config.c_str(), nobody, 0) == 0);
     CHECK(id() == std::to_string(nobody));
@@ -353,7 +378,7 @@ TEST_CASE("an answer without a key is refused") {
          {"", "[]", "{}", R"({"AccessKeyId": 1})",
           R"({"AccessKeyId": "a", "SecretAccessKey": "b", "Expiration": "x"})"}) {
         body = text;
-        CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("has no credentials in it"));
+        CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("contains no credentials"));
     }
 }
 

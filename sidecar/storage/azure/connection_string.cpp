@@ -3,7 +3,6 @@
 #include "sidecar/base/text.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 
 namespace hot_backup {
@@ -22,11 +21,7 @@ std::optional<ConnectionString> parse_connection_string(std::string_view text) {
         if (equals == field.npos) {
             return std::nullopt;
         }
-        std::string name(field.substr(0, equals));
-        std::ranges::transform(name, name.begin(), [](char letter) {
-            return static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-        });
-        fields[name] = field.substr(equals + 1);
+        fields[to_ascii_lower(field.substr(0, equals))] = field.substr(equals + 1);
     }
     ConnectionString parsed{fields["accountname"], fields["blobendpoint"], fields["accountkey"],
                             fields["sharedaccesssignature"]};

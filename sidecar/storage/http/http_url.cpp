@@ -18,14 +18,6 @@ constexpr std::uint16_t port_of_scheme(bool tls) {
     return tls ? 443 : 80;
 }
 
-std::string lower_case(std::string_view text) {
-    std::string lower(text);
-    std::transform(lower.begin(), lower.end(), lower.begin(), [](char letter) {
-        return static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-    });
-    return lower;
-}
-
 bool is_visible(char letter) {
     return letter > ' ' && letter < '\x7f';
 }
@@ -110,8 +102,8 @@ bool covers(std::string_view entry, const HttpUrl& server) {
     if (has_port && named.port != server.port) {
         return false;
     }
-    const std::string host = lower_case(server.host);
-    const std::string name = lower_case(named.host);
+    const std::string host = to_ascii_lower(server.host);
+    const std::string name = to_ascii_lower(named.host);
     return host == name || host.ends_with(name.front() == '.' ? name : '.' + name);
 }
 
@@ -150,7 +142,7 @@ std::string HttpUrl::origin() const {
 
 std::optional<HttpUrl> parse_http_url(std::string_view text) {
     HttpUrl url;
-    const std::string scheme = lower_case(text.substr(0, text.find("://")));
+    const std::string scheme = to_ascii_lower(text.substr(0, text.find("://")));
     if ((scheme != "http" && scheme != "https") || text.size() < scheme.size() + 3 ||
         !std::all_of(text.begin(), text.end(), is_visible)) {
         return std::nullopt;
@@ -173,7 +165,7 @@ bool is_ip_address(const std::string& host) {
 }
 
 bool is_loopback(const std::string& host) {
-    return lower_case(host) == "localhost" || is_in_network(host, "127.0.0.0/8") ||
+    return to_ascii_lower(host) == "localhost" || is_in_network(host, "127.0.0.0/8") ||
            is_in_network(host, "::1");
 }
 
@@ -193,8 +185,8 @@ std::optional<HttpUrl> proxy_for(const HttpUrl& server) {
             parse_http_url(value->find("://") == value->npos ? "http://" + *value : *value);
         if (!proxy || proxy->tls) {
             // Its value may have a password in it.
-            throw Error(ErrorCode::usage, std::string(name) + " is no address of an HTTP proxy",
-                        "It looks like http://proxy.example.com:3128.");
+            throw Error(ErrorCode::usage, std::string(name) + " is not a valid HTTP proxy URL",
+                        "Expected a URL such as http://proxy.example.com:3128.");
         }
         return proxy;
     }

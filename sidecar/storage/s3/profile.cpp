@@ -58,7 +58,8 @@ std::map<std::string, std::string> read_section(std::string_view text, std::stri
             is_inside = trimmed(content.substr(1, content.find(']') - 1)) == section;
             parent.clear();
         } else if (is_inside && equals != content.npos) {
-            const std::string key(trimmed(content.substr(0, equals)));
+            // As in the AWS CLI, setting names are case-insensitive and profile names are not.
+            const std::string key = to_ascii_lower(trimmed(content.substr(0, equals)));
             const std::string_view value = trimmed(content.substr(equals + 1));
             const auto indent = line.find_first_not_of(" \t");
             if (!parent.empty() && indent > parent_indent) {
@@ -109,9 +110,10 @@ void Profile::read(StoreRole role) {
 void Profile::require() const {
     if (!named_by_.empty() && credentials_.empty() && config_.empty()) {
         throw Error(ErrorCode::usage,
-                    "there is no profile " + name_ + " in " + credentials_file_.path + " and " +
+                    "profile " + name_ + " was not found in " + credentials_file_.path + " or " +
                         config_file_.path,
-                    named_by_ + " names it. Check the name, and that this user can read the file.");
+                    "It is selected by " + named_by_ +
+                        ". Check the name, and that this user can read the file.");
     }
 }
 
