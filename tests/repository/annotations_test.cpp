@@ -381,7 +381,7 @@ TEST_CASE("the log of a making is bounded") {
     const auto log = writer.take();
     REQUIRE(log.size() == most_log_events);
     CHECK(log[0].text == "0");
-    CHECK(log.back().text == "51 more events were left out");
+    CHECK(log.back().text == "51 more events were omitted");
 }
 
 TEST_CASE("what root makes in the repository of somebody else is that one's") {

@@ -189,15 +189,15 @@ TEST_CASE("blocks that are exchanged, left out, added or cut off are found") {
         return std::string(error.what());
     };
     CHECK(has(problem(block(good, 0) + block(good, 2) + block(good, 1) + block(good, 3)),
-              "nobody who had the key"));
-    CHECK(has(problem(block(good, 0) + block(good, 2) + block(good, 3)), "nobody who had the key"));
+              "authentication failed"));
+    CHECK(has(problem(block(good, 0) + block(good, 2) + block(good, 3)), "authentication failed"));
     CHECK(has(problem(block(good, 0) + block(other, 1) + block(good, 2) + block(good, 3)),
               "another file"));
     CHECK(has(problem(block(good, 0) + block(good, 1)), "ends too early"));
-    CHECK(has(problem(good + "more"), "not what was written"));
+    CHECK(has(problem(good + "more"), "checksum does not match"));
     CHECK(has(problem(block(good, 0) + block(good, 1) + block(good, 2) + block(good, 3) +
                       std::string(block_size, '\0')),
-              "not what was written"));
+              "checksum does not match"));
 
     // Of a part of the file, too, and the rest is there.
     disk.plain.content(file_path) =

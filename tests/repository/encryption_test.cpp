@@ -94,13 +94,13 @@ TEST_CASE("an encrypted backup is read with its key, and with no other") {
     CHECK(all_is_whole(sample));
 
     CHECK_THROWS_AS(Repository::open(sample.disk, "/r", {}), NoKey);
-    CHECK(has(refusal(sample.disk, {}), "is encrypted, and there is no key at hand"));
+    CHECK(has(refusal(sample.disk, {}), "is encrypted, and no key was given"));
     CHECK(has(refusal(sample.disk, sample.keys.make("other")), "does not open repository /r"));
     CHECK(has(refusal(sample.disk, {sample.keys.path("none"), {}, {}}), "No such file"));
     CHECK(has(refusal(sample.disk, with_password("guess")), "this password does not open"));
     std::ofstream(sample.keys.path("hex")) << "000102030405060708090a0b0c0d0e0f\n";
     CHECK(has(refusal(sample.disk, {sample.keys.path("hex"), {}, {}}),
-              "is no key file: line 1 of the key does not have sixteen letters"));
+              "is not a valid key file: line 1 of the key does not have sixteen letters"));
 }
 
 TEST_CASE("what was to be encrypted is never written plain") {
@@ -264,7 +264,7 @@ TEST_CASE("a master key that somebody without a key has slipped in is refused") 
     ring.write(sample.disk, "/r/keys");
     const Error error = error_of([&] { sample.open(); });
     CHECK(error.code() == ErrorCode::damaged);
-    CHECK(has(error.what(), "was not made by who had a key"));
+    CHECK(has(error.what(), "was not created with a key"));
 }
 
 TEST_CASE("whenever the power goes while keys change, the key that stays opens the repository") {
