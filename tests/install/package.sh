@@ -12,7 +12,7 @@ trap 'rm -rf "$work"' EXIT
 (cd "$work" && cpack --config "$build/CPackConfig.cmake" -B "$work/made" > "$work/cpack.log" 2>&1) ||
     { cat "$work/cpack.log" >&2; fail "cpack"; }
 release=$(erl -noshell -eval 'io:put_chars(erlang:system_info(otp_release)), halt().')
-package=$(ls "$work/made/rabbitmq-hot-backup_$version+otp${release}_"*.deb)
+package=$(ls "$work/made/rabbitmq-hot-backup_$version~otp${release}_"*.deb)
 
 # What Debian thinks of it, where it can be asked.
 if command -v lintian > /dev/null; then
