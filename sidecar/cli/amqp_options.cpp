@@ -30,17 +30,17 @@ std::string value_of(const CLI::App& command, const char* name) {
 
 void choose_amqp_password(AmqpEndpoint& endpoint, const std::string& file) {
     if (endpoint.password && !file.empty()) {
-        throw Error(ErrorCode::usage, "the URL has a password, and --amqp-password-file names one",
-                    "Take it out of the URL.");
+        throw Error(ErrorCode::usage, "both the URL and --amqp-password-file give a password",
+                    "Remove it from the URL.");
     }
     if (!endpoint.password) {
         endpoint.password = file.empty() ? environment_value(amqp_password_variable)
                                          : password_line(read_password_file(file));
     }
     if (endpoint.user && *endpoint.user != "guest" && !endpoint.password) {
-        throw Error(ErrorCode::usage, "there is no password for the user in the URL",
-                    std::string("Name a file that has it with --amqp-password-file, or set ") +
-                        amqp_password_variable + ".");
+        throw Error(
+            ErrorCode::usage, "there is no password for the user in the URL",
+            std::string("Use --amqp-password-file, or set ") + amqp_password_variable + ".");
     }
 }
 
@@ -50,7 +50,7 @@ void merge_vhost(const AmqpEndpoint& endpoint, const char* option,
     if (endpoint.vhost && vhost && endpoint.vhost != vhost) {
         throw Error(ErrorCode::usage,
                     "the URL names vhost " + *endpoint.vhost + ", and " + option + " " + *vhost,
-                    "Leave out one of them.");
+                    "Omit one of them.");
     }
     if (endpoint.vhost) {
         vhost = endpoint.vhost;
@@ -64,12 +64,12 @@ void add_amqp_options(CLI::App& command) {
         return command.add_option(name)->description(description)->type_name("FILE");
     };
     add("--amqp-password-file",
-        std::string("With --into amqp[s]://: a file with the password of the URL's user. Default: "
-                    "the environment's ") +
+        std::string(
+            "With --into amqp[s]://: file containing the user's password. Default: the variable ") +
             amqp_password_variable + ".");
     add("--amqp-ca-file", "With --into amqps://: the trusted CAs, as PEM. Default: the system's.");
     auto* certificate = add("--amqp-cert-file", "With --into amqps://: a client certificate.");
-    add("--amqp-key-file", "The key of that certificate. Default: it is in the same file.")
+    add("--amqp-key-file", "The client certificate's private key. Default: the certificate file.")
         ->needs(certificate);
 }
 
@@ -78,21 +78,20 @@ void read_amqp_options(const CLI::App& command, Arguments& arguments) {
     auto endpoint =
         is_url(transfer.into) ? std::optional(parse_amqp_url(transfer.into)) : std::nullopt;
     if (!endpoint || !endpoint->tls) {
-        refuse_options(command, {"--amqp-ca-file", "--amqp-cert-file"},
-                       "only goes together with --into amqps://", "Use such a URL for TLS.");
+        refuse_options(command, {"--amqp-ca-file", "--amqp-cert-file"}, "requires --into amqps://",
+                       "Use an amqps:// URL for TLS.");
     }
     if (!endpoint) {
-        refuse_options(command, {"--amqp-password-file"},
-                       "only goes together with --into amqp[s]://",
-                       "A node is reached with its Erlang cookie: see --cookie-file.");
+        refuse_options(command, {"--amqp-password-file"}, "requires --into amqp[s]://",
+                       "A node is authenticated with its Erlang cookie: see --cookie-file.");
         return;
     }
     refuse_options(command,
                    {"--everything", "--users", "--permissions", "--parameters", "--delayed",
                     "--delayed-only", "--missing"},
                    "needs the plugin, and does not work with --into amqp[s]://",
-                   "Leave it out, or name a node that runs the plugin: --into rabbit@HOST. For "
-                   "users, permissions and policies, import what `definitions` prints.");
+                   "Omit it, or name a node that runs the plugin: --into rabbit@HOST. For "
+                   "users, permissions and policies, import the output of `definitions`.");
     refuse_options(command, {"--tls"}, "is for Erlang distribution, not for AMQP",
                    "Use amqps://, and --amqp-ca-file for a private CA.");
     endpoint->files = {value_of(command, "--amqp-ca-file"), value_of(command, "--amqp-cert-file"),

@@ -54,7 +54,7 @@ std::string ask_terminal(const std::string& question) {
     const Descriptor terminal(::open("/dev/tty", O_RDWR | O_CLOEXEC));
     if (terminal.number() < 0) {
         throw Error(ErrorCode::usage, "there is no terminal to ask for a password",
-                    "Name a file with --key-file FILE or --password-file FILE.");
+                    "Use --key-file FILE, --password-file FILE or --password-command COMMAND.");
     }
     // Before the question: it throws away what was typed so far.
     const NoEcho no_echo(terminal.number());
@@ -113,7 +113,7 @@ KeySource key_source(const Arguments& arguments, Output& output) {
             return found->second;
         }
         const auto password =
-            ask_terminal("Password of " + printable(repository.string()) + " (empty: none): ");
+            ask_terminal("Password for " + printable(repository.string()) + " (empty: none): ");
         return password.empty() ? std::nullopt : std::optional((*known)[repository] = password);
     };
     return source;

@@ -9,7 +9,7 @@ CLI::Option* add_queue(Parser& parser, CLI::App& command, const std::string& des
     auto* queue = command.add_option("--queue", parser.arguments.messages.queue, description);
     command
         .add_option("--vhost", parser.arguments.messages.vhost,
-                    "The vhost in which --queue NAME is. Default: /.")
+                    "The vhost of --queue NAME. Default: /.")
         ->type_name("VHOST")
         ->needs(queue);
     return queue->type_name("[VHOST/]NAME")->required();
@@ -20,7 +20,7 @@ void add_directory_source(Parser& parser, CLI::App& messages,
     auto& directory = parser.arguments.directory;
     auto* from = messages.add_option(
         "--from-directory", directory.directory,
-        "Read a stopped node's data directory in place, not a backup. Nothing in it is changed.");
+        "Read a stopped node's data directory instead of a backup. It is not modified.");
     from->type_name("DIR");
     for (const char* of_a_backup :
          {"ID", "--at", "--repository", "--with", "--serve", "--page", "--boot"}) {
@@ -31,7 +31,7 @@ void add_directory_source(Parser& parser, CLI::App& messages,
     }
     messages
         .add_option("--node-name", directory.node_name,
-                    "The name that the node had. Default: what its files say.")
+                    "The node's name. Default: detected from its files.")
         ->type_name("NODE")
         ->needs(from);
 }
@@ -39,29 +39,28 @@ void add_directory_source(Parser& parser, CLI::App& messages,
 }  // namespace
 
 void add_messages(Parser& parser) {
-    auto* messages = parser.add("messages", "Print messages of a backup's queue, one a line.",
+    auto* messages = parser.add("messages", "Print a queue's messages from a backup as JSON Lines.",
                                 Arguments::Command::messages);
     parser.add_backup(*messages);
     auto* queue = add_queue(parser, *messages, "The queue.");
     auto& wanted = parser.arguments.messages;
-    messages->add_option("--from", wanted.from, "Begin with the Nth message of the queue.")
+    messages->add_option("--from", wanted.from, "Start at the Nth message of the queue.")
         ->type_name("N")
         ->check(count_problem);
-    messages->add_option("--count", wanted.count, "At most N messages.")
+    messages->add_option("--count", wanted.count, "Print at most N messages.")
         ->type_name("N")
         ->check(count_problem);
     messages
         ->add_option("--grep", wanted.text,
-                     "Only those that have this in their body, properties or headers.")
+                     "Print only messages whose body, properties or headers contain TEXT.")
         ->type_name("TEXT");
     messages
         ->add_option("--body-dir", wanted.body_directory,
-                     "Write each body into a file of this directory, not into the line.")
+                     "Write each body to a separate file in this directory.")
         ->type_name("DIR");
     messages
         ->add_option("--with", parser.arguments.cluster.with,
-                     "Of a cluster's backup: further repositories that have parts of it, mounted "
-                     "or copied here.")
+                     "Additional repositories with parts of a cluster backup.")
         ->type_name("DIR");
     messages
         ->add_flag_callback(
@@ -70,7 +69,7 @@ void add_messages(Parser& parser) {
                 wanted.serve = true;
                 queue->required(false);
             },
-            "For programs: answer questions on standard input.")
+            "For programs: serve page requests from standard input.")
         ->needs("--json")
         ->excludes("--queue", "--from", "--count", "--grep", "--body-dir");
     messages
@@ -80,7 +79,7 @@ void add_messages(Parser& parser) {
                 wanted.page = question;
                 queue->required(false);
             },
-            "For programs: answer one question, without booting.")
+            "For programs: serve one page request, without booting a broker.")
         ->type_name("JSON")
         ->needs("--json")
         ->excludes("--serve", "--queue", "--from", "--count", "--grep", "--body-dir");
@@ -93,24 +92,27 @@ void add_messages(Parser& parser) {
 void add_import(Parser& parser) {
     auto& arguments = parser.arguments;
     auto* command = parser.app.add_subcommand(
-        "import", "Bring messages, as `messages` prints them, into a queue of a running node.");
+        "import", "Import messages from JSON or files into a queue of a running broker.");
     command->callback([&arguments] { arguments.command = Arguments::Command::import; });
     command->add_option("FILE", arguments.messages.file,
-                        "The messages, one a line. Default: standard input.");
-    add_queue(parser, *command, "The queue that gets them.");
+                        "JSON from `messages`, the management API or rabbitmqadmin, or a directory "
+                        "from rabbitmq-dump-queue. Default, or -: standard input.");
+    add_queue(parser, *command, "The target queue.");
+    command->add_option("--from", arguments.messages.from, "Start at the Nth message of the input.")
+        ->type_name("N")
+        ->check(count_problem);
     command
         ->add_option("--into", arguments.transfer.into,
-                     "The running node (environment: RABBITMQ_NODENAME). Or any broker, without "
-                     "the plugin: amqp[s]://USER@HOST:PORT/VHOST.")
+                     "The target node (environment: RABBITMQ_NODENAME), or the URL of any broker, "
+                     "which needs no plugin: amqp[s]://USER@HOST:PORT/VHOST.")
         ->type_name("NODE|URL");
     command
         ->add_option("--body-dir", arguments.messages.body_directory,
-                     "The directory with the bodies that `messages --body-dir` has written.")
+                     "The directory of bodies written by `messages --body-dir`.")
         ->type_name("DIR");
     parser.add_connection(*command);
     add_amqp_options(*command);
-    command->add_flag("--json", arguments.json,
-                      "One JSON object a line: status, summary, error, and so on.");
+    command->add_flag("--json", arguments.json, "Print JSON Lines: status, summary, errors.");
     command->footer(help_footer("import"));
 }
 

@@ -20,7 +20,7 @@ namespace {
 
 Error password_command_error(const std::string& what) {
     return {ErrorCode::failed, "the password command " + what,
-            "Run it in a shell as this user: it must print the password in its first line, and "
+            "Run it in a shell as this user: it must print the password on its first line, and "
             "exit with status 0."};
 }
 
@@ -102,7 +102,7 @@ std::string PasswordCommand::operator()() const {
         throw;
     }
     if (WIFSIGNALED(status)) {
-        throw password_command_error("was ended by signal " + std::to_string(WTERMSIG(status)));
+        throw password_command_error("was killed by signal " + std::to_string(WTERMSIG(status)));
     }
     if (WEXITSTATUS(status) != 0) {
         throw password_command_error("failed with exit status " +

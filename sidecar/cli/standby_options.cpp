@@ -21,16 +21,16 @@ void check_standby(const CLI::App& standby, const std::string& action) {
     if (action == "follow" && standby.count("--into") == 0) {
         throw Error(
             ErrorCode::usage, "standby needs --into",
-            "Name the empty broker that is to follow the backups, such as --into rabbit@HOST.");
+            "Name the empty broker that will follow the backups, such as --into rabbit@HOST.");
     }
 }
 
 }  // namespace
 
 void add_standby(Parser& parser) {
-    auto* standby = parser.add(
-        "standby", "Keep another broker equal to the newest backup, and fail over to it.",
-        Arguments::Command::standby);
+    auto* standby =
+        parser.add("standby", "Keep a warm standby in sync with the backups, and fail over to it.",
+                   Arguments::Command::standby);
     auto& arguments = parser.arguments;
     auto& wanted = arguments.standby;
     standby->get_option("--repository")
@@ -40,7 +40,7 @@ void add_standby(Parser& parser) {
     standby
         ->add_option("ACTION", wanted.action,
                      "follow: apply each new backup. status: show the lag. promote: fail over. "
-                     "resume: go on after a stop.")
+                     "resume: continue following after a stop.")
         ->check(CLI::IsMember({"follow", "status", "promote", "resume"}))
         ->type_name("")
         ->capture_default_str();
@@ -54,7 +54,7 @@ void add_standby(Parser& parser) {
         ->type_name("NODE");
     standby
         ->add_option("--with", arguments.cluster.with,
-                     "Further repositories that have parts of a cluster's backups.")
+                     "Additional repositories with parts of a cluster backup.")
         ->type_name("DIR");
     standby
         ->add_option_function<std::string>(
@@ -65,7 +65,7 @@ void add_standby(Parser& parser) {
     Parser::add_duration(
         *standby, "--delay", {1s, 0s, 24h * 30, "0s to 30d", "1h or 90min"},
         [&wanted](std::chrono::milliseconds time) { wanted.delay = time; },
-        "Apply a backup only when it is this old. Default: as before, at first 0.");
+        "Apply a backup only when it is this old. Default: the previous value, initially 0.");
     Parser::add_duration(
         *standby, "--check-interval", {1s, 0s, 24h * 30, "0s to 30d", "1h or 1d"},
         [&wanted](std::chrono::milliseconds time) { wanted.check_interval = time; },
@@ -73,7 +73,7 @@ void add_standby(Parser& parser) {
     standby->add_flag("--once", wanted.once, "Apply the backup that is due, and exit.");
     auto* at = standby->add_option_function<std::string>(
         "--at", [&wanted](const std::string& text) { wanted.at = parse_moment(text, now()); },
-        "promote: to the last backup at or before this time, such as 14:05.");
+        "promote: use the last backup at or before this time, such as 14:05.");
     at->type_name("MOMENT");
     standby->add_flag("--as-is", wanted.as_is, "promote: apply nothing more. Needs no repository.")
         ->excludes(at);

@@ -7,7 +7,7 @@ namespace {
 
 // Enough for every sensible expression, and over in some milliseconds for one that is not.
 constexpr std::uint32_t most_steps = 1'000'000;
-constexpr auto another_filter = "Try it with a shorter one, or without --regex.";
+constexpr auto another_filter = "Use a shorter filter, or omit --regex.";
 
 Pattern compile(const std::string& wanted, TextFilter::Syntax syntax) {
     const bool is_text = syntax == TextFilter::Syntax::text;
@@ -15,8 +15,8 @@ Pattern compile(const std::string& wanted, TextFilter::Syntax syntax) {
         return {wanted, {is_text, true, true, most_steps}};
     } catch (const Error& error) {
         throw Error(ErrorCode::usage,
-                    "the filter \"" + wanted + "\" is no " +
-                        (is_text ? "UTF-8 text: " : "regular expression: ") + error.what(),
+                    "the filter \"" + wanted + "\" is not " +
+                        (is_text ? "valid UTF-8: " : "a valid regular expression: ") + error.what(),
                     is_text ? "Write it in UTF-8." : another_filter);
     }
 }

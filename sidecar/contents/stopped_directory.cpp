@@ -33,11 +33,11 @@ void StoppedDirectory::follow(const std::string& link) {
         (root_ / link).parent_path() / std::filesystem::read_symlink(root_ / link, error), error);
     const std::string target = place.lexically_relative(std::filesystem::canonical(root_, error));
     if (target.empty() || target == ".." || target.starts_with("../")) {
-        throw Error(ErrorCode::failed,
-                    (root_ / link).string() + " is a symbolic link out of the directory, to " +
-                        place.string(),
-                    "Copy the directory to another place with `cp -a`, replace the link with what "
-                    "it points to, and name the copy.");
+        throw Error(
+            ErrorCode::failed,
+            (root_ / link).string() + " is a symbolic link out of the directory, to " +
+                place.string(),
+            "Copy the directory with `cp -a`, replace the link with its target, and use the copy.");
     }
     if (const auto file = find(target)) {
         sizes_.emplace(link, file->size);

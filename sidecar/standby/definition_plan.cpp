@@ -237,8 +237,9 @@ private:
             } else {
                 plan_.wanted.notices.push_back(
                     describe(key) +
-                    ": its hash ring has other members or weights than on the primary, where it "
-                    "may include transient queues, so a key may hash to another queue");
+                    ": its hash ring has different members or weights than on the primary, where "
+                    "it "
+                    "may include transient queues, so keys may hash to different queues");
             }
         }
     }

@@ -187,7 +187,7 @@ void cap_report(std::vector<std::string>& lines) {
     if (lines.size() > most) {
         const auto others = lines.size() - most;
         lines.resize(most);
-        lines.push_back("and " + std::to_string(others) + " more about definitions");
+        lines.push_back("and " + std::to_string(others) + " more definition problems");
     }
 }
 

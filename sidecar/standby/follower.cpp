@@ -20,7 +20,7 @@ void follow_source(StandbyState& state, const BackupOrigin& source, const Standb
     if (source.identity.empty()) {
         throw Error(ErrorCode::usage,
                     "backup " + source.id + " does not record the identity of its data",
-                    "Make a new backup of the primary.");
+                    "Create a new backup of the primary.");
     }
     if (source.identity == view.identity) {
         throw Error(ErrorCode::usage,
@@ -44,7 +44,7 @@ StandbyState attach_to_standby(PluginTarget& target, const Repository& repositor
     }
     if (options.quorum && !state.quorum) {
         throw Error(ErrorCode::usage, "this standby was set up without --queue-type quorum",
-                    "Leave out the option, or reset the broker and start again.");
+                    "Omit the option, or reset the broker and start again.");
     }
     if (!view.state) {
         follow_source(state, options.choose_source(), view);
@@ -89,7 +89,7 @@ std::optional<Round> Follower::step() {
                     : std::optional(now() - std::chrono::milliseconds(state_.delay_ms)));
     const bool is_new = newest && newest->id > state_.backup;
     if (successor && !is_new && successor->id > state_.backup) {
-        stop("backup " + successor->id + " is of " + successor->name + " with the identity " +
+        stop("backup " + successor->id + " is from " + successor->name + " with the identity " +
              successor->identity + ", and the standby follows " + state_.source_name + " with " +
              state_.source);
     }
@@ -190,7 +190,7 @@ Round promote_standby(PluginTarget& target, const std::vector<Repository>& repos
 void promote_standby_as_is(Broker& standby, StandbyState& state) {
     if (!state.applying.empty()) {
         state.problems.push_back("backup " + state.applying +
-                                 " was applied only in part, so queues may lack messages");
+                                 " was only partly applied, so queues may lack messages");
     } else if (state.backup.empty()) {
         state.problems.emplace_back("no backup was applied");
     }

@@ -19,7 +19,7 @@ void throw_if_standby_is_older(const std::string& standby, const std::string& so
         RabbitmqVersion{own->major, own->minor, 0} <
             RabbitmqVersion{other->major, other->minor, 0}) {
         throw Error(ErrorCode::failed,
-                    "the standby runs RabbitMQ " + standby + ", and the backup is of " + source,
+                    "the standby runs RabbitMQ " + standby + ", but the backup is from " + source,
                     "Upgrade the standby: it needs the primary's release series or a later one.");
     }
 }

@@ -93,7 +93,7 @@ std::string find_divergence(const LiveStream::Tail& standby, BackupQueue& source
     }
     const auto last = *source.read(copied - 1)->in_stream;
     if (last.offset + 1 != cursor.next || chunk_digest(last) != cursor.digest) {
-        return "the backup's stream has other messages than the standby's at offset " +
+        return "the backup's stream has different messages from the standby's at offset " +
                std::to_string(cursor.next - 1);
     }
     if (cursor.base > 0 && *counts.first_offset <= cursor.base) {

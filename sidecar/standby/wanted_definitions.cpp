@@ -125,7 +125,7 @@ private:
             policy, [&](const std::string& name) { return !rules_.policy_keys.contains(name); });
         if (!unknown.empty()) {
             problem(key, "without " + unknown + ", which " + rules_.rabbitmq +
-                             " does not know: enable the plugin for it on the standby");
+                             " does not support: enable the plugin for it on the standby");
         }
         const bool held =
             !wishes_.promoted && !drop_settings(policy, is_sharding_key).empty() && hold_back();
@@ -174,11 +174,11 @@ private:
         if (type == "x-recent-history") {
             notice(key, "the messages cached for new bindings are not copied");
         } else if (type == "x-modulus-hash") {
-            notice(key, "a key may hash to another queue than on the primary");
+            notice(key, "keys may hash to different queues than on the primary");
         } else if (type == "x-consistent-hash" && !backup_.rings.contains({key.vhost, key.name})) {
             notice(key,
-                   "the backup has no hash ring for it, so a key may hash to another queue "
-                   "than on the primary");
+                   "the backup has no hash ring for it, so keys may hash to different queues than "
+                   "on the primary");
         }
         return true;
     }

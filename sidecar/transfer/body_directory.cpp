@@ -5,8 +5,8 @@ namespace hot_backup {
 void BodyDirectory::make() const {
     posix_file_system().make_directory(path_);
     if (!posix_file_system().list(path_).empty()) {
-        throw Error(ErrorCode::failed, "there are files in " + path_.string() + " already",
-                    "Name an empty directory, or a new one.");
+        throw Error(ErrorCode::failed, "directory " + path_.string() + " is not empty",
+                    "Name an empty or new directory.");
     }
 }
 
@@ -16,8 +16,8 @@ void BodyDirectory::write(const std::string& name, std::string_view body) const 
 
 std::string BodyDirectory::read(const std::string& name) const {
     if (name.empty() || name == "." || name == ".." || name.find('/') != std::string::npos) {
-        throw Error(ErrorCode::failed, "\"" + name + "\" is no name of a file in " + path_.string(),
-                    "All bodies are in the directory that --body-dir names.");
+        throw Error(ErrorCode::failed, "\"" + name + "\" is not a file name in " + path_.string(),
+                    "Bodies must be directly in the directory of --body-dir.");
     }
     const auto file = posix_file_system().open(path_ / name);
     std::string body(file->status().size, '\0');

@@ -19,12 +19,12 @@ std::string obstacle(const DefinitionFinding& exchange, const DefinitionSet& tar
                      const DefinitionRules& rules) {
     if (!rules.exchange_types.contains(std::string(delaying_type))) {
         return rules.rabbitmq +
-               " does not run the plugin rabbitmq_delayed_message_exchange there: enable it, and "
+               " does not run the plugin rabbitmq_delayed_message_exchange: enable it, and "
                "restore again";
     }
     const auto theirs = target.exchanges.find({exchange.vhost, exchange.name});
     if (theirs != target.exchanges.end() && text_of(theirs->second.text, "type") != delaying_type) {
-        return "the exchange is of type " + text_of(theirs->second.text, "type") + " there";
+        return "the exchange is of type " + text_of(theirs->second.text, "type") + " on the target";
     }
     return {};
 }
@@ -129,11 +129,10 @@ void copy_delayed_messages(TransferPlan& plan, const TransferSource& source) {
     }
     auto& first = source.front().broker;
     for (const auto& refused : declare(first, places)) {
-        throw Error(ErrorCode::failed,
-                    "the broker that was booted from the backup has no place for its delayed "
-                    "messages: " +
-                        refused.reason,
-                    "See its log.");
+        throw Error(
+            ErrorCode::failed,
+            "the sandbox broker cannot create a queue for the delayed messages: " + refused.reason,
+            "See its log.");
     }
     // Each node has those that it took.
     std::set<std::size_t> not_given;
@@ -141,7 +140,7 @@ void copy_delayed_messages(TransferPlan& plan, const TransferSource& source) {
         for (const auto& refused : declare(node.broker, copies)) {
             not_given.insert(refused.number);
             wanted[refused.number]->obstacle =
-                "the broker that was booted from the backup does not give them: " + refused.reason;
+                "the sandbox broker cannot read them: " + refused.reason;
         }
     }
     const auto found = look_at_queues(first, names);

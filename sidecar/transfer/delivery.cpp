@@ -233,10 +233,10 @@ void Delivery::wait_for_alarms(const std::vector<std::string>& alarms) {
 
 void Delivery::throw_if_stalled() const {
     if (Clock::now() - progressed_ > stall) {
-        throw Error(ErrorCode::failed,
-                    describe(queue_) + " has confirmed no message for five minutes",
-                    "See whether the queue has a leader and its node a working disk, then run the "
-                    "command again.");
+        throw Error(
+            ErrorCode::failed, describe(queue_) + " has confirmed no message for five minutes",
+            "Check that the queue has a leader and that its node's disk works, then run the "
+            "command again.");
     }
 }
 

@@ -46,14 +46,8 @@ struct Whole {
     std::uint64_t bits = 0;  // as a negative number has them
 };
 
-[[noreturn]] void refuse(const OrderedJson& json, const std::string& what) {
-    constexpr std::size_t shown = 60;
-    auto text = to_line(json);
-    if (text.size() > shown) {
-        text = text.substr(0, shown) + "...";
-    }
-    throw Error(ErrorCode::failed, replace_invalid_utf8(text) + " is " + what,
-                "How each type is written: docs/messages.md.");
+[[noreturn]] void refuse(const OrderedJson& json, const std::string& expected) {
+    throw_invalid_message("expected " + expected + ", got " + json_excerpt(json));
 }
 
 OrderedJson typed(const char* type, OrderedJson value) {
@@ -110,8 +104,8 @@ std::string decimal_text(std::size_t places, std::uint64_t value) {
 // Whoever is deeper down could end in a stack that is too small.
 void check_depth(unsigned depth) {
     if (depth > deepest) {
-        throw Error(ErrorCode::failed, "a message has headers within headers, a hundred deep",
-                    "Go on behind it, with --from.");
+        throw Error(ErrorCode::failed, "a message has headers nested more than 100 levels deep",
+                    "Skip it with --from.");
     }
 }
 
@@ -224,7 +218,7 @@ bool fits(const Whole& number, const WholeType& type) {
 void append_whole(const OrderedJson& json, const WholeType& type, std::string& out) {
     const auto number = read_whole(json);
     if (!number || !fits(*number, type)) {
-        refuse(json, std::string("no number of the type ") + type.name);
+        refuse(json, std::string("a number of type ") + type.name);
     }
     out += type.code;
     append_big_endian(out, number->bits, type.bytes);
@@ -234,7 +228,7 @@ void append_real(const OrderedJson& json, bool is_float, std::string& out) {
     const auto number = json.is_number() ? json.get<double>() : std::nan("");
     const auto less = static_cast<float>(number);
     if (!std::isfinite(is_float ? less : number)) {
-        refuse(json, std::string("no number of the type ") + (is_float ? "$float" : "$double"));
+        refuse(json, std::string("a number of type ") + (is_float ? "$float" : "$double"));
     }
     out += is_float ? 'f' : 'd';
     if (is_float) {
@@ -254,7 +248,7 @@ void append_decimal(const OrderedJson& json, std::string& out) {
     const auto value = read_whole(digits);
     if (!all_digits || !value || value->bits > std::numeric_limits<std::uint32_t>::max() ||
         places > 255) {
-        refuse(json, "no $decimal: write it as \"12.50\"");
+        refuse(json, "a $decimal such as \"12.50\"");
     }
     out += 'D';
     append_big_endian(out, places, 1);
@@ -284,7 +278,7 @@ void append_typed(const OrderedJson& json, const std::string& type, const Ordere
         append_rows(json, depth + 1, rows);
         append_long_string(out, rows);
     } else {
-        refuse(json, "of no type that there is");
+        refuse(json, "a known type, such as $int64");
     }
 }
 
@@ -311,7 +305,7 @@ void append_value(const OrderedJson& json, unsigned depth, std::string& out) {
             return;
         case OrderedJson::value_t::array:
             if (depth >= deepest) {
-                refuse(json, "nested too deep");
+                refuse(json, "at most 100 levels of nesting");
             }
             for (const auto& element : json) {
                 append_value(element, depth + 1, content);
@@ -342,20 +336,20 @@ void append_row(std::string_view name, const OrderedJson& value, unsigned depth,
 
 void append_rows(const OrderedJson& json, unsigned depth, std::string& out) {
     if (depth > deepest) {
-        refuse(json, "nested too deep");
+        refuse(json, "at most 100 levels of nesting");
     }
     const auto* pairs = typed_value(json);
     if (pairs != nullptr && pairs->first == "$table" && pairs->second.is_array()) {
         for (const auto& row : pairs->second) {
             if (!row.is_array() || row.size() != 2) {
-                refuse(row, "no pair of a name and a value");
+                refuse(row, "a [name, value] pair");
             }
             append_row(text_of(row[0], longest_name), row[1], depth, out);
         }
         return;
     }
     if (pairs != nullptr || !json.is_object()) {
-        refuse(json, "no table of headers");
+        refuse(json, "an object");
     }
     for (const auto& [name, value] : json.items()) {
         append_row(text_of(name, longest_name), value, depth, out);
@@ -363,6 +357,17 @@ void append_rows(const OrderedJson& json, unsigned depth, std::string& out) {
 }
 
 }  // namespace
+
+void throw_invalid_message(const std::string& what) {
+    throw Error(ErrorCode::failed, what,
+                "See \"Message format\" in the manual (docs/messages.md).");
+}
+
+std::string json_excerpt(const OrderedJson& json) {
+    constexpr std::size_t shown = 60;
+    const auto text = to_line(json);
+    return text.size() > shown ? replace_invalid_utf8(text.substr(0, shown)) + "..." : text;
+}
 
 OrderedJson text_json(std::string_view bytes) {
     return is_utf8(bytes) ? OrderedJson(bytes) : typed("$base64", to_base64(bytes));
@@ -377,10 +382,10 @@ std::string text_of(const OrderedJson& json, std::size_t longest) {
         text = from_base64(bytes->second.get_ref<const std::string&>());
     }
     if (!text) {
-        refuse(json, "no text, nor {\"$base64\": \"...\"}");
+        refuse(json, "a string or {\"$base64\": \"...\"}");
     }
     if (text->size() > longest) {
-        refuse(json, "longer than " + std::to_string(longest) + " bytes");
+        refuse(json, "at most " + std::to_string(longest) + " bytes");
     }
     return std::move(*text);
 }
@@ -392,7 +397,7 @@ OrderedJson whole_number_json(std::uint64_t number) {
 std::uint64_t whole_number_of(const OrderedJson& json, std::uint64_t most) {
     const auto number = read_whole(json);
     if (!number || number->negative || number->bits > most) {
-        refuse(json, "no number from 0 to " + std::to_string(most));
+        refuse(json, "a number from 0 to " + std::to_string(most));
     }
     return number->bits;
 }

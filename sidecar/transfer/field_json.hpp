@@ -1,9 +1,10 @@
-// Headers of messages as JSON, and exactly back: docs/messages.md, "Types".
+// Headers of messages as JSON, and exactly back: docs/messages.md, "Header types".
 //
 // AMQP 0-9-1 has more types than JSON. What each of JSON's own stands for is what clients mostly
 // send; a value of another type is an object with one key, which begins with "$": {"$uint8": 7}.
 #pragma once
 
+#include "sidecar/base/error.hpp"
 #include "sidecar/base/json.hpp"
 
 #include <cstddef>
@@ -12,6 +13,22 @@
 #include <string_view>
 
 namespace hot_backup {
+
+// Error failed, with a hint that names the format's description.
+[[noreturn]] void throw_invalid_message(const std::string& what);
+// The beginning of a value, for an error message.
+std::string json_excerpt(const OrderedJson& json);
+
+// Returns read(), and adds the name of the field to its error.
+template <class Read>
+auto in_field(const char* name, const Read& read) {
+    try {
+        return read();
+    } catch (const Error& error) {
+        throw Error(error.code(), std::string("invalid \"") + name + "\": " + error.what(),
+                    error.hint());
+    }
+}
 
 // A string, or {"$base64": "..."} of bytes that are not UTF-8.
 OrderedJson text_json(std::string_view bytes);

@@ -88,8 +88,8 @@ std::optional<StateNotice> restore_ring(const PlannedRing& planned, TransferTarg
     };
     if (!planned.ring) {
         return notice(false,
-                      "may route keys to other queues than before: the backup does not have its "
-                      "ring, so its queues were bound in the order that a restart gives them");
+                      "may route keys to different queues: the backup does not have its ring, so "
+                      "its queues were bound in the order that a restart gives them");
     }
     if (target.plugin() == nullptr) {
         return notice(false,
@@ -123,9 +123,9 @@ std::optional<StateNotice> restore_ring(const PlannedRing& planned, TransferTarg
         live.push_back({member.atom("kind"), member.text("name"), member.count("weight")});
     }
     if (live != *planned.ring) {
-        return notice(false, "routes keys to other queues than in the backup: its ring is " +
+        return notice(false, "routes keys differently from the backup: its ring is " +
                                  describe_ring(live) + ", and was " + describe_ring(*planned.ring) +
-                                 ". For the old routing, bind exactly these queues anew, in that "
+                                 ". For the old routing, rebind exactly these queues, in that "
                                  "order and with those weights");
     }
     if (fields.atom("reordered") == "true") {

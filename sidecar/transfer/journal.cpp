@@ -28,7 +28,7 @@ constexpr const char* format = "rabbitmq-hot-backup restore journal 1";
 }
 
 [[noreturn]] void damaged(const std::string& path) {
-    throw Error(ErrorCode::damaged, path + " is no journal of a restore",
+    throw Error(ErrorCode::damaged, path + " is not a restore journal",
                 "Name another file with --journal.");
 }
 
@@ -115,15 +115,15 @@ Journal::Journal(std::string path, const RestoreIdentity& identity) : path_(std:
     }
     try {
         if (::flock(fd_, LOCK_EX | LOCK_NB) != 0) {
-            throw Error(ErrorCode::locked, "another restore writes the journal " + path_,
-                        "Wait until it has ended.");
+            throw Error(ErrorCode::locked, "another restore is using the journal " + path_,
+                        "Wait until it has finished.");
         }
         struct stat status {};
         if (::fstat(fd_, &status) != 0) {
             fail("read", path_);
         }
         if (!S_ISREG(status.st_mode) || status.st_uid != ::geteuid()) {
-            throw Error(ErrorCode::failed, path_ + " is not a file of this user",
+            throw Error(ErrorCode::failed, path_ + " is not a file owned by this user",
                         "Name another file with --journal.");
         }
         read(identity);
@@ -159,11 +159,11 @@ void Journal::read(const RestoreIdentity& identity) {
                 }
                 if (line != to_json(identity)) {
                     throw Error(ErrorCode::usage,
-                                "the journal " + path_ + " is of another restore: of " +
+                                "the journal " + path_ + " belongs to another restore: " +
                                     line.at("backup").get<std::string>() + " into " +
                                     line.at("target").get<std::string>(),
-                                "Name another file with --journal, or remove that one if its "
-                                "restore is not to be continued.");
+                                "Name another file with --journal, or remove this one if you do "
+                                "not want to resume that restore.");
                 }
                 continue;
             }

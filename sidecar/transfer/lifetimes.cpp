@@ -39,15 +39,13 @@ std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues
     std::map<std::string, std::vector<QueueName>> by_notice;
     for (const auto& [name, queue] : queues) {
         if (const auto expires = expiry_of(*queue)) {
-            by_notice
-                ["RabbitMQ deletes it, messages and all, when nobody has consumed from it "
-                 "for " +
-                 seconds(*expires) + "."]
-                    .push_back(name);
+            by_notice["RabbitMQ deletes it with its messages when it has had no consumer for " +
+                      seconds(*expires) + "."]
+                .push_back(name);
         }
         if (const auto lifetime = shortest(*queue, "message-ttl")) {
-            by_notice["its messages live for " + seconds(*lifetime) +
-                      " from now on, and are dropped or dead-lettered then."]
+            by_notice["its messages expire in " + seconds(*lifetime) +
+                      " and are then dropped or dead-lettered."]
                 .push_back(name);
         }
     }

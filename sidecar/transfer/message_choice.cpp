@@ -1,6 +1,6 @@
 #include "sidecar/transfer/message_choice.hpp"
 
-#include "sidecar/transfer/message_json.hpp"
+#include "sidecar/transfer/properties_json.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -3,158 +3,187 @@
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/json_value.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/message/field_bytes.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/transfer/field_json.hpp"
+#include "sidecar/transfer/foreign_properties.hpp"
+#include "sidecar/transfer/properties_json.hpp"
 
 #include <algorithm>
 #include <array>
-#include <limits>
 #include <string_view>
+#include <vector>
 
 namespace hot_backup {
 namespace {
 
-constexpr std::size_t longest_body = std::size_t{512}
-                                     << 20U;  // docs/internals/protocol.md, "Delivering"
+// docs/internals/protocol.md, "Delivering"
+constexpr std::size_t longest_body = std::size_t{512} << 20U;
+constexpr std::size_t longest_json_text = 2 * longest_body;
 
-// The properties in their order: the first one has the highest flag (amq0-9-1.xml, class basic).
-enum class PropertyType { text, headers, octet, timestamp };
-struct Property {
-    const char* name;
-    PropertyType type = PropertyType::text;
-};
-constexpr std::array<Property, 14> all_properties{{{"content_type"},
-                                                   {"content_encoding"},
-                                                   {"headers", PropertyType::headers},
-                                                   {"delivery_mode", PropertyType::octet},
-                                                   {"priority", PropertyType::octet},
-                                                   {"correlation_id"},
-                                                   {"reply_to"},
-                                                   {"expiration"},
-                                                   {"message_id"},
-                                                   {"timestamp", PropertyType::timestamp},
-                                                   {"type"},
-                                                   {"user_id"},
-                                                   {"app_id"},
-                                                   {"cluster_id"}}};
-
-constexpr unsigned flag_of(std::size_t place) {
-    return 1U << (15U - place);
-}
-
-[[noreturn]] void refuse_message(const std::string& what) {
-    throw Error(ErrorCode::failed, what, "How a message is written: docs/messages.md.");
-}
-
-// RabbitMQ closes the channel of whoever publishes such a message. Past the channel, nobody would
-// look.
-void check_expiration(const std::string& text) {
-    constexpr std::uint64_t ten_years = 315'360'000'000;
-    try {
-        whole_number_of(text, ten_years);
-    } catch (const Error&) {
-        refuse_message("expiration is to be a text with the milliseconds, ten years at the most");
-    }
-}
-
-void check_routes(const OrderedJson& headers) {
-    for (const char* name : {"CC", "BCC"}) {
-        const auto found = headers.find(name);
-        if (found != headers.end() && !found->is_array()) {
-            refuse_message(std::string("header ") + name + " is to be an array of routing keys");
-        }
-    }
-}
-
-void append_property(const Property& property, const OrderedJson& value, std::string& out) {
-    switch (property.type) {
-        case PropertyType::text: {
-            const auto text = text_of(value, longest_short_string);
-            if (property.name == std::string_view("expiration")) {
-                check_expiration(text);
-            }
-            append_big_endian(out, text.size(), 1);
-            out += text;
-            break;
-        }
-        case PropertyType::headers:
-            append_long_string(out, table_bytes(value));
-            check_routes(value);
-            break;
-        case PropertyType::octet: {
-            const auto number = whole_number_of(value, 255);
-            if (property.name == std::string_view("delivery_mode") && number != 1 && number != 2) {
-                refuse_message("delivery_mode is to be 2 (outlives a restart) or 1");
-            }
-            append_big_endian(out, number, 1);
-            break;
-        }
-        case PropertyType::timestamp:
-            append_big_endian(out,
-                              whole_number_of(value, std::numeric_limits<std::uint64_t>::max()), 8);
-            break;
-    }
-}
-
-std::string properties_of(const OrderedJson& json) {
-    if (!json.is_object()) {
-        refuse_message("properties are to be an object");
-    }
-    for (const auto& [name, value] : json.items()) {
-        if (std::ranges::find(all_properties, name, &Property::name) == all_properties.end()) {
-            refuse_message("there is no property " + name);
-        }
-    }
-    std::uint64_t flags = 0;
-    std::string fields;
-    for (std::size_t place = 0; place < all_properties.size(); ++place) {
-        const auto found = json.find(all_properties[place].name);
-        if (found != json.end()) {
-            flags |= flag_of(place);
-            append_property(all_properties[place], *found, fields);
-        }
-    }
-    std::string properties;
-    append_big_endian(properties, flags, 2);
-    return properties + fields;
-}
-
-// Whoever reads or prints what is nested without end could run out of stack.
-OrderedJson parse_line(const std::string& line) {
+OrderedJson parse_message(const std::string& text) {
+    // Reading or printing JSON of unlimited depth could overflow the stack.
     constexpr int deepest_line = 250;
     const auto check = [](int depth, OrderedJson::parse_event_t, const OrderedJson&) {
         if (depth > deepest_line) {
-            refuse_message("the message is nested too deep");
+            throw_invalid_message("the message is nested too deeply");
         }
         return true;
     };
-    return OrderedJson::parse(line, check, false);
+    try {
+        auto json = OrderedJson::parse(text, check);
+        if (!json.is_object()) {
+            throw_invalid_message("expected a JSON object");
+        }
+        return json;
+    } catch (const OrderedJson::parse_error& error) {
+        throw_invalid_message("invalid JSON at byte " + std::to_string(error.byte) +
+                              " of the object");
+    } catch (const OrderedJson::out_of_range&) {
+        throw_invalid_message("invalid JSON: a number is too large");
+    }
 }
 
-// Whether it is a line of another type than messages have.
-bool is_other(const OrderedJson& json) {
+// Throws if the program that printed the input has reported its failure there.
+void check_not_an_error(const OrderedJson& json) {
     const auto type = json.find("message_type");
-    if (type != json.end() && *type == "error") {
-        const auto reason = json.find("message");
+    const bool is_ours = type != json.end() && *type == "error";
+    if (is_ours || (json.contains("error") && json.contains("reason"))) {
+        const auto reason = json.find(is_ours ? "message" : "reason");
         throw Error(ErrorCode::failed,
-                    "whoever printed the messages has failed: " +
+                    "the export has failed: " +
                         (reason == json.end() ? std::string() : text_of(*reason, longest_body)),
-                    "See to that first.");
+                    "Fix that error first.");
     }
-    return type != json.end() && *type != "message";
 }
 
-std::string body_of(const OrderedJson& json, const BodyDirectory* bodies) {
-    if (!json.is_object() || json.size() != 1 || !json.contains("$file")) {
-        return text_of(json, longest_body);
+void check_fields(const OrderedJson& json, const std::vector<std::string>& expected,
+                  const std::vector<std::string>& also_accepted) {
+    for (const auto& [key, value] : json.items()) {
+        if (std::ranges::count(expected, key) + std::ranges::count(also_accepted, key) == 0) {
+            throw_invalid_message("unknown field " + json_excerpt(key) + "; expected " +
+                                  joined(expected, ", "));
+        }
     }
-    const auto& name = json["$file"];
+}
+
+// The field as it is written in `text`, without white space: parsing would round long numbers.
+std::string compact_field(const std::string& text, const char* name) {
+    const auto object = JsonValue::parse(text);
+    const auto field = object ? object->member(name) : std::nullopt;
+    if (!field) {
+        throw_invalid_message("it is nested too deeply: write it as a string");
+    }
+    std::string compact;
+    bool in_string = false;
+    bool escaped = false;
+    for (const char byte : field->source()) {
+        if (in_string || std::string_view(" \t\r\n").find(byte) == std::string_view::npos) {
+            compact += byte;
+        }
+        in_string = in_string != (byte == '"' && !escaped);
+        escaped = byte == '\\' && !escaped;
+    }
+    return compact;
+}
+
+std::string body_of(const OrderedJson& body, const std::string& text, const BodyDirectory* bodies) {
+    const bool is_typed =
+        body.is_object() && body.size() == 1 && body.begin().key().starts_with('$');
+    if (body.is_structured() && !is_typed) {
+        return compact_field(text, "body");
+    }
+    if (!body.contains("$file")) {
+        return text_of(body, longest_body);
+    }
+    const auto& name = body["$file"];
     if (bodies == nullptr || !name.is_string()) {
-        refuse_message("the body is in a file: name its directory with --body-dir");
+        throw_invalid_message("it is in a file: name its directory with --body-dir");
     }
     return bodies->read(name.get<std::string>());
+}
+
+std::string within_limit(std::string body) {
+    if (body.size() > longest_body) {
+        throw_invalid_message("the body is larger than RabbitMQ's limit of 512 MiB");
+    }
+    return body;
+}
+
+// Null counts as absent.
+const OrderedJson* find_field(const OrderedJson& json, const char* name) {
+    const auto found = json.find(name);
+    return found == json.end() || found->is_null() ? nullptr : &*found;
+}
+
+// A message without its body.
+Message envelope_of(const OrderedJson& json, const std::string& queue) {
+    const auto name = [&](const char* field, const std::string& otherwise) {
+        const auto* value = find_field(json, field);
+        return value == nullptr
+                   ? otherwise
+                   : in_field(field, [&] { return text_of(*value, longest_short_string); });
+    };
+    const auto* properties = find_field(json, "properties");
+    const std::string persistent("\x10\0\2", 3);
+    return {name("exchange", ""), name("routing_key", queue),
+            properties == nullptr ? persistent : properties_bytes(*properties), ""};
+}
+
+std::string payload_of(const OrderedJson& json, const std::string& text) {
+    const auto* payload = find_field(json, "payload");
+    if (payload == nullptr) {
+        throw_invalid_message("missing field \"payload\"");
+    }
+    auto body = in_field("payload", [&] {
+        return payload->is_structured() ? compact_field(text, "payload")
+                                        : text_of(*payload, longest_json_text);
+    });
+    const auto* encoding = find_field(json, "payload_encoding");
+    if (encoding == nullptr || *encoding == "string") {
+        return body;
+    }
+    if (*encoding != "base64") {
+        throw_invalid_message(R"("payload_encoding" must be "string" or "base64", got )" +
+                              json_excerpt(*encoding));
+    }
+    std::erase_if(body, [](char byte) { return byte == '\n' || byte == '\r'; });
+    auto bytes = from_base64(body);
+    if (!bytes) {
+        throw_invalid_message("\"payload\" is not valid base64");
+    }
+    return std::move(*bytes);
+}
+
+// The API shortens a payload on request, and then only payload_bytes has its real size.
+void check_payload_size(const OrderedJson& expected, std::size_t size) {
+    const auto bytes =
+        in_field("payload_bytes", [&] { return whole_number_of(expected, longest_json_text); });
+    if (bytes != size) {
+        throw Error(
+            ErrorCode::failed,
+            std::string(size < bytes ? "the payload is truncated: it has " : "the payload has ") +
+                std::to_string(size) + " bytes, but \"payload_bytes\" is " + std::to_string(bytes),
+            "Get the messages again without \"truncate\". If you edited the payload, remove "
+            "\"payload_bytes\".");
+    }
+}
+
+// As the management API's "get messages" and rabbitmqadmin print it.
+Message management_message(OrderedJson json, const std::string& text, const std::string& queue) {
+    check_fields(json, {"payload", "payload_encoding", "properties", "exchange", "routing_key"},
+                 {"payload_bytes", "redelivered", "message_count"});
+    if (const auto properties = json.find("properties"); properties != json.end()) {
+        *properties = from_management_properties(std::move(*properties));
+    }
+    auto message = envelope_of(json, queue);
+    message.body = within_limit(payload_of(json, text));
+    if (const auto* size = find_field(json, "payload_bytes")) {
+        check_payload_size(*size, message.body.size());
+    }
+    return message;
 }
 
 const char* message_state_name(MessageState state) {
@@ -193,7 +222,7 @@ std::optional<StoredForm> stored_form_of(const OrderedJson& json, const Message&
     const auto text = [&](const char* key) -> const std::string& {
         const auto found = json.find(key);
         if (found == json.end() || !found->is_string()) {
-            refuse_message(std::string("\"stored\" has no string \"") + key + '"');
+            throw_invalid_message(std::string("\"stored\" has no string \"") + key + '"');
         }
         return found->get_ref<const std::string&>();
     };
@@ -202,11 +231,11 @@ std::optional<StoredForm> stored_form_of(const OrderedJson& json, const Message&
     }
     const auto& encoding = text("encoding");
     if (encoding != "term" && encoding != "record") {
-        refuse_message(R"(the encoding of "stored" must be "term" or "record")");
+        throw_invalid_message(R"(the encoding of "stored" must be "term" or "record")");
     }
     auto bytes = from_base64(text("data"));
     if (!bytes) {
-        refuse_message(R"(the data of "stored" is not base64)");
+        throw_invalid_message(R"(the data of "stored" is not base64)");
     }
     if (const auto at = json.find("body_at"); at != json.end()) {
         bytes->insert(whole_number_of(*at, bytes->size()), message.body);
@@ -217,36 +246,6 @@ std::optional<StoredForm> stored_form_of(const OrderedJson& json, const Message&
 }
 
 }  // namespace
-
-OrderedJson properties_json(std::string_view properties) {
-    auto json = OrderedJson::object();
-    FieldReader reader(properties);
-    const auto flags = reader.number(2);
-    for (std::size_t place = 0; place < all_properties.size(); ++place) {
-        const auto& [name, type] = all_properties[place];
-        if ((flags & flag_of(place)) == 0) {
-            continue;
-        }
-        switch (type) {
-            case PropertyType::text:
-                json[name] = text_json(reader.short_string());
-                break;
-            case PropertyType::headers:
-                json[name] = table_json(reader.long_string());
-                break;
-            case PropertyType::octet:
-                json[name] = reader.number(1);
-                break;
-            case PropertyType::timestamp:
-                json[name] = whole_number_json(reader.number(8));
-                break;
-        }
-    }
-    if ((flags & 3U) != 0 || !reader.at_end()) {
-        refuse_properties();
-    }
-    return json;
-}
 
 OrderedJson message_json(std::uint64_t number, const Message& message,
                          const BodyDirectory* bodies) {
@@ -273,38 +272,27 @@ OrderedJson message_json(std::uint64_t number, const Message& message,
     return json;
 }
 
-std::optional<Message> read_message(const std::string& line, const std::string& queue,
+std::optional<Message> read_message(const std::string& text, const std::string& queue,
                                     const BodyDirectory* bodies, std::uint64_t* edited) {
-    if (line.find_first_not_of(" \t\r") == std::string::npos) {
+    auto json = parse_message(text);
+    check_not_an_error(json);
+    if (const auto type = json.find("message_type"); type != json.end() && *type != "message") {
         return std::nullopt;
     }
-    const auto json = parse_line(line);
-    if (!json.is_object()) {
-        refuse_message("that is no JSON object");
+    if (!json.contains("body") && (json.contains("payload") || json.contains("payload_bytes"))) {
+        return management_message(std::move(json), text, queue);
     }
-    if (is_other(json)) {
-        return std::nullopt;
-    }
-    Message message;
-    message.routing_key = queue;
-    message.properties = std::string("\x10\0\2", 3);  // delivery mode 2
-    for (const auto& [key, value] : json.items()) {
-        if (key == "exchange") {
-            message.exchange = text_of(value, longest_short_string);
-        } else if (key == "routing_key") {
-            message.routing_key = text_of(value, longest_short_string);
-        } else if (key == "properties") {
-            message.properties = properties_of(value);
-        } else if (key == "body") {
-            message.body = body_of(value, bodies);
-        } else if (key == "received") {
-            message.received = whole_number_of(value, std::uint64_t{1} << 53U);
-        } else if (key != "number" && key != "message_type" && key != "state" && key != "stored") {
-            refuse_message("a message has no " + key);
-        }
-    }
+    check_fields(json, {"body", "properties", "exchange", "routing_key"},
+                 {"number", "message_type", "state", "received", "stored"});
     if (!json.contains("body")) {
-        refuse_message("the message has no body");
+        throw_invalid_message("missing field \"body\"");
+    }
+    auto message = envelope_of(json, queue);
+    message.body =
+        in_field("body", [&] { return within_limit(body_of(json["body"], text, bodies)); });
+    if (const auto* received = find_field(json, "received")) {
+        message.received = in_field(
+            "received", [&] { return whole_number_of(*received, std::uint64_t{1} << 53U); });
     }
     if (const auto stored = json.find("stored"); stored != json.end()) {
         message.stored = stored_form_of(*stored, message);
@@ -312,6 +300,14 @@ std::optional<Message> read_message(const std::string& line, const std::string& 
             ++*edited;
         }
     }
+    return message;
+}
+
+Message read_dumped_message(std::string body, const std::optional<std::string>& metadata,
+                            const std::string& queue) {
+    auto message = envelope_of(
+        metadata ? from_dump_metadata(parse_message(*metadata)) : OrderedJson::object(), queue);
+    message.body = within_limit(std::move(body));
     return message;
 }
 

@@ -8,23 +8,22 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 
 namespace hot_backup {
-
-// An object with those that it has. Error failed: these are none.
-OrderedJson properties_json(std::string_view properties);
 
 // `number`: its place in the queue, from 1 on. `bodies`: where its body goes, under that number;
 // none: it is in the object. Errors as of BodyDirectory, and when it has no such properties.
 OrderedJson message_json(std::uint64_t number, const Message& message, const BodyDirectory* bodies);
 
-// What the line says, and for what it leaves out: the default exchange, the name of `queue` for a
-// routing key, and properties that let it outlive a restart. Nothing of an empty line, and of those
-// that `messages --json` prints besides. Error failed: that is no message, or one that RabbitMQ
-// takes from nobody; or the line says what has ended the messages. A line that was edited loses its
-// stored form, and is counted in `edited`.
-std::optional<Message> read_message(const std::string& line, const std::string& queue,
+// Reads one JSON object, in our format or the management API's. The defaults are the default
+// exchange, `queue` as the routing key, and, without "properties", persistence. Returns nothing for
+// the other lines of `messages --json`. An edited message loses its stored form, and is counted in
+// `edited`. Error failed: the message is invalid or truncated, or the object reports an error.
+std::optional<Message> read_message(const std::string& text, const std::string& queue,
                                     const BodyDirectory* bodies, std::uint64_t* edited = nullptr);
+
+// The same for a message of rabbitmq-dump-queue. `metadata`: the text of its JSON file, if any.
+Message read_dumped_message(std::string body, const std::optional<std::string>& metadata,
+                            const std::string& queue);
 
 }  // namespace hot_backup

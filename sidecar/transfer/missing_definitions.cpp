@@ -119,7 +119,7 @@ private:
             const auto& theirs = found->second.type;
             if (ours.type != theirs && !(theirs == "quorum" && may_be_quorum(ours, wishes_))) {
                 wrong += (wrong.empty() ? "" : "; ") + describe(move.to) + " is a " + theirs +
-                         " queue, in the backup it is a " + ours.type + " queue";
+                         " queue, but in the backup it is a " + ours.type + " queue";
             }
         }
         if (!wrong.empty()) {
@@ -193,8 +193,9 @@ private:
         auto detail = without(refused, "refuses");
         if (wishes_.quorum && ours.type == "classic") {
             const auto lost = convert_to_quorum(adapted, rules_);
-            detail += std::string(detail.empty() ? "" : "; ") + "as a quorum queue" +
-                      (lost.empty() ? "" : ", without " + lost + ", which such a queue has not");
+            detail +=
+                std::string(detail.empty() ? "" : "; ") + "as a quorum queue" +
+                (lost.empty() ? "" : ", without " + lost + ", which quorum queues do not support");
         }
         declare("queue", move.to.vhost, move.to.name, std::move(adapted.declaration), detail);
     }
@@ -290,7 +291,7 @@ private:
                      same ? "" : "it is " + to_line(found->second.text));
             } else if (!unknown.empty() && adapted.text["definition"].empty()) {
                 find(State::withheld, "policy", name.vhost, name.name,
-                     rules_.rabbitmq + " does not know " + unknown +
+                     rules_.rabbitmq + " does not support " + unknown +
                          (has_weaker(ours) ? "; policies of lower priority may apply in its place"
                                            : ""));
             } else if (const auto other = existing_match(name.vhost, ours); !other.empty()) {
@@ -298,7 +299,7 @@ private:
                      "it would change " + other + ", which exists");
             } else {
                 declare("policy", name.vhost, name.name, std::move(adapted.declaration),
-                        without(unknown, "does not know"));
+                        without(unknown, "does not support"));
             }
         }
     }
@@ -349,8 +350,8 @@ private:
 
     std::string reason_against_type(const std::string& type) const {
         const auto plugin = plugin_of(type);
-        return rules_.rabbitmq + " has no exchanges of type " + type + " there: enable " +
-               (plugin.empty() ? "the plugin that brings them" : std::string(plugin)) +
+        return rules_.rabbitmq + " has no exchanges of type " + type + ": enable " +
+               (plugin.empty() ? "the plugin that provides them" : std::string(plugin)) +
                ", and restore again";
     }
 
@@ -392,7 +393,7 @@ private:
             } else if (to_exchange && exists(destination)) {
                 // Live messages would come to whatever else is behind that exchange.
                 find(State::withheld, "binding", destination.vhost, title,
-                     "it would bring messages to exchange " + destination.name + ", which exists");
+                     "it would route messages to exchange " + destination.name + ", which exists");
             } else {
                 const bool may_exist =
                     rules_.only_amqp && exists(source) && target_.queues.contains(destination);
@@ -417,7 +418,8 @@ private:
                      name.vhost, name.name);
             } else if (const auto user = text_of(ours.text, "user");
                        kind.ends_with("permission") && !has_user(user)) {
-                find(State::withheld, kind, name.vhost, name.name, "there is no user " + user);
+                find(State::withheld, kind, name.vhost, name.name,
+                     "user " + user + " does not exist");
             } else {
                 declare(kind, name.vhost, name.name, ours.declaration);
             }

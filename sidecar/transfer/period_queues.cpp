@@ -60,7 +60,7 @@ public:
                 throw Error(ErrorCode::usage,
                             "no backup of the period has all the chosen queues: " + best_id_ +
                                 " has the most, but not " + describe(queue),
-                            "Restore the queues one by one, with --queue.");
+                            "Restore the queues separately with --queue.");
             }
         }
         return best_id_;
@@ -115,9 +115,10 @@ std::vector<QueueName> PeriodSelection::choose(Snapshot& metadata) {
 void PeriodSelection::throw_if_unmatched() const {
     for (const auto& part : parts_) {
         if (!part.matched && part.mismatch && !part.selection.all) {
-            throw Error(ErrorCode::usage,
-                        std::string(part.mismatch->what()) + ", nor has any other of the period",
-                        part.mismatch->hint());
+            throw Error(
+                ErrorCode::usage,
+                std::string(part.mismatch->what()) + ", nor does any other backup of the period",
+                part.mismatch->hint());
         }
     }
 }

@@ -16,17 +16,17 @@ namespace {
 void check_names(const std::vector<QueueName>& queues, const std::set<std::string>& vhosts,
                  const TransferRequest& request) {
     if (request.as && queues.size() != 1) {
-        throw Error(
-            ErrorCode::usage,
-            "one queue can get another name, and " + std::to_string(queues.size()) + " were chosen",
-            "Choose a single queue, or leave the names as they are.");
+        throw Error(ErrorCode::usage,
+                    "only one queue can be renamed, but " + std::to_string(queues.size()) +
+                        " were selected",
+                    "Select a single queue, or keep the original names.");
     }
     if (request.to_vhost && vhosts.size() != 1) {
         throw Error(ErrorCode::usage,
-                    "what is of one vhost can go into another, and queues of " +
-                        std::to_string(vhosts.size()) + " were chosen",
-                    "Restore one vhost after the other. To keep their names, name none with "
-                    "--to-vhost or in an AMQP URL.");
+                    "only one vhost can be restored into another, but queues of " +
+                        std::to_string(vhosts.size()) + " were selected",
+                    "Restore one vhost at a time. To keep the vhost names, omit --to-vhost and the "
+                    "vhost of an AMQP URL.");
     }
 }
 
@@ -167,7 +167,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
             continue;
         }
         if (!is_known_type(queue.type)) {
-            plan.left_out.push_back({name, "queues of type " + queue.type + " are not known"});
+            plan.left_out.push_back({name, "queues of type " + queue.type + " are not supported"});
             continue;
         }
         moves.push_back({moved, to});
@@ -234,7 +234,7 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
                               finding.kind + " " + finding.name +
                                   (finding.kind == "vhost" ? "" : " in vhost " + finding.vhost) +
                                   " was refused by " + target.identity().node + ": " + reason,
-                              "Declare it as it is to be, and restore again. Or leave it out.");
+                              "Declare it manually and restore again, or exclude it.");
         if (finding.kind == "queue") {
             const QueueName name{finding.vhost, finding.name};
             std::erase_if(plan.queues, [&](const auto& queue) { return queue.move.to == name; });

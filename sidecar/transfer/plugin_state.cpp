@@ -29,7 +29,7 @@ void name_exchange_state(const DefinitionDifference& difference, const Definitio
                                        "it had cached for new bindings are left behind"});
         } else if (type == "x-modulus-hash") {
             notices.push_back({"modulus_hash", name.vhost, name.name, false,
-                               title + " may hash a key to another queue than before: with Khepri, "
+                               title + " may hash keys to different queues: with Khepri, "
                                        "RabbitMQ before 4.3 uses an order of the bindings that it "
                                        "does not store"});
         }
@@ -44,8 +44,9 @@ void name_queue_state(const DefinitionDifference& difference, std::vector<StateN
         const auto title = describe(QueueName{finding.vhost, finding.name});
         if (finding.name.starts_with("mqtt-will-")) {
             notices.push_back({"mqtt_will", finding.vhost, finding.name, false,
-                               title + " holds a delayed MQTT will message: its delay begins anew, "
-                                       "and it is published unless its client reconnects first"});
+                               title +
+                                   " holds a delayed MQTT will message: its delay starts again, "
+                                   "and it is published unless its client reconnects first"});
         } else if (finding.name.starts_with("sharding: ")) {
             notices.push_back({"shard", finding.vhost, finding.name, false,
                                title + " is a shard: consumers of the sharded exchange reach it "

@@ -87,7 +87,7 @@ namespace {
 
 [[noreturn]] void fail(const QueueName& queue, const std::string& cause) {
     throw Error(ErrorCode::failed, "cannot read " + describe(queue) + " of the backup: " + cause,
-                "See the log of the broker that was booted from the backup.");
+                "See the log of the sandbox broker.");
 }
 
 void check(const QueueName& queue, const std::string& step, int status) {
@@ -155,7 +155,7 @@ void QueueReader::connect(const AmqpAddress& address) {
     auto* state = connection_->state;
     auto* socket = amqp_tcp_socket_new(state);
     if (socket == nullptr) {
-        fail(queue_, "no memory");
+        fail(queue_, "out of memory");
     }
     const int opened = amqp_socket_open_noblock(socket, "127.0.0.1", address.port, &step_time);
     if (opened != AMQP_STATUS_TIMEOUT) {
@@ -268,7 +268,7 @@ QueueReader::Frame QueueReader::wait_for_frame() {
         }
         while_waiting_();
         if (Clock::now() >= deadline) {
-            fail(queue_, "it gave " + std::to_string(read_) + " messages" +
+            fail(queue_, "it delivered " + std::to_string(read_) + " messages" +
                              (count_ ? " of " + std::to_string(*count_) : std::string()) +
                              ", then nothing for a minute");
         }

@@ -43,7 +43,7 @@ void require_none_from_files(const TransferPlan& plan, const Journal& journal) {
         if (was_begun(journal, queue, true)) {
             throw Error(ErrorCode::usage,
                         "the restore of " + describe(queue.move.to) +
-                            " was begun without --boot, which may give another order",
+                            " was started without --boot, which may change the message order",
                         "Resume it without --boot. Or empty the queue, remove the journal " +
                             journal.path() + ", and start again.");
         }

@@ -80,9 +80,9 @@ public:
             return count == 0 ? std::string() : "; " + std::to_string(count) + what;
         };
         return retained_count(restored_) + " into vhost " + vhost_ +
-               part(present_, " left out because the topic has one already") +
+               part(present_, " skipped because the topic already has one") +
                part(expired_, " expired") +
-               part(conflicts_, " differed between the nodes, and the first node's was taken");
+               part(conflicts_, " differed between the nodes, and the first node's was used");
     }
 
 private:
@@ -181,7 +181,7 @@ std::vector<StateNotice> transfer_retained_messages(const TransferPlan& plan, Ba
             const auto all = retained_count(transfer.size());
             if (action == RetainedAction::leave_behind) {
                 notice(false, "left behind: " + all + " of vhost " + from +
-                                  ". A restore with --everything brings them");
+                                  ". Use --everything to restore them");
             } else if (action == RetainedAction::announce) {
                 notice(true, "to deliver: " + all + " into vhost " + to);
             } else if (const auto outcome = transfer.restore(target)) {

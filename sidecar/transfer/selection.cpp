@@ -4,6 +4,7 @@
 #include "sidecar/base/nearest.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
+#include "sidecar/storage/http/http_url.hpp"
 
 #include <fnmatch.h>
 
@@ -47,8 +48,8 @@ std::set<QueueName> restorable_queues(Snapshot& snapshot) {
         std::string(in_backup ? "the backup" : "the node") + " has no durable queue " + what,
         (meant.empty() ? "" : "Did you mean " + meant + "? ") +
             (in_backup ? "`show ID --all`" : "`rabbitmqctl list_queues`") +
-            " lists the queues; a queue is written VHOST/NAME, in the default vhost "
-            "NAME or //NAME.");
+            " lists the queues. Write a queue as VHOST/NAME, or as NAME or //NAME in the default "
+            "vhost.");
 }
 
 // Adds what `matches` to `chosen`.
@@ -117,6 +118,15 @@ bool choose_pattern(const std::set<QueueName>& queues, const std::set<QueueName>
         found = matching(queues, "//" + pattern, full_name);
     }
     if (found.empty()) {
+        // As in the URLs of the management API: %2F/orders.
+        if (const auto slash = pattern.find('/'); slash != std::string::npos) {
+            const QueueName decoded{percent_decode(pattern.substr(0, slash)),
+                                    percent_decode(pattern.substr(slash + 1))};
+            if (queues.contains(decoded)) {
+                chosen.insert(decoded);
+                return scope.contains(decoded);
+            }
+        }
         nothing_matches(home, "that matches " + pattern, suggest_queue(queues, scope, pattern));
     }
     chosen.insert(found.begin(), found.end());
@@ -180,8 +190,8 @@ QueueName choose_queue(const std::set<QueueName>& queues, const std::string& nam
     if (chosen.queues.size() != 1) {
         throw Error(ErrorCode::usage,
                     std::to_string(chosen.queues.size()) + " queues match " + name +
-                        ", and one can be taken",
-                    "Name it to the letter: " + full_name(chosen.queues.front()) + ", for one.");
+                        ", but only one is allowed",
+                    "Use an exact name, such as " + full_name(chosen.queues.front()) + ".");
     }
     return chosen.queues.front();
 }

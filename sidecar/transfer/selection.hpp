@@ -14,7 +14,7 @@ namespace hot_backup {
 struct Selection {
     // VHOST/NAME, each; the default vhost's are //NAME, or NAME alone. Shell patterns (* ? [a-z])
     // choose all that match, a backslash takes their meaning away. A queue whose name is a pattern,
-    // to the letter, is chosen alone.
+    // to the letter, is chosen alone. What matches nothing is tried as a percent-encoded name.
     std::vector<std::string> queues;
     // Where `queues` are looked for first, also by NAME alone. If none of them is in these vhosts,
     // all queues of these are chosen besides.

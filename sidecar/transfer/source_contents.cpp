@@ -125,9 +125,9 @@ AllContents list_contents(const std::vector<QueueName>& queues, const TransferSo
             return contents;
         }
         if (last) {
-            throw Error(ErrorCode::failed, describe(*missing) + " of the backup does not come up",
-                        "See the log of the broker that was booted from the backup; leave the "
-                        "queue out if it did not serve at the time of the backup either.");
+            throw Error(ErrorCode::failed, describe(*missing) + " of the backup does not start",
+                        "See the sandbox broker's log. Exclude the queue if it was already down at "
+                        "the time of the backup.");
         }
         source.front().broker.wait(500ms);
     }
@@ -147,17 +147,16 @@ std::optional<Error> find_obstacle(const Contents& contents) {
     return Error{ErrorCode::failed,
                  std::to_string(found->messages) + " of its messages, from offset " +
                      std::to_string(found->first_offset) + " on, are in compressed batches",
-                 "RabbitMQ gives these to clients of the stream protocol only. Leave out --boot."};
+                 "RabbitMQ delivers these only over the stream protocol. Omit --boot."};
 }
 
 void throw_if_dead_letters_stay(const QueueName& queue, std::uint64_t dead_letters) {
     if (dead_letters > 0) {
-        throw Error(
-            ErrorCode::failed,
-            describe(queue) + " of the backup also has dead letters (" +
-                std::to_string(dead_letters) +
-                ") that wait for their target, and a booted broker does not give them",
-            "If you gave --boot, leave it out. Otherwise restore the node with --target-dir.");
+        throw Error(ErrorCode::failed,
+                    describe(queue) + " of the backup also has dead letters (" +
+                        std::to_string(dead_letters) +
+                        ") that wait for their target, and a booted broker cannot deliver them",
+                    "If you used --boot, omit it. Otherwise restore the node with --target-dir.");
     }
 }
 
@@ -174,8 +173,7 @@ AmqpAddress admit(Broker& source, const std::set<std::string>& vhosts) {
             {erlang::atom("permission"), erlang::binary(vhost), user, all, all, all}));
     }
     for (const auto& refused : declare(source, declarations)) {
-        throw Error(ErrorCode::failed,
-                    "the broker that was booted from the backup lets nobody in: " + refused.reason,
+        throw Error(ErrorCode::failed, "cannot log in to the sandbox broker: " + refused.reason,
                     "See its log.");
     }
     return address;

@@ -49,7 +49,7 @@ StreamOutcome StreamDelivery::without_chunks(bool from_files) {
     return {.warnings = {std::string(from_files ? "the target's RabbitMQ or plugin is too old for "
                                                   "its chunks"
                                                 : "it was read from a booted broker") +
-                         ", so its messages were published anew. Not restored: their offsets and "
+                         ", so its messages were republished. Not restored: their offsets and "
                          "chunk timestamps, consumers' stored offsets, publishers' sequences, and "
                          "filter values set over the stream protocol. They may take more space, "
                          "which counts against retention"}};
@@ -147,7 +147,7 @@ void StreamDelivery::restore_tracking(bool is_whole, StreamOutcome& outcome) {
         outcome.sequences = store("sequence", source_.tracking.sequences, outcome);
     } else if (!source_.tracking.sequences.empty()) {
         outcome.warnings.push_back(
-            "sequences are not restored with a part of the messages, because the stream would "
+            "sequences are not restored in a partial restore, because the stream would "
             "drop the others if they were published again: " +
             names_of(source_.tracking.sequences));
     }

@@ -275,11 +275,12 @@ private:
     static void check_type(const PlannedQueue& queue, const QueueDelivery& delivery) {
         if (!delivery.type().empty() && delivery.type() != queue.type &&
             !(delivery.type() == "quorum" && queue.may_be_quorum)) {
-            throw Error(ErrorCode::failed,
-                        describe(queue.move.to) + " is a " + delivery.type() +
-                            " queue, in the backup it is a " + queue.type + " queue",
-                        "It was made just now, by somebody else or by the default of its vhost. "
-                        "Delete it, or restore under another name.");
+            throw Error(
+                ErrorCode::failed,
+                describe(queue.move.to) + " is a " + delivery.type() +
+                    " queue, but in the backup it is a " + queue.type + " queue",
+                "It was just created by another client, or with its vhost's default queue type. "
+                "Delete it, or restore under another name.");
         }
     }
 
@@ -324,8 +325,8 @@ private:
         const auto name = kind_ == Destination::queue ? describe(queue) : describe_exchange(queue);
         throw Error(ErrorCode::failed,
                     name +
-                        " of the backup gives other messages than at the first "
-                        "attempt, so what is delivered already cannot be skipped",
+                        " of the backup has different messages than in the first attempt, so the "
+                        "restore cannot resume",
                     "Empty the target's queue, remove the journal " + journal_.path() +
                         ", and start again.");
     }
@@ -440,7 +441,7 @@ std::vector<PlannedQueue> delayed_queues(const TransferPlan& plan, Failures& fai
             failures.emplace_back(ErrorCode::failed,
                                   "delayed messages of " + describe_exchange(to) +
                                       " were not restored: " + delayed.obstacle,
-                                  "Run the same command again when that is done.");
+                                  "Fix that, then run the same command again.");
         }
     }
     return queues;

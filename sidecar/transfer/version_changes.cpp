@@ -26,13 +26,13 @@ bool lacks_delivery_limit(const QueueDefinition& queue) {
 constexpr std::array rules{
     Rule{{4, 0, 0},
          is_mirrored,
-         " has no mirrored queues: what is mirrored in the backup becomes a classic queue without "
-         "replicas. Where it needs replicas, declare a quorum queue of its name first, and the "
-         "messages come into that."},
+         " has no mirrored queues: a mirrored queue becomes a classic queue without replicas. To "
+         "keep replicas, first declare a quorum queue with the same name, or use --queue-type "
+         "quorum."},
     Rule{{4, 0, 0},
          lacks_delivery_limit,
-         " drops or dead-letters what a quorum queue delivers 20 times in vain, which had no limit "
-         "in the backup. Where that is too few, set a policy with another delivery-limit, or -1 "
+         " drops or dead-letters a quorum queue's message after 20 failed deliveries; the backup "
+         "had no limit. To change that, set a policy with another delivery-limit, or -1 "
          "for none."},
 };
 

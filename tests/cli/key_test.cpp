@@ -114,7 +114,7 @@ TEST_CASE("without its key a repository is verified, and nothing else") {
     CHECK(verified.exit_code == 0);
     CHECK(verified.line("summary")["whole"] == true);
     CHECK(verified.line("summary")["looked_inside"] == false);
-    CHECK_THAT(message(place.run({"list"}, "")), Contains("there is no key at hand"));
+    CHECK_THAT(message(place.run({"list"}, "")), Contains("no key was given"));
     make_key_file(place.files / "other", Secret::random());
     CHECK_THAT(message(place.run({"verify"}, "other")), Contains("does not open repository"));
 
@@ -138,11 +138,13 @@ TEST_CASE("keys are added, printed, typed in again and removed, but never the la
     CHECK(place.run({"show"}, "typed").exit_code == 0);
 
     CHECK_THAT(message(place.run({"key", "remove", "12345678"})), Contains("is called 12345678"));
-    CHECK_THAT(message(place.run({"key", "remove", place.first_key})), Contains("opened it with"));
+    CHECK_THAT(message(place.run({"key", "remove", place.first_key})),
+               Contains("is in use by this command"));
     CHECK(place.run({"key", "remove", place.first_key}, "second").exit_code == 0);
     CHECK_THAT(message(place.run({"show"})), Contains("does not open"));
     const std::string last = added.line("summary")["key"];
-    CHECK_THAT(message(place.run({"key", "remove", last}, "second")), Contains("is the last one"));
+    CHECK_THAT(message(place.run({"key", "remove", last}, "second")),
+               Contains("is the repository's only key"));
 
     CHECK(place.run({"key", "rotate"}, "second").line("summary")["master_key"] == 3);
     CHECK(place.run({"copy", "--to", place.files / "t"}, "second").exit_code == 0);
@@ -220,6 +222,20 @@ TEST_CASE("a signal ends the wait for a password") {
     CHECK_THAT(result.error_output, Contains("interrupted by signal"));
 }
 
+TEST_CASE("a key may be on one line, as a password manager holds it") {
+    const Place place;
+    check_script(place.files.path(), R"(
+        grep -v '^#' key | xargs > spaced
+        tr -d ' -' < spaced > joined
+        sed -E 's/^(.{16})0/\11/; t; s/^(.{16})./\10/' joined > mistyped
+        printf '%064d' 0 > hex)");
+    CHECK(place.run({"list"}, "spaced").exit_code == 0);
+    CHECK(place.run({"list"}, "joined").exit_code == 0);
+    CHECK_THAT(message(place.run({"list"}, "mistyped")),
+               Contains("quarter 2 of the key is mistyped"));
+    CHECK_THAT(message(place.run({"list"}, "hex")), Contains("does not have sixteen letters"));
+}
+
 TEST_CASE("files from Windows open a repository") {
     const Place place;
     check_script(place.files.path(), R"(
@@ -256,7 +272,7 @@ TEST_CASE("a key is generated before there is a repository, and never overwritte
           (fs::perms::owner_read | fs::perms::owner_write));
     const auto text = read_file(files / "key");
     CHECK(text != read_file(files / "printed"));
-    CHECK_THAT(message(harness::run_cli(generate)), Contains("exists already"));
+    CHECK_THAT(message(harness::run_cli(generate)), Contains("already exists"));
     CHECK(read_file(files / "key") == text);
 
     // The first backup creates the repository with it.
@@ -443,12 +459,12 @@ TEST_CASE("a password is typed at a terminal, which does not show it") {
         return code;
     };
     CHECK(converse("key create", {{"New password", "short horse\n"}}) == 2);
-    CHECK(converse("key create", {{"New password", "a long horse\n"}, {"Once more", "a hose\n"}}) ==
-          2);
     CHECK(converse("key create",
-                   {{"New password", "a long horse\n"}, {"Once more", "a long horse\n"}}) == 0);
-    CHECK(converse("list", {{"Password of", "a long horse\n"}}) == 0);
-    CHECK(converse("list", {{"Password of", "no horse\n"}}) == 1);
+                   {{"New password", "a long horse\n"}, {"Repeat the password", "a hose\n"}}) == 2);
+    CHECK(converse("key create", {{"New password", "a long horse\n"},
+                                  {"Repeat the password", "a long horse\n"}}) == 0);
+    CHECK(converse("list", {{"Password for", "a long horse\n"}}) == 0);
+    CHECK(converse("list", {{"Password for", "no horse\n"}}) == 1);
 }
 
 }  // namespace key_cases

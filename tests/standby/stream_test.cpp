@@ -190,7 +190,7 @@ TEST_CASE("a standby's stream keeps offsets and tracking, and is rebuilt if it i
 
     primary.declare_anew();
     primary.publish(11, 20);
-    CHECK_THAT(scene.sync(scene.back_up()).rebuilt, Contains("other messages"));
+    CHECK_THAT(scene.sync(scene.back_up()).rebuilt, Contains("different messages"));
     CHECK(standby.read("m20") == primary.read("m20"));
 
     // A longer gap and more tracking than fit into one request.

@@ -14,6 +14,7 @@ add_hot_backup_test(transfer.parts
         journal_test.cpp
         live_directory_test.cpp
         message_choice_test.cpp
+        message_input_test.cpp
         message_json_test.cpp
         message_properties_test.cpp
         period_reader_test.cpp
@@ -22,6 +23,11 @@ add_hot_backup_test(transfer.parts
         selection_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
     LIBRARIES hot_backup_transfer)
+add_fuzzer(fuzz_message_input sidecar/transfer/field_json.cpp sidecar/transfer/foreign_properties.cpp
+    sidecar/transfer/json_splitter.cpp sidecar/transfer/message_json.cpp sidecar/transfer/properties_json.cpp)
+if(HOT_BACKUP_FUZZ)
+    target_link_libraries(fuzz_message_input PRIVATE hot_backup_transfer)
+endif()
 add_hot_backup_test(transfer.messages
     LABEL integration
     SOURCES transfer_test.cpp

@@ -277,10 +277,10 @@ TEST_CASE("queues come into a later RabbitMQ with all that they held") {
                        : std::vector<std::string>{}));
         CHECK(detail_of(result, "policy", "mirrors") ==
               (mirrors ? "missing: without ha-mode, ha-sync-mode, which " + scene().rabbitmq() +
-                             " does not know"
+                             " does not support"
                        : "missing: "));
         CHECK(detail_of(result, "policy", "replicas") ==
-              (mirrors ? "withheld: " + scene().rabbitmq() + " does not know ha-mode, ha-params"
+              (mirrors ? "withheld: " + scene().rabbitmq() + " does not support ha-mode, ha-params"
                        : "not there"));
         CHECK(detail_of(result, "queue", "limited") ==
               (scene().target.version() >= no_locators

@@ -394,6 +394,10 @@ TEST_CASE("import over AMQP says up to which line the queue has the messages") {
                Contains("line 2: the broker refused it") &&
                    Catch::EndsWith("has the messages up to line 1"));
     CHECK(count(scene.target(), "lines", "q") == 3);
+    auto encoded = words;
+    encoded[3] = "%2F/none";
+    encoded[5] = scene.url("lines");
+    CHECK_THAT(error_of(Scene::run(encoded, 2)), Contains("//none is in the default vhost"));
 }
 
 TEST_CASE("mistakes with an AMQP URL get one error, without the password") {

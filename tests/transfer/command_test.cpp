@@ -96,8 +96,8 @@ void check_occupied(const Scene& scene) {
                      {.environment = {scene.broker.client_environment()}, .input = "n\n"});
     INFO(asked.output);
     CHECK(asked.exit_code == 1);
-    CHECK_THAT(asked.output, Catch::Contains("Restore all the same?") &&
-                                 Catch::Contains("nothing was restored, as you wished"));
+    CHECK_THAT(asked.output, Catch::Contains("Restore anyway?") &&
+                                 Catch::Contains("cancelled: nothing was restored"));
     CHECK(count(scene.broker, "/", "shop.classic") == many);
 }
 

@@ -117,7 +117,7 @@ TEST_CASE("where the target has forgotten, what may have come twice is said") {
     CHECK(found.size() == many);
 }
 
-TEST_CASE("a source that gives other messages than at the first attempt is noticed") {
+TEST_CASE("a source that has different messages than in the first attempt is noticed") {
     const harness::TempDir directory;
     const auto journal = directory.path() / "journal";
     fill(source_broker(), "/", "other", "classic", many);
@@ -132,7 +132,7 @@ TEST_CASE("a source that gives other messages than at the first attempt is notic
     }
     wait_for_confirms(client, many);
     CHECK_THROWS_WITH(transfer({"//other"}, {.journal = journal}),
-                      Catch::Contains("gives other messages than at the first attempt"));
+                      Catch::Contains("has different messages than in the first attempt"));
 }
 
 TEST_CASE("a source that is too busy to take a connection is tried again") {

@@ -101,16 +101,16 @@ TEST_CASE("a journal belongs to one restore at a time") {
     const auto path = directory.path() / "journal";
     {
         const Journal journal(path, identity);
-        CHECK_THROWS_WITH(Journal(path, identity), Catch::Contains("another restore writes"));
+        CHECK_THROWS_WITH(Journal(path, identity), Catch::Contains("another restore is using"));
     }
     auto other = identity;
     other.backup = "20261123T000000.000Z";
-    CHECK_THROWS_WITH(Journal(path, other), Catch::Contains("is of another restore"));
+    CHECK_THROWS_WITH(Journal(path, other), Catch::Contains("belongs to another restore"));
     auto some = identity;
     some.messages = "3-3";
-    CHECK_THROWS_WITH(Journal(path, some), Catch::Contains("is of another restore"));
+    CHECK_THROWS_WITH(Journal(path, some), Catch::Contains("belongs to another restore"));
     harness::write_file(path, "something else\n");
-    CHECK_THROWS_WITH(Journal(path, identity), Catch::Contains("is no journal"));
+    CHECK_THROWS_WITH(Journal(path, identity), Catch::Contains("is not a restore journal"));
     std::filesystem::remove(path);
     std::filesystem::create_symlink(directory.path() / "elsewhere", path);
     CHECK_THROWS_WITH(Journal(path, identity), Catch::Contains("cannot open"));

@@ -180,8 +180,9 @@ TEST_CASE("a bad line ends an import, which says what the queue has") {
         "//imported", "{\"body\":\"one\"}\n\n{\"body\":\"two\"}\n{\"bodi\":1}\n{}\n", {"--json"});
     CHECK(result.exit_code == 1);
     CHECK(result.line("error")["message"] ==
-          "line 4: a message has no bodi; the queue has the messages up to line 3");
-    CHECK_THAT(result.line("error")["hint"].get<std::string>(), Catch::Contains("tail -n +4"));
+          "line 4: unknown field \"bodi\"; expected body, properties, exchange, routing_key; the "
+          "queue has the messages up to line 3");
+    CHECK_THAT(result.line("error")["hint"].get<std::string>(), Catch::Contains("--from 3."));
     const auto messages = consume_all(scene.broker, "/", "imported");
     REQUIRE(messages.size() == 2);
     CHECK(messages[0].routing_key == "imported");
@@ -199,6 +200,41 @@ TEST_CASE("a bad line ends an import, which says what the queue has") {
     CHECK(wrong.exit_code == 2);
     CHECK_THAT(wrong.line("error")["hint"].get<std::string>(),
                Catch::StartsWith("Did you mean //imported?"));
+}
+
+TEST_CASE("import reads other tools' exports, warns of transient messages, and resumes") {
+    const Scene scene;
+    AmqpClient client(scene.broker.amqp_port());
+    client.declare_queue("foreign");
+    const std::string exported = R"([
+        {"payload":"one","payload_bytes":3,"payload_encoding":"string","properties":[]},
+        {"payload":"tw","payload_bytes":3,"payload_encoding":"string","properties":[]},
+        {"payload":"dGhyZWU=","payload_encoding":"base64","properties":{"delivery_mode":2}}])";
+    const auto truncated = scene.import("%2F/foreign", exported, {"-"});
+    CHECK(truncated.exit_code == 1);
+    CHECK_THAT(truncated.error_output,
+               Catch::Contains("message 2 (line 3): the payload is truncated") &&
+                   Catch::Contains("has the messages up to message 1 (line 2)") &&
+                   Catch::Contains("--from 2.") && Catch::Contains("1 message is transient"));
+    const auto rest = scene.import("foreign", exported, {"--from", "3"});
+    CHECK(rest.exit_code == 0);
+    CHECK_THAT(rest.error_output, !Catch::Contains("transient"));
+    CHECK_THAT(scene.import("foreign", exported, {"--from", "4"}).error_output,
+               Catch::Contains("the input has 3 messages"));
+
+    std::ofstream(scene.directory.path() / "msg-0000") << "four";
+    std::ofstream(scene.directory.path() / "msg-0000-headers+properties.json")
+        << R"({"headers":null,"properties":{"delivery_mode":0}})";
+    const std::vector<std::string> dump{scene.directory.path(), "--json"};
+    CHECK(scene.import("foreign", "", dump).line("summary")["transient"] == 1);
+    const auto messages = consume_all(scene.broker, "/", "foreign");
+    REQUIRE(messages.size() == 3);
+    CHECK(messages[0].body == "one");
+    CHECK(messages[1].body == "three");
+    CHECK(messages[2].body == "four");
+
+    client.declare_queue("foreign.quorum", of_type("quorum"));
+    CHECK(scene.import("foreign.quorum", "", dump).line("summary")["transient"] == 0);
 }
 
 // Of a process that runs, in kibibytes; 0 when it does not any more.

@@ -133,27 +133,30 @@ TEST_CASE("what is left out is that of a message to the queue that outlives a re
 }
 
 TEST_CASE("lines that are no message are skipped, or say what is wrong") {
-    CHECK_FALSE(hot_backup::read_message("", "queue", nullptr));
     CHECK_FALSE(
         hot_backup::read_message(R"({"message_type":"status","phase":"boot"})", "queue", nullptr));
     CHECK(back(R"({"message_type":"message","number":7,"body":"x"})").body == "x");
     check_refused(R"({"message_type":"error","message":"no room"})", "no room");
-    check_refused("hello", "no JSON object");
-    check_refused("[1]", "no JSON object");
-    check_refused("{\"body\":\"\xFF\"}", "no JSON object");
-    check_refused("{}", "no body");
-    check_refused(R"({"bodi":"x"})", "a message has no bodi");
-    check_refused(R"({"body":7})", "7 is no text");
-    check_refused(R"({"body":{"$base64":"abc"}})", "no text");
+    check_refused("hello", "invalid JSON");
+    check_refused("[1]", "expected a JSON object");
+    check_refused("{\"body\":\"\xFF\"}", "invalid JSON");
+    check_refused("{}", "missing field \"body\"");
+    check_refused(R"({"bodi":"x"})", "unknown field \"bodi\"");
+    check_refused(R"({"body":7})",
+                  R"(invalid "body": expected a string or {"$base64": "..."}, got 7)");
+    check_refused(R"({"body":{"$base64":"abc"}})", "expected a string");
     check_refused(R"({"body":{"$file":"1"}})", "--body-dir");
-    check_refused(R"({"body":"","properties":{"contenttype":"x"}})", "no property contenttype");
+    check_refused(R"({"body":"","properties":{"contenttype":"x"}})",
+                  "unknown property \"contenttype\"");
     check_refused(R"({"body":"","properties":{"priority":256}})", "from 0 to 255");
     check_refused(R"({"body":"","properties":{"headers":{"h":{"$int8":128}}}})", "$int8");
-    check_refused(R"({"body":"","properties":{"headers":{"h":{"$int9":1}}}})", "no type");
+    check_refused(R"({"body":"","properties":{"headers":{"h":{"$int9":1}}}})",
+                  "expected a known type");
     check_refused(R"({"body":"","properties":{"headers":{"h":{"$decimal":"1.2.3"}}}})", "$decimal");
     check_refused(R"({"body":"","properties":{"headers":{"h":{"$float":1e300}}}})", "$float");
-    check_refused(R"({"body":"","properties":{"headers":[1]}})", "no table");
-    check_refused(R"({"body":"","routing_key":")" + std::string(256, 'x') + "\"}", "longer than");
+    check_refused(R"({"body":"","properties":{"headers":[1]}})", "expected an object");
+    check_refused(R"({"body":"","routing_key":")" + std::string(256, 'x') + "\"}",
+                  "at most 255 bytes");
     check_refused(R"({"body":)" + std::string(100'000, '[') + std::string(100'000, ']') + "}",
                   "nested too deep");
 }
@@ -175,7 +178,7 @@ TEST_CASE("bodies may be files, which lie in one directory") {
     const auto line = to_line(hot_backup::message_json(17, message, &bodies));
     CHECK(OrderedJson::parse(line)["body"]["$file"] == "17");
     CHECK(hot_backup::read_message(line, "queue", &bodies)->body == message.body);
-    CHECK_THROWS_WITH(bodies.make(), Catch::Contains("there are files in"));
+    CHECK_THROWS_WITH(bodies.make(), Catch::Contains("is not empty"));
     for (const char* name : {"", ".", "..", "../17", "/etc/hostname", "missing"}) {
         CAPTURE(name);
         CHECK_THROWS_AS(bodies.read(name), Error);

@@ -227,8 +227,8 @@ TEST_CASE("a queue of another type is refused, all of them by name") {
     CHECK_THROWS_WITH(
         compare_definitions(backup.matched(), target.set,
                             {{{"v", "a"}, {"v", "a"}}, {{"v", "b"}, {"v", "b"}}}, rules),
-        "queue a in vhost v is a classic queue, in the backup it is a quorum queue; queue b in "
-        "vhost v is a classic queue, in the backup it is a stream queue");
+        "queue a in vhost v is a classic queue, but in the backup it is a quorum queue; queue b in "
+        "vhost v is a classic queue, but in the backup it is a stream queue");
 }
 
 TEST_CASE("a policy that would change what exists is withheld") {
@@ -256,15 +256,15 @@ TEST_CASE("a policy says nothing that the target does not know") {
     const Json mirrors{{"ha-mode", "all"}, {"ha-sync-mode", "automatic"}};
     backup.policy("mirrors", "^q", "all", mirrors);
     CHECK(compare(backup, {}, "q")[2] ==
-          "withheld policy mirrors: RabbitMQ 9 does not know ha-mode, ha-sync-mode");
+          "withheld policy mirrors: RabbitMQ 9 does not support ha-mode, ha-sync-mode");
     CHECK(compare(backup, target, "q")[2] ==
-          "withheld policy mirrors: RabbitMQ 9 does not know ha-mode, ha-sync-mode");
+          "withheld policy mirrors: RabbitMQ 9 does not support ha-mode, ha-sync-mode");
 
     backup.policy("limits", "^q$", "all", {{"max-length", 5}, {"ha-mode", "all"}});
     const auto lines = compare(backup, {}, "q");
-    CHECK(lines[2] == "missing policy limits: without ha-mode, which RabbitMQ 9 does not know");
+    CHECK(lines[2] == "missing policy limits: without ha-mode, which RabbitMQ 9 does not support");
     CHECK(lines[3] ==
-          "withheld policy mirrors: RabbitMQ 9 does not know ha-mode, ha-sync-mode; policies of "
+          "withheld policy mirrors: RabbitMQ 9 does not support ha-mode, ha-sync-mode; policies of "
           "lower priority may apply in its place");
     CHECK(
         declaration(backup, "q", "policy") ==
@@ -340,7 +340,7 @@ TEST_CASE("what is bound to an exchange that exists is withheld, what to a new o
     };
     CHECK(has("missing binding source -> exchange new (k)"));
     CHECK(
-        has("withheld binding source -> exchange here (k): it would bring messages to exchange "
+        has("withheld binding source -> exchange here (k): it would route messages to exchange "
             "here, which exists"));
 }
 
@@ -368,8 +368,8 @@ TEST_CASE("an exchange of a type that the target lacks is withheld with what han
     backup.binding("later", "q").binding("x", "later", "exchange").binding("x", "q");
     CHECK(compare(backup, {}, "q") ==
           Lines{"same vhost v", "missing queue q",
-                "withheld exchange later: RabbitMQ 9 has no exchanges of type x-delayed-message "
-                "there: enable rabbitmq_delayed_message_exchange, and restore again",
+                "withheld exchange later: RabbitMQ 9 has no exchanges of type x-delayed-message: "
+                "enable rabbitmq_delayed_message_exchange, and restore again",
                 "missing exchange x",
                 "withheld binding later -> queue q (k): its exchange is not declared",
                 "withheld binding x -> exchange later (k): its exchange is not declared",
@@ -407,8 +407,8 @@ TEST_CASE("users, permissions and parameters come on request") {
     CHECK(compare_with({}) == Lines{"same vhost v", "missing queue q"});
     CHECK(compare_with({.permissions = true}) ==
           Lines{"same vhost v", "missing queue q", "missing permission of ann",
-                "withheld permission of bob: there is no user bob",
-                "withheld permission of eve: there is no user eve"});
+                "withheld permission of bob: user bob does not exist",
+                "withheld permission of eve: user eve does not exist"});
     CHECK(compare_with({.users = true, .permissions = true, .everything = true}) ==
           Lines{"same vhost v", "missing queue q", "missing policy none", "missing exchange apart",
                 "differs user ann", "missing user bob", "missing user eve",
@@ -455,9 +455,9 @@ TEST_CASE("queues that will not last are named, with the shorter of two times") 
     const auto notices = find_lifetimes(queues);
     REQUIRE(notices.size() == 2);
     CHECK(notices[0].queues == std::vector<hot_backup::QueueName>{{"v", "brief"}});
-    CHECK_THAT(notices[0].what, Catch::EndsWith("consumed from it for 30 s."));
+    CHECK_THAT(notices[0].what, Catch::EndsWith("had no consumer for 30 s."));
     CHECK(notices[1].queues == std::vector<hot_backup::QueueName>{{"v", "fleeting"}});
-    CHECK_THAT(notices[1].what, Catch::StartsWith("its messages live for 500 ms"));
+    CHECK_THAT(notices[1].what, Catch::StartsWith("its messages expire in 500 ms"));
 }
 
 }  // namespace

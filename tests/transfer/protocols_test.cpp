@@ -151,7 +151,7 @@ TEST_CASE("retained messages come with --everything, and replace no newer ones")
     CHECK_THAT(said_of(backup.restore({"--everything", "--dry-run"}), "retained_messages"),
                Contains("to deliver: 2 retained"));
     CHECK(said_of(backup.restore({"--everything"}), "retained_messages") ==
-          "1 retained MQTT message into vhost /; 1 left out because the topic has one already");
+          "1 retained MQTT message into vhost /; 1 skipped because the topic already has one");
     CHECK_THAT(run_client("mqtt_retained", port, {version, "state/lamp", "state/door"}),
                Catch::StartsWith(before) && Contains("state/door new"));
 }

@@ -75,6 +75,14 @@ TEST_CASE("a name to the letter comes before the pattern that it is") {
     CHECK(choose({.queues = {"//orders.\\*"}, .vhosts = {}}) == Names{"/ orders.*"});
 }
 
+TEST_CASE("a name may be percent-encoded, as in the management API") {
+    CHECK(choose({.queues = {"%2F/mail"}, .vhosts = {}}) == Names{"/ mail"});
+    CHECK(choose({.queues = {"%2f/mail"}, .vhosts = {"/"}}) == Names{"/ mail"});
+    CHECK(choose({.queues = {"a%2Fb/c"}, .vhosts = {}}) == Names{"a/b c"});
+    CHECK(choose({.queues = {"a/b%2Fc"}, .vhosts = {}}) == Names{"a b/c"});
+    CHECK_THROWS_AS(choose({.queues = {"%2F/none"}, .vhosts = {}}), hot_backup::Error);
+}
+
 TEST_CASE("slashes may be anybody's") {
     CHECK(choose({.queues = {"a/b/c"}, .vhosts = {}}) == Names{"a b/c", "a/b c"});
 }

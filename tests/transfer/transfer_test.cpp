@@ -382,7 +382,7 @@ TEST_CASE("a target queue of another type is refused before anything is written"
     const auto before = target_broker().rabbitmqctl({"export_definitions", "-"});
     CHECK_THROWS_WITH(
         transfer({"//typed*"}),
-        "queue typed in vhost / is a classic queue, in the backup it is a quorum queue");
+        "queue typed in vhost / is a classic queue, but in the backup it is a quorum queue");
     CHECK(target_broker().rabbitmqctl({"export_definitions", "-"}) == before);
 }
 

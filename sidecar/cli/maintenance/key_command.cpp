@@ -21,14 +21,15 @@ namespace hot_backup {
 namespace {
 
 constexpr const char* lost_key =
-    "without a key nobody can read these backups, ever. Keep one elsewhere, best on paper: "
+    "if you lose the key, the backups cannot be recovered. Keep a copy elsewhere, ideally on "
+    "paper: "
     "`rabbitmq-hot-backup key export`";
 
 std::string type_new_password() {
     const auto password = ask_terminal("New password: ");
     if (password.empty()) {
-        throw Error(ErrorCode::usage, "no password was typed",
-                    "Name a key file instead, which is made if there is none.");
+        throw Error(ErrorCode::usage, "the password is empty",
+                    "Type a password, or use a key file. A missing key file is created.");
     }
     if (is_short_password(password)) {
         throw Error(ErrorCode::usage,
@@ -36,8 +37,8 @@ std::string type_new_password() {
                         " characters",
                     "Choose a longer one, such as five random words, or use a key file.");
     }
-    if (ask_terminal("Once more: ") != password) {
-        throw Error(ErrorCode::usage, "the two passwords differ", "Try again.");
+    if (ask_terminal("Repeat the password: ") != password) {
+        throw Error(ErrorCode::usage, "the passwords do not match", "Try again.");
     }
     return password;
 }
@@ -102,8 +103,8 @@ struct HeldRing {
 
 Error not_encrypted(const Path& directory) {
     return {ErrorCode::failed, "repository " + directory.string() + " is not encrypted",
-            "Begin an encrypted one in another directory with `key create`, and bring the backups "
-            "there with `copy --to`."};
+            "Initialize an encrypted repository in another directory with `key create`, and copy "
+            "the backups to it with `copy --to`."};
 }
 
 HeldRing hold_ring(const Arguments& arguments, Output& output) {
@@ -130,13 +131,14 @@ ExitCode generate_key(const Arguments& arguments, Output& output) {
         return exit_done;
     }
     if (posix_file_system().status(key_file)) {
-        throw Error(ErrorCode::failed, key_file + " exists already",
+        throw Error(ErrorCode::failed, key_file + " already exists",
                     "Name another file: backups may depend on the key in this one.");
     }
     make_key_file(key_file, secret);
     give_to_owner(key_file, directory_of_key(key_file), output);
     output.line("key " + name + " written to " + printable(key_file));
-    output.warning("keep a copy of it elsewhere: without a key nobody can read the backups");
+    output.warning(
+        "keep a copy of it elsewhere: if you lose the key, the backups cannot be recovered");
     output.summary({{"key", name}, {"key_file", key_file}, {"warnings", output.warnings()}});
     return exit_done;
 }
@@ -145,10 +147,10 @@ ExitCode create_ring(const Arguments& arguments, Output& output) {
     const auto directory = absolute_directory(arguments.repository);
     auto& file_system = storage_of(directory);
     if (file_system.status(directory / "repository.json")) {
-        throw Error(ErrorCode::failed,
-                    "there is a repository in " + directory.string() + " already",
-                    "`key add` adds a key to an encrypted one. One that is not encrypted stays so: "
-                    "begin another one, and bring its backups there with `copy --to`.");
+        throw Error(
+            ErrorCode::failed, "a repository already exists in " + directory.string(),
+            "If it is encrypted, add a key with `key add`. It cannot be encrypted in place: "
+            "initialize another repository, and copy the backups to it with `copy --to`.");
     }
     KeySource& keys = keys_at_hand();
     if (!keys.is_given()) {
@@ -158,7 +160,7 @@ ExitCode create_ring(const Arguments& arguments, Output& output) {
     const auto repository = Repository::open_or_create(file_system, directory);
     const KeyRing ring(repository.file_system(), repository.keys());
     const auto& key = ring.keys().front();
-    output.line("encrypted repository in " + printable(directory.string()));
+    output.line("initialized encrypted repository in " + printable(directory.string()));
     output.line("  opened by " + kind_of(key) + ' ' + key.name +
                 (keys.key_file.empty() ? "" : ", " + printable(keys.key_file)));
     output.warning(lost_key);
@@ -183,7 +185,7 @@ ExitCode add_key_to_ring(const Arguments& arguments, Output& output) {
     const bool made = make_if_missing(source.key_file, held.repository.directory(), output);
     const auto name = held.ring.add(new_key_from(source), held.opened.masters);
     held.write();
-    output.line("key " + name + " opens the repository from now on, too");
+    output.line("added key " + name);
     output.summary({{"key", name},
                     {"key_file", source.key_file},
                     {"key_file_made", made},
@@ -219,7 +221,7 @@ ExitCode list_ring(const Arguments& arguments, Output& output) {
                         {"given", key.name == given}});
     }
     if (!ring.problem().empty()) {
-        output.warning("only one of the two files with the keys is whole: " + ring.problem());
+        output.warning("only one of the two copies of the key ring is intact: " + ring.problem());
     }
     output.summary({{"keys", keys},
                     {"master_keys", ring.keys().front().masters.size()},
@@ -238,26 +240,23 @@ ExitCode remove_from_ring(const Arguments& arguments, Output& output) {
     auto held = hold_ring(arguments, output);
     const auto& keys = held.ring.keys();
     if (std::ranges::find(keys, name, &RingKey::name) == keys.end()) {
-        throw Error(ErrorCode::usage, "no key of the repository is called " + name,
-                    "See `key list`.");
+        throw Error(ErrorCode::usage, "the repository has no key named " + name, "See `key list`.");
     }
     if (keys.size() == 1) {
-        throw Error(ErrorCode::failed, "key " + name + " is the last one",
-                    "Without it nobody could read the backups. Add another one with `key add` "
+        throw Error(ErrorCode::failed, "key " + name + " is the repository's only key",
+                    "The backups would be unreadable without it. Add another key with `key add` "
                     "first.");
     }
     if (name == held.opened.name) {
-        throw Error(ErrorCode::failed, "key " + name + " is the one that you have opened it with",
-                    "Open the repository with a key that stays: so it is known to work.");
+        throw Error(ErrorCode::failed, "key " + name + " is in use by this command",
+                    "Run the command with a key that you keep, to prove that it works.");
     }
     held.ring.remove(name);
     // In the same write: a key that is put back before a separate rotation would get the new
     // master.
     const auto master = held.write_rotated();
-    output.line(
-        "key " + name +
-        " does not open the repository any more; new backups are encrypted with master key " +
-        std::to_string(master));
+    output.line("key " + name + " removed; new backups are encrypted with master key " +
+                std::to_string(master));
     output.summary({{"key", name}, {"keys", held.ring.keys().size()}, {"master_key", master}});
     return exit_done;
 }
@@ -266,7 +265,7 @@ ExitCode rotate_master(const Arguments& arguments, Output& output) {
     auto held = hold_ring(arguments, output);
     const auto newest = held.write_rotated();
     output.line("master key " + std::to_string(newest) +
-                " encrypts all that is written from now on; the same keys open it");
+                " encrypts all new data; existing keys still open the repository");
     output.summary({{"master_key", newest}, {"keys", held.ring.keys().size()}});
     return exit_done;
 }
@@ -275,8 +274,8 @@ ExitCode export_key(const Arguments& arguments, Output& output) {
     const auto& key_file = keys_at_hand().key_file;
     if (key_file.empty()) {
         throw Error(ErrorCode::usage, "key export needs a key file",
-                    "Name it with --key-file FILE. To a repository that only a password opens, add "
-                    "one with `key add --new-key-file FILE`.");
+                    "Use --key-file FILE. If the repository has only passwords, add a key file "
+                    "with `key add --new-key-file FILE`.");
     }
     const auto repository = open_repository(arguments.repository);
     const Secret secret = read_key_file(key_file);
@@ -285,8 +284,8 @@ ExitCode export_key(const Arguments& arguments, Output& output) {
     const auto text = key_to_text(secret);
     output.line("# RabbitMQ Hot Backup: key " + name + " of the repository\n# " +
                 printable(repository.directory().string()) + "\n#\n" + text +
-                "#\n# Who has these four lines can read all of its backups. Without any key nobody "
-                "can.\n# To use them, type them into a file, and name that with --key-file FILE.");
+                "#\n# Keep these four lines secret: they decrypt all backups of the repository.\n# "
+                "To use them, type them into a file, and pass it with --key-file FILE.");
     output.summary({{"key", name}, {"text", text}});
     return exit_done;
 }
@@ -301,23 +300,23 @@ const std::map<std::string, Action> key_actions{
 
 void add_key(Parser& parser) {
     auto& wanted = parser.arguments.key;
-    auto* key = parser.add("key", "Begin an encrypted repository, and manage its keys.",
+    auto* key = parser.add("key", "Initialize an encrypted repository and manage its keys.",
                            Arguments::Command::key);
-    key->add_option("ACTION", wanted.action,
-                    "generate: print a new key, or write it to --key-file, without a repository; "
-                    "create: begin an encrypted repository; add, list, remove: the keys that open "
-                    "it; rotate: a new master key for all that is written from now on; export: "
-                    "print a key, to be kept on paper.")
+    key->add_option(
+           "ACTION", wanted.action,
+           "generate: print a new key, or write it to --key-file, without a repository; "
+           "create: initialize an encrypted repository; add, list, remove: manage its keys; "
+           "rotate: use a new master key for new data; export: print a key for a paper copy.")
         ->required()
         ->check(CLI::IsMember({"generate", "create", "add", "list", "remove", "rotate", "export"}));
-    key->add_option("KEY", wanted.name, "remove: the name of the key, as `key list` has it.");
+    key->add_option("KEY", wanted.name, "remove: the name of the key, as shown by `key list`.");
     auto* new_key_file =
         key->add_option("--new-key-file", wanted.new_key_file,
-                        "add: the file of the new key. It is made if there is none.");
+                        "add: the new key file. It is created if it does not exist.");
     new_key_file->type_name("FILE");
     key->add_option("--new-password-file", wanted.new_password_file,
-                    "add: a new password, in the first line of a file. Without either a terminal "
-                    "is asked for one.")
+                    "add: a file with the new password on its first line. Without either option, "
+                    "you are prompted for a password.")
         ->type_name("FILE")
         ->excludes(new_key_file);
     parser.add_retry_lock(*key);

@@ -42,7 +42,7 @@ void throw_if_problems(const StandbyState& state, const std::string& what,
                        const std::string& hint) {
     if (!state.problems.empty()) {
         throw Error(ErrorCode::failed,
-                    what + " is not equal to the backup: " + state.problems.front(), hint);
+                    what + " does not match the backup: " + state.problems.front(), hint);
     }
 }
 
@@ -165,7 +165,7 @@ void resume(const Arguments& arguments, Output& output) {
                            repository, arguments, [] { return RestoreDestination(); }, output);
         if (!source) {
             throw Error(ErrorCode::usage, "the standby's source has not changed",
-                        "Leave out --new-source, or name another one with --source.");
+                        "Omit --new-source, or name another one with --source.");
         }
     }
     auto state = take_over_standby(standby);

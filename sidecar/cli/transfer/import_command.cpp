@@ -1,16 +1,17 @@
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/transfer/line_reader.hpp"
+#include "sidecar/cli/transfer/polled_input.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/transfer/amqp/amqp_limitations.hpp"
 #include "sidecar/transfer/amqp/amqp_target.hpp"
-#include "sidecar/transfer/message_json.hpp"
+#include "sidecar/transfer/message_input.hpp"
+#include "sidecar/transfer/properties_json.hpp"
 
 #include <deque>
+#include <filesystem>
 #include <new>
-#include <stdexcept>
 #include <string>
 
 namespace hot_backup {
@@ -31,16 +32,13 @@ public:
     Import(const Arguments& arguments, Output& output)
         : wanted_(arguments.messages),
           output_(output),
+          input_(open_input()),
           target_(connect_to_target(arguments, arguments.transfer.into.empty()
                                                    ? arguments.node
                                                    : arguments.transfer.into)),
           queue_(find_queue_of(*target_, wanted_)),
           delivery_(target_->begin_delivery(random_uuid(), queue_, 0, callbacks())),
-          audit_(*target_, queue_, delivery_->type()) {
-        if (wanted_.body_directory) {
-            bodies_.emplace(*wanted_.body_directory);
-        }
-    }
+          audit_(*target_, queue_, delivery_->type()) {}
 
     void run() {
         if (target_->plugin() == nullptr) {
@@ -52,16 +50,21 @@ public:
             if (const auto extent = delivery_->settle()) {
                 sent_ = extent->sent;
             }
-            warn_of_conversions();
+            print_warnings();
             throw_with_progress(error);
         }
-        warn_of_conversions();
-        output_.line(plural(confirmed_, "message", "messages") + " into " +
+        print_warnings();
+        if (wanted_.from > 1 && number_ <= wanted_.from) {
+            output_.warning("nothing to import from message " + std::to_string(wanted_.from) +
+                            " on: the input has " + plural(number_ - 1, "message", "messages"));
+        }
+        output_.line("imported " + plural(confirmed_, "message", "messages") + " into " +
                      printable(describe(queue_)));
         OrderedJson summary{{"node", target_->identity().node},
                             {"vhost", queue_.vhost},
                             {"queue", queue_.name},
-                            {"messages", confirmed_}};
+                            {"messages", confirmed_},
+                            {"transient", transient_}};
         const auto audit = audit_.finish();
         print_audit(queue_, audit, summary, output_);
         output_.summary(summary);
@@ -78,60 +81,101 @@ private:
                     },
                 .refused =
                     [this](const std::string& reason) {
-                        throw Error(
-                            ErrorCode::failed,
-                            "line " + std::to_string(line_) + ": the broker refused it: " + reason,
-                            "Change that line or the broker's limit.");
+                        throw Error(ErrorCode::failed,
+                                    input_->place(number_) + ": the broker refused it: " + reason,
+                                    "Change that message or the broker's limit.");
                     }};
     }
 
+    std::unique_ptr<MessageInput> open_input() {
+        if (std::error_code ignored;
+            wanted_.file != "-" && std::filesystem::is_directory(wanted_.file, ignored)) {
+            return open_dump_directory(wanted_.file);
+        }
+        const auto file = std::make_shared<PolledInput>(wanted_.file, [this] { idle(); });
+        return open_json_input([file] { return file->read(); },
+                               wanted_.body_directory
+                                   ? std::optional<BodyDirectory>(*wanted_.body_directory)
+                                   : std::nullopt);
+    }
+
     void deliver_all() {
-        const auto* hint = "Put large bodies into files of their own: see --body-dir.";
-        try {
-            deliver_lines();
-        } catch (const std::length_error&) {
-            refuse_line(Error(ErrorCode::failed, "it is longer than any message", hint));
-        } catch (const std::bad_alloc&) {
-            refuse_line(Error(ErrorCode::failed, "it is too long for the available memory", hint));
+        for (; auto message = read_next(); ++number_) {
+            bytes_ += message->size();
+            transient_ +=
+                drops_transient_messages() && !is_persistent(message->properties) ? 1U : 0U;
+            places_.push_back(input_->place(number_));
+            audit_.add(*message);
+            delivery_->add(std::move(*message));
+            output_.progress("deliver to " + printable(queue_.name), bytes_, 0);
         }
         delivery_->finish();
     }
 
-    void deliver_lines() {
-        LineReader lines(wanted_.file, [this] { idle(); });
-        for (; const auto line = lines.next(); ++line_) {
-            if (auto message = read(*line)) {
-                bytes_ += message->size();
-                lines_.push_back(line_);
-                audit_.add(*message);
-                delivery_->add(std::move(*message));
-                output_.progress("deliver to " + printable(queue_.name), bytes_, 0);
-            }
-        }
-    }
-
-    // Nobody waits for a message until others have come.
+    // Sends a partial batch while the input is slow.
     void idle() {
-        target_->poll();
-        delivery_->flush();
-    }
-
-    std::optional<Message> read(const std::string& line) {
         try {
-            return read_message(line, queue_.name, bodies_ ? &*bodies_ : nullptr, &edited_);
-        } catch (const Error& error) {
-            refuse_line(error);
+            target_->poll();
+            delivery_->flush();
+        } catch (const Error&) {
+            target_failed_ = true;
+            throw;
         }
     }
 
-    // What is wrong with a line is told when the queue has all before it.
-    [[noreturn]] void refuse_line(const Error& error) {
-        delivery_->finish();
-        throw Error(error.code(), "line " + std::to_string(line_) + ": " + error.what(),
-                    error.hint());
+    std::optional<Message> read_next() {
+        try {
+            while (input_->advance()) {
+                if (number_ < wanted_.from) {
+                    number_ += is_message() ? 1U : 0U;
+                    if (number_ % 1000 == 0) {
+                        idle();
+                    }
+                } else if (auto message = input_->read(queue_.name, &edited_)) {
+                    return message;
+                }
+            }
+            return std::nullopt;
+        } catch (const Error& error) {
+            if (target_failed_) {
+                throw;
+            }
+            reject_input(error);
+        } catch (const std::bad_alloc&) {
+            reject_input(Error(ErrorCode::failed,
+                               "the message is too large for the available memory",
+                               "Put large bodies into separate files: see --body-dir."));
+        }
     }
 
-    void warn_of_conversions() {
+    // An invalid message counts too, so that --from can skip it.
+    bool is_message() {
+        try {
+            return input_->read(queue_.name, nullptr).has_value();
+        } catch (const Error&) {
+            return true;
+        }
+    }
+
+    // The error is reported once the queue has confirmed all earlier messages.
+    [[noreturn]] void reject_input(const Error& error) {
+        delivery_->finish();
+        throw Error(error.code(), input_->place(number_) + ": " + error.what(), error.hint());
+    }
+
+    // Quorum queues and streams store every message. Over AMQP the type is unknown.
+    bool drops_transient_messages() const {
+        return delivery_->type() != "quorum" && delivery_->type() != "stream";
+    }
+
+    void print_warnings() {
+        if (transient_ > 0) {
+            output_.warning(
+                plural(transient_, "message is", "messages are") +
+                " transient: a classic queue loses transient messages when the broker restarts, "
+                "and backups omit them. "
+                "To make a message persistent, set \"delivery_mode\": 2 in its \"properties\"");
+        }
         print_renamed(delivery_->renamed(), queue_, output_);
         if (edited_ > 0) {
             output_.warning(plural(edited_, "message was", "messages were") +
@@ -140,49 +184,50 @@ private:
         if (delivery_->converted() > 0) {
             output_.warning(plural(delivery_->converted(), "message was", "messages were") +
                             " delivered as AMQP 0-9-1, because the node does not accept the "
-                            "stored form: what only AMQP 1.0 or MQTT can express is left out");
+                            "stored form: fields that only AMQP 1.0 or MQTT has are lost");
         }
     }
 
     void note_confirmed(std::uint64_t position) {
         for (; confirmed_ < position; ++confirmed_) {
-            confirmed_line_ = lines_.front();
-            lines_.pop_front();
+            confirmed_place_ = std::move(places_.front());
+            places_.pop_front();
         }
     }
 
     // What the queue has for certain, and what it may have.
     std::string progress() const {
         const auto doubtful = sent_ - confirmed_;
-        const auto last = doubtful == 0 ? std::string() : std::to_string(lines_.at(doubtful - 1));
+        const auto last = doubtful == 0 ? std::string() : places_.at(doubtful - 1);
         if (confirmed_ == 0) {
             return doubtful == 0 ? "has none of the messages"
-                                 : "may have the messages up to line " + last;
+                                 : "may have the messages up to " + last;
         }
-        return "has the messages up to line " + std::to_string(confirmed_line_) +
-               (doubtful == 0 ? "" : ", and may have those up to line " + last);
+        return "has the messages up to " + confirmed_place_ +
+               (doubtful == 0 ? "" : ", and may have those up to " + last);
     }
 
     [[noreturn]] void throw_with_progress(const Error& error) const {
+        const auto resume = " To resume, import the same input with --from " +
+                            std::to_string(wanted_.from + confirmed_) + ".";
         throw Error(error.code(), std::string(error.what()) + "; the queue " + progress(),
-                    error.hint() + (confirmed_ == 0 ? ""
-                                                    : " Leave out what the queue has: `tail -n +" +
-                                                          std::to_string(confirmed_line_ + 1) +
-                                                          "` gives the lines behind it."));
+                    error.hint() + (confirmed_ == 0 ? "" : resume));
     }
 
     const MessagesArguments& wanted_;
     Output& output_;
+    std::unique_ptr<MessageInput> input_;
     std::unique_ptr<TransferTarget> target_;
     QueueName queue_;
-    std::optional<BodyDirectory> bodies_;
-    std::uint64_t line_ = 1;  // that is being read
+    std::uint64_t number_ = 1;    // of the message that is being read
+    bool target_failed_ = false;  // while the input was awaited
+    std::uint64_t transient_ = 0;
     std::uint64_t edited_ = 0;
     std::uint64_t bytes_ = 0;
-    std::uint64_t sent_ = 0;            // messages that were handed over
-    std::uint64_t confirmed_ = 0;       // messages that the queue has
-    std::uint64_t confirmed_line_ = 0;  // of the last one
-    std::deque<std::uint64_t> lines_;   // of messages that are not confirmed
+    std::uint64_t sent_ = 0;          // messages that were handed over
+    std::uint64_t confirmed_ = 0;     // messages that the queue has
+    std::string confirmed_place_;     // of the last one
+    std::deque<std::string> places_;  // of messages that are not confirmed
     std::unique_ptr<QueueDelivery> delivery_;
     QueueAudit audit_;
 };

@@ -57,7 +57,7 @@ std::uint64_t MessagePrinter::print(MessageSource& reader, const QueueName& queu
     }
     if (printed == 0 && wanted_.count != 0) {
         output_.note(describe(queue) + " has " + plural(messages.number(), "message", "messages") +
-                     " in " + place + ", and none of them is what was asked for");
+                     " in " + place + ", and none of them matches");
     }
     return printed;
 }

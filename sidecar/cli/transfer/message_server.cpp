@@ -28,8 +28,8 @@ PageQuestion read_question(BackupQueues& files, const std::string& line) try {
     wish.count = fields.has("count") ? fields.number("count") : wish.count;
     wish.text = fields.has("grep") ? fields.text("grep") : "";
     if (wish.from == 0 || wish.count == 0 || wish.count > longest_page) {
-        throw BadField("messages have numbers from 1, and a page has 1 to " +
-                       std::to_string(longest_page) + " of them");
+        throw BadField("message numbers start at 1, and a page has 1 to " +
+                       std::to_string(longest_page) + " messages");
     }
     return {find_queue(files, fields.text("queue")), wish};
 } catch (const BadField& bad) {
@@ -117,7 +117,7 @@ private:
 void serve_messages(const BackupSet& backup, const Arguments& arguments, Output& output) {
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
     MessageServer server(backup, files, arguments, output);
-    LineReader lines("", throw_if_interrupted);
+    LineReader lines(throw_if_interrupted);
     for (; const auto line = lines.next(); output.finish()) {
         PageQuestion question;
         try {

@@ -54,7 +54,7 @@ void refuse_bodies_within(const NodeDirectory& node, const MessagesArguments& wa
                   node.path.native())) {
         throw Error(ErrorCode::usage,
                     "--body-dir " + *wanted.body_directory + " is inside " + node.path.string() +
-                        ", which is only read",
+                        ", which must not be modified",
                     "Choose another directory.");
     }
 }
@@ -162,7 +162,7 @@ ExitCode messages_from_directory_command(const Arguments& arguments, Output& out
     if (loss.known > 0 || loss.possible) {
         throw Error(ErrorCode::damaged,
                     describe(queue.name) + " is damaged: " + describe_loss(loss),
-                    "No readable message was left out. A backup, or another member of the queue, "
+                    "All readable messages were printed. A backup, or another member of the queue, "
                     "may have the others.");
     }
     return exit_done;

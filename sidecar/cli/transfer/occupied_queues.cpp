@@ -34,7 +34,7 @@ void ask_about_occupied(const std::vector<PlannedQueue>& queues, Output& output,
         return;
     }
     for (const auto& queue : queues) {
-        output.warning(contents_of(queue) + ": those of the backup come behind them");
+        output.warning(contents_of(queue) + ": the backup's messages will be appended");
         output.message({{"message_type", "occupied"},
                         {"vhost", queue.move.to.vhost},
                         {"queue", queue.move.to.name},
@@ -42,10 +42,10 @@ void ask_about_occupied(const std::vector<PlannedQueue>& queues, Output& output,
                         {"consumers", queue.there->consumers}});
     }
     if (is_interactive(output) &&
-        !confirm("Restore all the same? Messages that are still there will be there twice.",
+        !confirm("Restore anyway? Messages that are still in the queue will be duplicated.",
                  poll)) {
-        throw Error(ErrorCode::failed, "nothing was restored, as you wished",
-                    "Under another name (--as) a queue comes back beside the one that is there.");
+        throw Error(ErrorCode::failed, "cancelled: nothing was restored",
+                    "Use --missing to avoid duplicates, or --as to restore under another name.");
     }
 }
 
@@ -58,8 +58,8 @@ void refuse_occupied(const std::vector<PlannedQueue>& queues) {
         contents_of(queues.front()) +
             (queues.size() == 1 ? std::string()
                                 : ", and so have " + plural(queues.size() - 1, "other", "others")),
-        "Nothing was restored. Use --missing for only the messages that they lack. Without "
-        "--if-empty (rabbitmqctl: with --append) all messages are added behind what is there.");
+        "Nothing was restored. Use --missing to restore only missing messages. Without "
+        "--if-empty (rabbitmqctl: with --append) all messages are appended.");
 }
 
 }  // namespace hot_backup

@@ -185,8 +185,8 @@ private:
         if (!wanted_.messages.is_all() &&
             (plan_.queues.size() != 1 || !plan_.whole_vhosts.empty())) {
             throw Error(ErrorCode::usage,
-                        "--message and --grep are about one queue, and " +
-                            std::to_string(plan_.queues.size()) + " were chosen",
+                        "--message and --grep apply to one queue, but " +
+                            std::to_string(plan_.queues.size()) + " were selected",
                         "Name one with --queue.");
         }
     }
@@ -201,8 +201,8 @@ private:
             return;
         }
         output_.warning(plan_.whole_vhosts.empty()
-                            ? "--vhost says where --queue is: only the named queues are restored. "
-                              "For a whole vhost, leave out --queue"
+                            ? "--vhost sets the vhost of --queue: only the named queues are "
+                              "restored. For a whole vhost, omit --queue"
                             : "no --queue is in the vhost that --vhost names, so all queues of "
                               "that vhost are restored too");
     }
@@ -231,8 +231,9 @@ private:
         const auto poll = [this] { target_.poll(); };
         for (const auto& queue : plan_.queues) {
             if (!queue.from_files) {
-                output_.warning("which messages " + printable(describe(queue.move.to)) +
-                                " lacks is known only after a boot: the number is that of all");
+                output_.warning(
+                    "which messages " + printable(describe(queue.move.to)) +
+                    " lacks is known only after a boot: the count includes all messages");
                 continue;
             }
             const auto source = period_ ? open_period(queue) : files_.open(queue.move.from);
@@ -296,7 +297,7 @@ private:
         remove_abandoned_scratch(scratch_parent(arguments_.sandbox));
         Journal journal(journal_path(), restore_identity());
         if (journal.resumed()) {
-            output_.line("going on with the restore of the journal " + printable(journal.path()));
+            output_.line("resuming the restore from journal " + printable(journal.path()));
         }
         try {
             if (!wanted_.if_empty) {

@@ -14,8 +14,8 @@ void print_finding(const DefinitionFinding& finding, Output& output) {
     using State = DefinitionFinding::State;
     static const std::map<State, std::pair<const char*, const char*>> words{
         {State::missing, {"missing", "to declare"}},
-        {State::same, {"same", "there already"}},
-        {State::differs, {"differs", "DIFFERS, left alone"}},
+        {State::same, {"same", "exists"}},
+        {State::differs, {"differs", "DIFFERS, not changed"}},
         {State::withheld, {"withheld", "NOT declared"}},
         {State::refused, {"refused", "REFUSED"}}};
     const auto& [word, line] = words.at(finding.state);
@@ -60,17 +60,18 @@ void print_delayed(const DelayedMessages& delayed, Output& output) {
     const auto& exchange = delayed.exchange.to;
     const auto text =
         (delayed.messages ? plural(*delayed.messages, "delayed message", "delayed messages")
-                          : std::string("what there is of delayed messages")) +
+                          : std::string("any delayed messages")) +
         " in " + printable(describe_exchange(exchange));
     if (!delayed.wanted) {
-        output.warning(text +
-                       " will not be brought, for they come to all its queues once they are due: "
-                       "--delayed brings them, too, --delayed-only nothing else");
+        output.warning(
+            text +
+            " will not be restored, because they are routed to all bound queues when due. Use "
+            "--delayed to include them, or --delayed-only to restore only them");
     } else if (!delayed.obstacle.empty()) {
-        output.warning(text + " cannot be brought: " + printable(delayed.obstacle));
+        output.warning(text + " cannot be restored: " + printable(delayed.obstacle));
     } else {
         output.line("  to deliver: " + text +
-                    (delayed.to_declare ? "" : ", beside what waits there now"));
+                    (delayed.to_declare ? "" : ", in addition to those already waiting"));
     }
     OrderedJson json{{"message_type", "delayed"},
                      {"vhost", exchange.vhost},
@@ -133,7 +134,7 @@ void print_plan(const TransferPlan& plan, Output& output) {
     }
     print_limitations(plan.limitations, output);
     for (const auto& left_out : plan.left_out) {
-        output.warning(printable(describe(left_out.queue)) + " is left out: " + left_out.reason);
+        output.warning(printable(describe(left_out.queue)) + " is skipped: " + left_out.reason);
         output.message({{"message_type", "left_out"},
                         {"vhost", left_out.queue.vhost},
                         {"queue", left_out.queue.name},
@@ -154,7 +155,7 @@ void print_expected_messages(const TransferPlan& plan,
                              const MessageChoice& choice, Output& output) {
     for (const auto& queue : plan.queues) {
         const auto found = messages.find(queue.move.from);
-        const auto text = (choice.is_all() ? "" : "what was chosen of ") +
+        const auto text = (choice.is_all() ? "" : "a selection of ") +
                           (found == messages.end() ? std::string("an unknown number of")
                                                    : (found->second.estimated ? "about " : "") +
                                                          std::to_string(found->second.messages));
@@ -222,9 +223,9 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
     if (outcome.doubtful_end > outcome.doubtful_begin) {
         output.warning("messages " + std::to_string(outcome.doubtful_begin + 1) + " to " +
                        std::to_string(outcome.doubtful_end) +
-                       (outcome.chosen ? " of the chosen ones" : " of the backup") +
-                       " may be twice in " + queue +
-                       ": they were under way when an earlier run was cut off");
+                       (outcome.chosen ? " of the selection" : " of the backup") +
+                       " may be duplicated in " + queue +
+                       ": they were in flight when an earlier run was interrupted");
     }
     if (outcome.dead_letters > 0) {
         output.warning(queue + " also got " +
@@ -261,7 +262,7 @@ void print_blocked(const std::string& node, const std::vector<std::string>& alar
                    Output& output) {
     for (const auto& alarm : alarms) {
         output.warning(printable(node) + " blocks its publishers (alarm: " + printable(alarm) +
-                       "); waiting until it goes on");
+                       "); waiting for the alarm to clear");
     }
     output.message({{"message_type", "blocked"}, {"alarms", alarms}});
     // Nothing else is printed until the alarm is over.

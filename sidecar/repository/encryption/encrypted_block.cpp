@@ -40,8 +40,8 @@ AuthenticatedCipher cipher_for(const MasterKeys& masters, const FileKey& key) {
         throw UnknownMasterKey(
             ErrorCode::failed,
             "master key " + std::to_string(key.master) + " is not among those that this key opens",
-            "The repository got a new master key a moment ago: try again. If that does not "
-            "help, its directory keys/ is older than its other files.");
+            "The master key may have just been rotated: try again. If the error persists, the "
+            "repository's keys/ directory is older than its other files.");
     }
     return AuthenticatedCipher(
         derive_key(master->second.bytes(), key.salt, "rabbitmq-hot-backup file"));
@@ -73,8 +73,8 @@ std::optional<BlockHead> read_block_head(std::string_view stored) {
     if (const auto version = number_in(stored, version_offset); version != block_version) {
         throw Error(ErrorCode::failed,
                     "an encrypted block has format version " + std::to_string(version) +
-                        ", and this program knows " + std::to_string(block_version),
-                    "Upgrade rabbitmq-hot-backup: a newer one wrote this.");
+                        ", but this version supports " + std::to_string(block_version),
+                    "Upgrade rabbitmq-hot-backup: a newer version wrote this repository.");
     }
     return BlockHead{
         {number_in(stored, master_offset), std::string(stored.substr(salt_offset, salt_size))},

@@ -18,7 +18,8 @@ std::uint64_t blocks_of(std::uint64_t stored_bytes) {
 
 void EncryptedFile::write_at(std::uint64_t offset, std::string_view bytes) {
     if (mode_ != Mode::write) {
-        throw Error(ErrorCode::failed, "cannot write to " + path_.string() + ": it is read",
+        throw Error(ErrorCode::failed,
+                    "cannot write to " + path_.string() + ": it is open for reading",
                     "Please report this.");
     }
     while (!bytes.empty()) {
@@ -174,7 +175,7 @@ void EncryptedFile::decrypt(Fetched& fetched, std::uint64_t number, std::string_
         throw Error(ErrorCode::damaged,
                     path_.string() + " is damaged in its stored block " + std::to_string(number) +
                         ": " + problem,
-                    "Run `verify` to see all that is damaged, and use another backup.");
+                    "Run `verify` to list all damaged files, and use another backup.");
     }
     std::fill_n(content, size, '\0');
 }
@@ -184,21 +185,20 @@ std::string EncryptedFile::try_to_decrypt(Fetched& fetched, std::uint64_t number
     const auto head = read_block_head(stored);
     if (!head) {
         if (!is_hole(stored)) {
-            return "it is not what was written";
+            return "its checksum does not match";
         }
         std::fill_n(content, content_size(stored.size()), '\0');
         return {};
     }
     const bool ends_here = number + 1 == blocks_of(fetched.file_size);
     if (mode_ == Mode::read && head->last != ends_here) {
-        return ends_here ? "the file ends too early" : "something was written behind the end";
+        return ends_here ? "the file ends too early" : "there is data after its end";
     }
     BlockCipher& cipher = cipher_for(fetched, *head);
     if (!(cipher.key() == head->key)) {
         return "it belongs to another file";
     }
-    return cipher.open(number, stored, content) ? ""
-                                                : "nobody who had the key has written it there";
+    return cipher.open(number, stored, content) ? "" : "authentication failed";
 }
 
 BlockCipher& EncryptedFile::cipher_for(Fetched& fetched, const BlockHead& head) {

@@ -24,7 +24,7 @@ constexpr ScryptCost most_cost{std::uint64_t{1} << 20, 8, 16};
 std::string bytes_field(const Fields& fields, const char* key, std::size_t size) {
     std::string bytes(size, '\0');
     if (!decode_hex(fields.text(key), bytes)) {
-        throw BadField("\"" + std::string(key) + "\" has not " + std::to_string(2 * size) +
+        throw BadField("\"" + std::string(key) + "\" does not have " + std::to_string(2 * size) +
                        " hexadecimal digits");
     }
     return bytes;
@@ -62,7 +62,7 @@ PasswordRecipe recipe_of(const Fields& fields) {
                            fields.number("p", most_cost.p)}};
     if (recipe.cost.n < 2 || (recipe.cost.n & (recipe.cost.n - 1)) != 0 || recipe.cost.r == 0 ||
         recipe.cost.p == 0) {
-        throw BadField("\"scrypt\" has numbers that it cannot have");
+        throw BadField("\"scrypt\" has invalid parameters");
     }
     return recipe;
 }
@@ -124,8 +124,8 @@ KeyRing::KeyRing(FileSystem& file_system, const Path& keys) {
     auto& [one, two] = found;
     if (!one && !two) {
         throw Error(ErrorCode::damaged, error->what(),
-                    "Put the directory " + keys.string() +
-                        " back from a copy of the repository: without it no key opens anything.");
+                    "Restore the directory " + keys.string() +
+                        " from a copy of the repository: no backup can be decrypted without it.");
     }
     const bool both = one && two;
     const bool differ = both && one->text() != two->text();
@@ -198,8 +198,8 @@ std::string KeyRing::add(const OpeningKey& opening, const MasterKeys& masters) {
     const KeyPairOfKey pair(opening.secret);
     RingKey key{name_of_key(pair.public_key()), now(), pair.public_key(), opening.password, {}};
     if (std::ranges::find(keys_, key.name, &RingKey::name) != keys_.end()) {
-        throw Error(ErrorCode::failed, "this key opens the repository already",
-                    "Name another file: one that is not there gets a new key.");
+        throw Error(ErrorCode::failed, "the repository already has this key",
+                    "Name another file. If it does not exist, a new key is generated.");
     }
     for (const auto& [number, master] : masters) {
         key.masters.push_back(wrap_master(pair, number, master));

@@ -10,13 +10,12 @@ namespace hot_backup {
 namespace {
 
 constexpr std::string_view key_remark =
-    "# A key of RabbitMQ Hot Backup. Who has it can read the backups; without any key nobody "
-    "can.\n";
+    "# RabbitMQ Hot Backup key. Keep it secret: it decrypts the backups, which are lost without a "
+    "key.\n";
 
 Error wrong_key(const Path& repository, const std::string& what) {
     return {ErrorCode::failed, what + " does not open repository " + repository.string(),
-            "It belongs to another one. `rabbitmq-hot-backup key list` says which keys open this "
-            "one."};
+            "Wrong key or password. `rabbitmq-hot-backup key list` lists this repository's keys."};
 }
 
 }  // namespace
@@ -28,9 +27,9 @@ KeySource& keys_at_hand() {
 
 NoKey::NoKey(const Path& repository)
     : Error(ErrorCode::failed,
-            "repository " + repository.string() + " is encrypted, and there is no key at hand",
-            "Name the key's file with --key-file FILE, or a file with the password with "
-            "--password-file FILE. A node is told by hot_backup.encryption.key_file."),
+            "repository " + repository.string() + " is encrypted, and no key was given",
+            "Use --key-file FILE, --password-file FILE or --password-command COMMAND. On a node, "
+            "set hot_backup.encryption.key_file."),
       repository_(repository) {}
 
 Secret read_key_file(const Path& path) {
@@ -38,10 +37,9 @@ Secret read_key_file(const Path& path) {
     try {
         return key_from_text(text);
     } catch (const BadKeyText& bad) {
-        throw Error(
-            ErrorCode::failed, path.string() + " is no key file: " + bad.what(),
-            "`rabbitmq-hot-backup key generate`, `key create` and `key add` make key files. One "
-            "that was typed in from paper has the four lines that are printed there.");
+        throw Error(ErrorCode::failed, path.string() + " is not a valid key file: " + bad.what(),
+                    "`rabbitmq-hot-backup key generate`, `key create` and `key add` create key "
+                    "files. For a paper copy, type its four lines into a file.");
     }
 }
 
@@ -62,8 +60,7 @@ OpeningKey new_key_from(const KeySource& source) {
     }
     const std::string password = source.password();
     if (password_line(password).empty()) {
-        throw Error(ErrorCode::failed, "the new password is empty",
-                    "Write it into the first line.");
+        throw Error(ErrorCode::failed, "the new password is empty", "Put it on the first line.");
     }
     // Not an error: scripts that create repositories with such a password keep working.
     if (is_short_password(password) && source.warn) {

@@ -68,6 +68,26 @@ std::optional<std::string> letters_of(std::string_view line) {
     return letters;
 }
 
+// The key's bytes in a line; nothing if its check characters do not match.
+std::optional<std::string> checked_line(std::size_t number, std::string_view letters) {
+    const std::string bytes = decode_line(letters);
+    auto content = bytes.substr(0, bytes_in_line);
+    return bytes.substr(bytes_in_line) == check_of_line(number, content)
+               ? std::optional(std::move(content))
+               : std::nullopt;
+}
+
+// One valid quarter tells a mistyped key from other text of that length, such as 32 bytes in hex.
+bool is_key_on_one_line(std::string_view letters) {
+    for (std::size_t line = 0; line < key_lines && letters.size() == key_lines * line_length;
+         ++line) {
+        if (checked_line(line + 1, letters.substr(line * line_length, line_length))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 }  // namespace
 
 std::string key_to_text(const Secret& key) {
@@ -90,19 +110,21 @@ Secret key_from_text(std::string_view file) {
         if (line.starts_with('#') || line.find_first_not_of(" \t\r") == std::string_view::npos) {
             continue;
         }
-        const std::string number = std::to_string(++lines);
         const auto letters = letters_of(line);
-        if (!letters || letters->size() != line_length) {
-            throw BadKeyText("line " + number +
-                             " of the key does not have sixteen letters and digits, in groups of "
-                             "four");
+        const bool whole_key = lines == 0 && letters && is_key_on_one_line(*letters);
+        if (!whole_key && (!letters || letters->size() != line_length)) {
+            throw BadKeyText(
+                "line " + std::to_string(lines + 1) +
+                " of the key does not have sixteen letters and digits, in groups of four");
         }
-        const std::string bytes = decode_line(*letters);
-        const auto content = bytes.substr(0, bytes_in_line);
-        if (bytes.substr(bytes_in_line) != check_of_line(lines, content)) {
-            throw BadKeyText("line " + number + " of the key is mistyped, or in a wrong place");
+        for (std::size_t at = 0; at < letters->size(); at += line_length) {
+            const auto content = checked_line(++lines, letters->substr(at, line_length));
+            if (!content) {
+                throw BadKeyText((whole_key ? "quarter " : "line ") + std::to_string(lines) +
+                                 " of the key is mistyped or out of order");
+            }
+            key += *content;
         }
-        key += content;
     }
     if (lines != key_lines) {
         throw BadKeyText("a key has four lines, and there are " + std::to_string(lines));

@@ -22,7 +22,7 @@ public:
 // Four lines: "9M3K-W0QX-7TRE-1ZPA".
 std::string key_to_text(const Secret& key);
 // Case, blanks and dashes do not matter, nor lines that begin with '#', and O, I and L are taken
-// for the digits that they look like. Throws BadKeyText.
+// for the digits that they look like. The four lines may be joined into one. Throws BadKeyText.
 Secret key_from_text(std::string_view file);
 
 }  // namespace hot_backup

@@ -59,9 +59,9 @@ MasterKeys unwrap_masters(const RingKey& key, const KeyPairOfKey& pair) {
                           .open(wrapped.nonce, {}, wrapped.sealed, master.data())) {
             throw Error(ErrorCode::damaged,
                         "master key " + std::to_string(wrapped.master) + " of key " + key.name +
-                            " was not made by who had a key of this repository",
-                        "Somebody has changed the repository's directory keys/: put it back from a "
-                        "copy, and find out who.");
+                            " was not created with a key of this repository",
+                        "The repository's keys/ directory was tampered with. Restore it from a "
+                        "copy, and find out who changed it.");
         }
         masters.emplace(wrapped.master, Secret(master));
     }

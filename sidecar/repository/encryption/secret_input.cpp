@@ -76,10 +76,10 @@ Descriptor open_secret(const Path& path) {
 
 // The file is no part of a repository: no backup is missing or damaged because of it.
 Error unreadable_secret(const char* what, const SystemError& error) {
-    return {ErrorCode::failed, std::string("the ") + what + " is of no use: " + error.what(),
+    return {ErrorCode::failed, std::string("cannot use the ") + what + ": " + error.what(),
             error.code() == ErrorCode::not_found
-                ? "Check its path. If it is lost, any other key of the repository opens it, "
-                  "too, such as the one on paper."
+                ? "Check its path. If it is lost, use any other key of the repository, such as the "
+                  "paper copy."
                 : "Name a file or a pipe that this user can read."};
 }
 
@@ -129,7 +129,7 @@ std::string read_password_file(const Path& path) {
         throw Error(ErrorCode::failed,
                     "there is no password in " +
                         (is_standard_input(path) ? "standard input" : path.string()),
-                    "Write it into the first line.");
+                    "Put it on the first line.");
     }
     return line;
 }

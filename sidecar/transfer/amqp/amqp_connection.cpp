@@ -113,7 +113,7 @@ void AmqpConnection::log_in(const AmqpEndpoint& endpoint) {
     if (reply.reply_type != AMQP_RESPONSE_SERVER_EXCEPTION ||
         reply.reply.id != AMQP_CONNECTION_CLOSE_METHOD) {
         throw Error(ErrorCode::unreachable, what + amqp_error_string2(reply.library_error),
-                    "Check that the port is one for AMQP 0-9-1, whether it needs amqps:// or a "
+                    "Check that the port serves AMQP 0-9-1, whether it needs amqps:// or a "
                     "client certificate (--amqp-cert-file), and the user in the URL.");
     }
     const auto refused = refusal_of<amqp_connection_close_t>(reply.reply);
@@ -143,7 +143,7 @@ void AmqpConnection::open_channel() {
     amqp_channel_close_t close{AMQP_REPLY_SUCCESS, amqp_empty_bytes, 0, 0};
     call(AMQP_CHANNEL_CLOSE_METHOD, &close);
     if (closed_) {
-        lose(refusal_ ? refusal_->text : "it is closed");
+        lose(refusal_ ? refusal_->text : "it was closed");
     }
     refusal_.reset();
     confirms_.clear();
@@ -253,7 +253,7 @@ void AmqpConnection::wait(std::chrono::steady_clock::time_point& since,
     if (!alarms_.empty()) {
         since = now;
     } else if (now - since > stall_time) {
-        lose("it has not answered for five minutes");
+        lose("no response for five minutes");
     }
 }
 
@@ -329,8 +329,8 @@ void AmqpConnection::check(int status) {
 
 void AmqpConnection::lose(const std::string& cause) {
     closed_ = true;
-    throw Error(ErrorCode::unreachable, "the connection to " + name_ + " is lost: " + cause,
-                "Try again when the broker runs.");
+    throw Error(ErrorCode::unreachable, "the connection to " + name_ + " was lost: " + cause,
+                "Try again when the broker is running.");
 }
 
 }  // namespace hot_backup

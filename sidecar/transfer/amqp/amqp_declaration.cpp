@@ -17,7 +17,7 @@ const std::string& binary_at(const erlang::Term& declaration, std::size_t place)
 amqp_bytes_t name_at(const erlang::Term& declaration, std::size_t place) {
     const auto& name = binary_at(declaration, place);
     if (name.size() > longest_short_string) {
-        throw Error(ErrorCode::failed, "AMQP 0-9-1 has no names longer than 255 bytes");
+        throw Error(ErrorCode::failed, "AMQP 0-9-1 does not allow names longer than 255 bytes");
     }
     return amqp_bytes_of(name);
 }

@@ -202,12 +202,12 @@ void AmqpDelivery::throw_failure() {
     if (connection_->returned()) {
         deleted_ = true;
         throw Error(ErrorCode::failed,
-                    describe(queue_) + " does not exist any more: the broker returned its messages",
+                    describe(queue_) + " no longer exists: the broker returned its messages",
                     "Find out who deleted it, and run the command again.");
     }
     if (rejected_) {
         throw Error(ErrorCode::failed, describe(queue_) + " rejects messages",
-                    "It may be full (overflow: reject-publish), or have no leader. Make room or "
+                    "It may be full (overflow: reject-publish), or have no leader. Drain it or "
                     "raise its limit, and run the command again.");
     }
     const auto& refusal = *connection_->refusal();

@@ -16,7 +16,7 @@ std::vector<TransferLimitation> amqp_message_limitations() {
             {"properties",
              "the headers CC and BCC, and a user_id that the broker refuses from this user: they "
              "become headers named x-original-*"},
-            {"times", "the time when the broker received a message: a time to live begins anew"}};
+            {"times", "the time when the broker received a message: its TTL starts again"}};
 }
 
 void limit_to_amqp(TransferPlan& plan) {
@@ -32,7 +32,7 @@ void limit_to_amqp(TransferPlan& plan) {
     const auto& findings = plan.difference.findings;
     if (std::ranges::any_of(findings, [](const auto& one) { return one.kind == "binding"; })) {
         plan.limitations.push_back({"exchange_state",
-                                    "what plugins keep for an exchange, such as a consistent hash "
+                                    "plugin state of exchanges, such as a consistent hash "
                                     "ring or recent history"});
     }
     for (const auto& delayed : plan.delayed) {

@@ -37,7 +37,7 @@ void load_tls_files(amqp_socket_t* socket, const AmqpTlsFiles& files) {
         throw Error(
             ErrorCode::usage,
             "cannot read the client certificate " + files.cert_file + " with its key in " + key,
-            "Name readable PEM files that belong together with --amqp-cert-file and "
+            "Pass a matching pair of readable PEM files with --amqp-cert-file and "
             "--amqp-key-file.");
     }
 }
@@ -82,15 +82,15 @@ void open_amqp_socket(amqp_connection_state_t state, const AmqpEndpoint& endpoin
         throw Error(ErrorCode::unreachable,
                     "the certificate of " + endpoint.name() +
                         " is not trusted: " + X509_verify_cert_error_string(verdict),
-                    "Use the host name that the certificate has, and name a private CA with "
+                    "Use a host name from the certificate, and name a private CA with "
                     "--amqp-ca-file.");
     }
     if (status != AMQP_STATUS_OK) {
         throw Error(ErrorCode::unreachable,
                     "cannot connect to " + endpoint.name() + ": " + amqp_error_string2(status),
-                    endpoint.tls ? "Check the host, that the port is one for TLS, and whether the "
+                    endpoint.tls ? "Check the host, that the port serves TLS, and whether the "
                                    "broker requires a client certificate (--amqp-cert-file)."
-                                 : "Check the host and the port, and that the broker runs.");
+                                 : "Check the host and the port, and that the broker is running.");
     }
 }
 

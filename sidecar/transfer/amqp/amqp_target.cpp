@@ -263,6 +263,9 @@ private:
 };
 
 QueueName queue_name_in(const std::string& name, const std::optional<std::string>& vhost) {
+    if (name.starts_with("%2F/") || name.starts_with("%2f/")) {
+        return queue_name_in("/" + name.substr(name.find('/')), vhost);
+    }
     if (vhost && name.starts_with(*vhost + "/")) {
         return {*vhost, name.substr(vhost->size() + 1)};
     }
@@ -290,7 +293,7 @@ QueueName find_amqp_queue(TransferTarget& target, const std::string& name,
     const auto queue = queue_name_in(name, vhost);
     if (queue.name.empty() || !dynamic_cast<AmqpTarget&>(target).has_queue(queue)) {
         throw Error(ErrorCode::usage, target.identity().node + " has no " + describe(queue),
-                    "Declare it first. Over AMQP a queue is named exactly, without a pattern.");
+                    "Declare it first. Over AMQP, use the exact queue name, not a pattern.");
     }
     return queue;
 }
