@@ -126,16 +126,16 @@ std::string CompatibilityCheck::warning() const {
     return is_among_tried(rabbitmq_version_)
                ? ""
                : "RabbitMQ " + rabbitmq_version_ +
-                     " is none of the releases that this program is tested with; a check of what "
-                     "it relies on found nothing unusual. Prove the backup with verify --boot";
+                     " is not a tested version. The compatibility check found nothing unusual; "
+                     "test the backup with verify --boot";
 }
 
 void CompatibilityCheck::refuse(const std::string& why) const {
     throw Error(
         ErrorCode::failed,
         "RabbitMQ " + rabbitmq_version_ +
-            " is none of the releases that this program is tested with, and not like them: " + why,
-        "No backup was made. Use the version of the program that goes with this RabbitMQ.");
+            " is not a tested version and failed the compatibility check: " + why,
+        "No backup was created. Use a version of rabbitmq-hot-backup that supports this RabbitMQ.");
 }
 
 }  // namespace hot_backup

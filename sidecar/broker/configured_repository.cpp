@@ -1,6 +1,7 @@
 #include "sidecar/broker/configured_repository.hpp"
 
 #include "sidecar/base/environment.hpp"
+#include "sidecar/base/quantity.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/store_address.hpp"
@@ -8,6 +9,7 @@
 
 #include <fcntl.h>
 #include <glob.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -68,6 +70,23 @@ std::vector<Setting> store_settings() {
     return all;
 }
 
+bool is_word(const std::string& value, const char* word) {
+    return ::strcasecmp(value.c_str(), word) == 0;
+}
+
+// As the plugin passes it to the program.
+std::string normalized(const Setting& setting, const std::string& value) {
+    for (const char* word : {"none", "true", "false", "virtual"}) {
+        if (is_word(value, word) && (*word == 'n' || setting.in_terms.ends_with("path_style"))) {
+            return word;
+        }
+    }
+    constexpr std::chrono::days day{1};
+    const auto lock =
+        setting.in_terms.ends_with("s3_lock") ? parse_duration(value, {}) : std::nullopt;
+    return lock && (*lock % day).count() == 0 ? std::to_string(*lock / day) + 'd' : value;
+}
+
 // Reads the files one after the other, and remembers which it could not.
 class Reader {
 public:
@@ -92,27 +111,40 @@ public:
     void look_into(const fs::path& file, std::string Setting::*name,
                    std::string (*find)(const std::string&, const std::string&)) {
         const auto text = read(file);
+        const bool is_conf = name == &Setting::in_settings;
+        if (is_conf) {
+            settings_ += text + '\n';
+        }
+        const auto value_of = [&](const Setting& setting) {
+            const auto value = find(text, setting.*name);
+            return is_conf ? expanded(value) : value;
+        };
         for (const auto& setting : store_settings()) {
             // As in the plugin: the default of path_style, which leaves the choice to the client.
-            if (auto value = find(text, setting.*name); value == "false") {
+            if (auto value = normalized(setting, value_of(setting)); value == "false") {
                 store.erase(setting.variable);
             } else if (!value.empty()) {
                 store[setting.variable] = std::move(value);
             }
         }
-        if (auto place = find(text, copy_to_setting.*name); !place.empty()) {
+        if (auto place = value_of(copy_to_setting); !place.empty()) {
             copy_to = std::move(place);
         }
-        if (auto key = find(text, key_file_setting.*name); key.starts_with('/')) {
+        if (auto key = value_of(key_file_setting); key.starts_with('/')) {
             key_file = std::move(key);
+        } else if (is_word(key, "none")) {
+            key_file.clear();
         }
-        const auto path = find(text, repository_setting.*name);
-        if (path.starts_with('/') || has_scheme(path)) {
+        const auto path = value_of(repository_setting);
+        if ((path.starts_with('/') || has_scheme(path)) &&
+            (!is_conf || path.find("$(") == std::string::npos)) {
             repository = path;
             from = file;
+            unresolved.clear();
             unread.clear();  // what came before does not count any more
         } else if (!path.empty()) {
-            note_unread(file);  // $(<FILE) and the like
+            unresolved = path + " in " + file.string();
+            note_unread(file);
         }
     }
 
@@ -133,6 +165,43 @@ public:
     std::string key_file;
     fs::path from;
     std::vector<fs::path> unread;
+    std::string unresolved;
+    std::string script;  // rabbitmq-env.conf
+
+private:
+    // Replaces $(NAME) as RabbitMQ does: with another setting, else with an environment variable;
+    // $(<FILE) with the file's content. What is unknown or circular stays.
+    std::string expanded(std::string value) {
+        constexpr int most_references = 16;
+        for (int count = 0; count < most_references; ++count) {
+            const auto start = value.find("$(");
+            const auto end = value.find(')', start);
+            if (end == std::string::npos) {
+                break;
+            }
+            const auto replacement = referenced(value.substr(start + 2, end - start - 2));
+            if (replacement.empty()) {
+                break;
+            }
+            value.replace(start, end + 1 - start, replacement);
+        }
+        return value;
+    }
+
+    std::string referenced(const std::string& name) {
+        if (name.starts_with("</")) {
+            return std::string(trimmed(read(name.substr(1)), " \t\r\n"));
+        }
+        if (auto setting = value_in_settings(settings_, name); !setting.empty()) {
+            return setting;
+        }
+        // The script is not executed, so its own references cannot be resolved.
+        const auto in_script = assigned(script, name);
+        return environment_value(name.c_str())
+            .value_or(in_script.find_first_of("$`") == std::string::npos ? in_script : "");
+    }
+
+    std::string settings_;  // all files of rabbitmq.conf so far
 };
 
 // Where RabbitMQ reads its configuration.
@@ -142,6 +211,7 @@ public:
         : directory_(environment_value("SYS_PREFIX").value_or("") + "/etc/rabbitmq") {
         // place() looks into it.
         script_ = reader.read(script());
+        reader.script = script_;
     }
 
     fs::path script() const { return place("RABBITMQ_CONF_ENV_FILE", "rabbitmq-env.conf"); }
@@ -246,8 +316,9 @@ std::string value_in_settings(const std::string& rabbitmq_conf, const std::strin
             continue;
         }
         const auto value = trimmed(std::string_view(line).substr(equals + 1));
-        found = value.starts_with('\'') ? value.substr(1, value.find('\'', 1) - 1)
-                                        : trimmed(value.substr(0, value.find('#')));
+        found = value.starts_with('\'') || value.starts_with('"')
+                    ? value.substr(1, value.find(value.front(), 1) - 1)
+                    : trimmed(value.substr(0, value.find('#')));
     }
     return found;
 }
@@ -349,7 +420,8 @@ ConfiguredRepository configured_repository() {
         !is_same_location(reader.copy_to, reader.repository)) {
         reader.store[copy_destination_variable] = reader.copy_to;
     }
-    return {reader.repository, reader.from, reader.store, reader.key_file, reader.unread};
+    return {reader.repository, reader.from,   reader.store,
+            reader.key_file,   reader.unread, reader.unresolved};
 }
 
 }  // namespace hot_backup

@@ -21,6 +21,8 @@ struct ConfiguredRepository {
     std::string key_file;        // that it is encrypted with; empty: none is named
     // Of what might name another one: what this user may not read, or this program not understand.
     std::vector<std::filesystem::path> unread;
+    // A repository setting that could not be resolved, such as "$(UNSET)/repo in /etc/x.conf".
+    std::string unresolved;
 };
 
 ConfiguredRepository configured_repository();

@@ -108,8 +108,8 @@ std::optional<erlang::TlsOptions> tls_options(const NodeCredentials& credentials
     if (text.find("certfile") == std::string::npos) {
         throw Error(credentials.tls_file ? ErrorCode::usage : ErrorCode::unreachable,
                     file + (text.empty() ? " cannot be read" : " names no certificate"),
-                    "The nodes talk TLS. Name the file that they have for -ssl_dist_optfile with "
-                    "--tls FILE, as a user who may read it: root or rabbitmq.");
+                    "The nodes use TLS distribution. Pass their -ssl_dist_optfile with --tls FILE, "
+                    "and run the command as a user who can read it: root or rabbitmq.");
     }
     return parse_tls_options(text);
 }

@@ -30,6 +30,9 @@ std::string numbers_problem(const std::string& text);
 std::string text_problem(const std::string& text);
 std::string time_problem(const std::string& text);
 
+// From local, UTC or a name such as Europe/Berlin. Error usage.
+void set_time_zone(PruneArguments& prune, const std::string& zone);
+
 // Options that only make sense together. Error usage.
 void check_prune(const PruneArguments& prune);
 void check_period(const Arguments& arguments);

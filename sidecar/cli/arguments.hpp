@@ -3,6 +3,7 @@
 
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/history_arguments.hpp"
+#include "sidecar/cli/output/verbosity.hpp"
 #include "sidecar/cli/standby_arguments.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/maintenance/retention.hpp"
@@ -107,9 +108,10 @@ struct NoteArguments {
 struct PruneArguments {
     RetentionRules rules;
     bool dry_run = false;
-    bool utc = false;      // the calendar in which days begin; else local time
-    bool yes = false;      // asks nothing on a terminal
-    std::string identity;  // empty: each
+    bool utc = false;        // the calendar in which days begin; else local time
+    std::string named_zone;  // such as Europe/Berlin; replaces local time
+    bool yes = false;        // asks nothing on a terminal
+    std::string identity;    // empty: each
 };
 
 struct CopyArguments {
@@ -171,6 +173,7 @@ struct Arguments {
     std::string repository;
     bool repository_given = false;  // by an option or the environment
     bool json = false;
+    Verbosity verbosity = Verbosity::normal;
     // What opens the repository if it is encrypted, by an option or the environment. All empty: as
     // the node is configured, or somebody at the terminal knows the password.
     std::string key_file;
@@ -235,8 +238,8 @@ struct Arguments {
     StandbyArguments standby;    // the node is `node`
 };
 
-// Reads the command line. Throws Error(usage). Returns nothing when --help or --version was asked
-// for and has been printed.
+// Reads the command line. Throws Error(usage). Returns nothing after printing help, the version
+// or a completion script.
 std::optional<Arguments> parse_arguments(int argc, const char* const* argv);
 
 }  // namespace hot_backup

@@ -1,11 +1,16 @@
 #include "sidecar/cli/moment.hpp"
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/cli/quantity.hpp"
+#include "sidecar/base/quantity.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/base/time_zone.hpp"
+
+#include <strings.h>
 
 #include <array>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <optional>
 #include <regex>
 #include <vector>
@@ -14,47 +19,64 @@ namespace hot_backup {
 namespace {
 
 using std::chrono::microseconds;
-using LocalTime = std::chrono::local_time<microseconds>;
 
-// No moment is longer; and a regular expression is not to see what somebody pasted by mistake.
-constexpr std::size_t longest_moment = 60;
+// Regular expressions are not to see a long text that was pasted by mistake.
+constexpr std::size_t longest_moment = 100;
 
 constexpr const char* how_to_write =
-    "Write it as \"2026-12-18 14:05\", 14:05 (of today), \"yesterday 14:05\" or \"2 hours ago\"; "
-    "with a zone as 2026-12-18T14:05:00Z or \"2026-12-18 14:05 +01:00\".";
+    "Use a form such as \"2026-12-18 14:05\", 14:05 (today), \"yesterday 3:45pm\" or \"2 hours "
+    "ago\"; with a time zone, 2026-12-18T14:05:00Z or \"2026-12-18 14:05 Europe/Berlin\".";
 
 Error refusal(std::string_view text, const std::string& what, const std::string& hint) {
-    return {ErrorCode::usage, "\"" + std::string(text) + "\" " + what, hint};
+    return {ErrorCode::usage, "invalid time \"" + std::string(text) + '"' + what, hint};
 }
 
-int number(const std::csub_match& digits) {
+int number(const std::ssub_match& digits) {
     return digits.matched ? std::atoi(digits.str().c_str()) : 0;
 }
 
-// "2 hours ago", and as durations are written elsewhere: "90min ago".
-std::optional<microseconds> parse_ago(std::string_view text) {
-    static const std::regex form("^ *([0-9.]+) *([a-z]+) +ago *$", std::regex::icase);
-    std::cmatch match;
-    if (!std::regex_match(text.data(), text.data() + text.size(), match, form)) {
-        return std::nullopt;
+std::optional<std::smatch> match_form(const std::string& text, const std::string& form) {
+    std::smatch match;
+    return std::regex_match(text, match, std::regex(form, std::regex::icase)) ? std::optional(match)
+                                                                              : std::nullopt;
+}
+
+microseconds fraction_of_second(const std::ssub_match& digits) {
+    auto fraction = digits.str();
+    fraction.resize(6, '0');
+    return microseconds{std::atoi(fraction.c_str())};
+}
+
+// "now", "@1797602700", "2 hours ago", "an hour ago".
+std::optional<Timestamp> parse_without_calendar(const std::string& text, Timestamp now) {
+    if (match_form(text, "now")) {
+        return now;
     }
-    std::string unit;
-    for (const char letter : match[2].str()) {
-        unit += letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter + 32) : letter;
+    if (const auto epoch = match_form(text, "@([0-9]{1,11})(?:\\.([0-9]{1,9}))?")) {
+        return Timestamp{std::chrono::seconds{std::stoll(epoch->str(1))}} +
+               fraction_of_second((*epoch)[2]);
     }
-    for (const auto& [word, short_name] : {std::pair{"second", "s"},
-                                           {"sec", "s"},
-                                           {"minute", "min"},
-                                           {"min", "min"},
-                                           {"hour", "h"},
-                                           {"day", "d"}}) {
-        if (unit == word || unit == std::string(word) + 's') {
-            unit = short_name;
-        }
-    }
-    const auto time = parse_duration(match[1].str() + unit, std::chrono::milliseconds{0});
+    const auto ago = match_form(text, "(an? +(?=[a-z]))?(.+) ago");
+    const auto time =
+        ago ? parse_duration(((*ago)[1].matched ? "1" : "") + ago->str(2), {}) : std::nullopt;
     constexpr std::chrono::days a_century{36525};
-    return time && *time < a_century ? std::optional<microseconds>(*time) : std::nullopt;
+    return time && *time < a_century ? std::optional<Timestamp>(now - *time) : std::nullopt;
+}
+
+// Rewrites 20261218T140500Z and the output of date(1) to begin with 2026-12-18.
+std::string with_iso_date(const std::string& text) {
+    if (const auto basic = match_form(text, R"((\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z)")) {
+        return basic->format("$1-$2-$3 $4:$5:$6 Z");
+    }
+    const std::string weekday = "(?:(?:mon|tue|wed|thu|fri|sat|sun),? +)?";
+    const std::string date = R"((?:([a-z]{3}) +(\d\d?)|(\d\d?) +([a-z]{3})) +)";
+    const auto match = match_form(text, weekday + date + R"((?:(\d{4})(?: +(.+))?|(.+) (\d{4})))");
+    std::tm month{};
+    if (!match || ::strptime(match->format("$1$4").c_str(), "%b", &month) == nullptr) {
+        return text;
+    }
+    return match->format("$5$8-") + std::to_string(month.tm_mon + 1) + match->format("-$2$3") +
+           ((*match)[6].matched || (*match)[7].matched ? match->format(" $6$7") : "");
 }
 
 // "Z", "UTC", "+01:00", "-0330", "+01".
@@ -86,92 +108,153 @@ std::string offset_text(std::chrono::seconds offset) {
     return text.data();
 }
 
-// The local time of this machine, which is one moment but where clocks were set.
-Timestamp from_local(std::string_view text, LocalTime local) {
-    const Timestamp near{local.time_since_epoch()};
+// The offsets with which local clocks show this time: none or two where they were changed.
+std::vector<std::chrono::seconds> offsets_showing(Timestamp shown) {
     std::vector<std::chrono::seconds> offsets;
     for (const auto offset :
-         {local_offset(near - std::chrono::days{1}), local_offset(near + std::chrono::days{1})}) {
-        if (local_offset(near - offset) == offset &&
+         {local_offset(shown - std::chrono::days{1}), local_offset(shown + std::chrono::days{1})}) {
+        if (local_offset(shown - offset) == offset &&
             (offsets.empty() || offsets.front() != offset)) {
             offsets.push_back(offset);
         }
     }
+    return offsets;
+}
+
+Timestamp from_local(std::string_view text, Timestamp shown) {
+    const auto offsets = offsets_showing(shown);
     if (offsets.empty()) {
-        throw refusal(text, "never was: clocks were put forward at that hour",
-                      "Choose a time before or after it.");
+        throw refusal(text, ": it was skipped when clocks moved forward",
+                      "Choose a time before or after the change.");
     }
     if (offsets.size() > 1) {
-        throw refusal(text, "was twice: clocks were put back at that hour",
-                      "Write the zone behind it: " + offset_text(offsets.front()) +
-                          " for the first time, " + offset_text(offsets.back()) +
+        throw refusal(text, ": it occurred twice, because clocks moved back",
+                      "Add the UTC offset: " + offset_text(offsets.front()) +
+                          " for the first occurrence, " + offset_text(offsets.back()) +
                           " for the second.");
     }
-    return near - offsets.front();
+    return shown - offsets.front();
 }
 
-std::optional<std::chrono::local_days> parse_day(const std::string& text,
-                                                 std::chrono::local_days today) {
-    if (text.empty() || text.front() == 't' || text.front() == 'T') {
-        return today;
+// Also where clocks are changed at midnight.
+Timestamp start_of_local_day(Timestamp midnight) {
+    const auto offsets = offsets_showing(midnight);
+    return midnight -
+           (offsets.empty() ? local_offset(midnight - std::chrono::days{1}) : offsets.front());
+}
+
+// An abbreviation has several meanings worldwide, so only that of the local zone is accepted.
+Timestamp from_abbreviation(std::string_view text, Timestamp shown, const std::string& zone) {
+    for (const auto offset : offsets_showing(shown)) {
+        const auto seconds = static_cast<std::time_t>(
+            std::chrono::floor<std::chrono::seconds>(shown - offset).time_since_epoch().count());
+        std::tm local{};
+        if (::localtime_r(&seconds, &local) != nullptr &&
+            ::strcasecmp(local.tm_zone, zone.c_str()) == 0) {
+            return shown - offset;
+        }
     }
-    if (text.front() == 'y' || text.front() == 'Y') {
-        return today - std::chrono::days{1};
+    throw refusal(text, ": " + zone + " is not the local time zone at that time",
+                  "Use a zone name such as Europe/Berlin, or a UTC offset such as +01:00.");
+}
+
+std::optional<std::chrono::sys_days> parse_day(const std::string& text,
+                                               std::chrono::sys_days today) {
+    const auto parts = match_form(text, R"((\d+)-(\d+)-(\d+))");
+    if (!parts) {
+        return match_form(text, "yesterday") ? today - std::chrono::days{1} : today;
     }
     const std::chrono::year_month_day date{
-        std::chrono::year{std::atoi(text.substr(0, 4).c_str())},
-        std::chrono::month{static_cast<unsigned>(std::atoi(text.substr(5, 2).c_str()))},
-        std::chrono::day{static_cast<unsigned>(std::atoi(text.substr(8, 2).c_str()))}};
-    return date.ok() ? std::optional(std::chrono::local_days{date}) : std::nullopt;
+        std::chrono::year{number((*parts)[1])},
+        std::chrono::month{static_cast<unsigned>(number((*parts)[2]))},
+        std::chrono::day{static_cast<unsigned>(number((*parts)[3]))}};
+    return date.ok() ? std::optional(std::chrono::sys_days{date}) : std::nullopt;
 }
 
-std::optional<Timestamp> parse_clock(std::string_view text, Timestamp now) {
-    static const std::regex form(
-        "^ *(?:([0-9]{4}-[0-9]{2}-[0-9]{2}|today|yesterday)(?:T| +))?"
-        "([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:\\.([0-9]{1,9}))?)? *"
-        "(Z|UTC|GMT|[+-][0-9]{2}(?::?[0-9]{2})?)? *$",
-        std::regex::icase);
-    std::cmatch match;
-    if (!std::regex_match(text.data(), text.data() + text.size(), match, form) ||
-        number(match[2]) > 23 || number(match[3]) > 59 || number(match[4]) > 59) {
+// "14:05", "14:05:07.25", "3:45pm", "3 pm". Empty: midnight.
+std::optional<microseconds> parse_time_of_day(const std::string& text) {
+    if (text.empty()) {
+        return microseconds{0};
+    }
+    const auto match =
+        match_form(text, R"((\d\d?)(?::(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?)? *(?:(am)|(pm))?)");
+    if (!match) {
         return std::nullopt;
     }
-    const auto zone = match[6].matched ? parse_zone(match[6].str()) : local_offset(now);
-    if (!zone) {
+    const auto& parts = *match;
+    const int hour = number(parts[1]);
+    const bool has_half = parts[5].matched || parts[6].matched;
+    if ((has_half ? hour < 1 || hour > 12 : hour > 23 || !parts[2].matched) ||
+        number(parts[2]) > 59 || number(parts[3]) > 59) {
         return std::nullopt;
     }
-    const LocalTime here{now.time_since_epoch() + *zone};
-    const auto day = parse_day(match[1].str(), std::chrono::floor<std::chrono::days>(here));
-    if (!day) {
+    return std::chrono::hours{has_half ? hour % 12 + (parts[6].matched ? 12 : 0) : hour} +
+           std::chrono::minutes{number(parts[2])} + std::chrono::seconds{number(parts[3])} +
+           fraction_of_second(parts[4]);
+}
+
+// [DATE] [TIME OF DAY] [ZONE]
+std::optional<Timestamp> parse_calendar(const std::string& text, Timestamp now) {
+    const auto iso = with_iso_date(text);
+    const auto match =
+        match_form(iso, R"((?:(\d{4}-\d\d?-\d\d?|today|yesterday)(?:T(?=\d)| +|$))?)"
+                        R"((\d[\d:.,]*(?: *[ap]m\b)?)? *)"
+                        R"((?:(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)|([a-z]+/[\w/+-]+)|([a-z]{3,5}))?)");
+    if (!match || !((*match)[1].matched || (*match)[2].matched)) {
         return std::nullopt;
     }
-    auto fraction = match[5].str();
-    fraction.resize(6, '0');
-    const auto local =
-        *day + std::chrono::hours{number(match[2])} + std::chrono::minutes{number(match[3])} +
-        std::chrono::seconds{number(match[4])} + microseconds{std::atoi(fraction.c_str())};
-    return match[6].matched ? Timestamp{local.time_since_epoch() - *zone} : from_local(text, local);
+    const auto& parts = *match;
+    std::optional<ScopedTimeZone> named;
+    if (parts[4].matched) {
+        named.emplace(parts.str(4));
+    }
+    const auto offset = parts[3].matched ? parse_zone(parts.str(3)) : local_offset(now);
+    const auto day =
+        offset ? parse_day(parts.str(1), std::chrono::floor<std::chrono::days>(now + *offset))
+               : std::nullopt;
+    const auto clock = parse_time_of_day(parts.str(2));
+    if (!day || !clock || (parts[5].matched && !parts[2].matched)) {
+        return std::nullopt;
+    }
+    const Timestamp shown = *day + *clock;
+    if (parts[3].matched) {
+        return shown - *offset;
+    }
+    if (parts[5].matched) {
+        return from_abbreviation(text, shown, parts.str(5));
+    }
+    return parts[2].matched ? from_local(text, shown) : start_of_local_day(shown);
 }
 
 }  // namespace
 
-Timestamp parse_moment(std::string_view text, Timestamp now) {
+Timestamp parse_time(std::string_view text, Timestamp now) {
     if (text.size() > longest_moment) {
-        throw Error(ErrorCode::usage, "a moment has no more than 60 characters", how_to_write);
+        throw Error(ErrorCode::usage, "invalid time: it is longer than 100 characters",
+                    how_to_write);
     }
-    if (const auto ago = parse_ago(text)) {
-        return now - *ago;
+    const std::string typed(trimmed(text, " "));
+    if (const auto time = parse_without_calendar(typed, now)) {
+        return *time;
     }
-    const auto time = parse_clock(text, now);
-    if (!time) {
-        throw refusal(text, "is no moment", how_to_write);
+    if (const auto time = parse_calendar(typed, now)) {
+        return *time;
     }
-    if (*time > now) {
-        throw refusal(text, "is still to come: it is " + moment_text(now),
-                      "Name a moment that has been. For one of the day before, write \"yesterday "
-                      "14:05\".");
+    // A backup's point in time is later than its ID, so --at would select the backup before it.
+    if (match_form(typed, R"(\d{8}T\d{6}\.\d{3}Z)")) {
+        throw refusal(text, ": it is a backup ID",
+                      "Give an ID without an option, or leave out the milliseconds for a time.");
     }
-    return *time;
+    throw refusal(text, "", how_to_write);
+}
+
+Timestamp parse_moment(std::string_view text, Timestamp now) {
+    const auto time = parse_time(text, now);
+    if (time > now) {
+        throw refusal(text, ": it is in the future; the current time is " + moment_text(now),
+                      "Give a time in the past. For the previous day, write \"yesterday 14:05\".");
+    }
+    return time;
 }
 
 std::string moment_text(Timestamp time) {

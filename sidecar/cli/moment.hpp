@@ -1,4 +1,5 @@
-// A moment as people say it: "2026-12-18 14:05", "14:05", "yesterday 14:05", "2 hours ago".
+// Times as people type them: "2026-12-18 14:05", "yesterday 3:45pm", "2 hours ago", @1797602700.
+// docs/settings.md lists all forms.
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"
@@ -8,8 +9,11 @@
 
 namespace hot_backup {
 
-// Local time where the text names no zone; a time of day alone is one of today. Error usage: it is
-// no such text, it is still to come, or clocks were set at that hour, so it was never, or twice.
+// Local time where the text names no zone; a time of day alone is today's, and a date alone is the
+// start of that day. Error usage: the text is invalid, or a clock change skipped or repeated the
+// time. A named zone is read with a ScopedTimeZone: call it before other threads start.
+Timestamp parse_time(std::string_view text, Timestamp now);
+// The same, but a time in the future is an error, too.
 Timestamp parse_moment(std::string_view text, Timestamp now);
 
 // In local time with its zone, to the second: "2026-12-18 14:05:00 +01:00". parse_moment() takes

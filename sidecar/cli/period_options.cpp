@@ -14,7 +14,7 @@ CLI::Option* add_limit(CLI::App& command, const char* name, std::optional<Timest
                 typed += std::string(typed.empty() ? "" : " ") + name + " " + text;
             },
             description)
-        ->type_name("MOMENT");
+        ->type_name("TIME");
 }
 
 }  // namespace
@@ -22,31 +22,31 @@ CLI::Option* add_limit(CLI::App& command, const char* name, std::optional<Timest
 void add_restore_period(Parser& parser, CLI::App& restore) {
     auto& period = parser.arguments.period;
     auto* since = add_limit(restore, "--since", period.since, period.typed,
-                            "In the place of the ID: every message that any backup from this "
-                            "moment on had, each once; of a stream, those written from then on.");
+                            "Instead of an ID: restore each message found in any backup since this "
+                            "time, once. For a stream: the messages written since then.");
     for (const auto* other :
          {"--target-dir", "--at", "--message", "--boot", "--definitions-only", "--delayed-only"}) {
         since->excludes(restore.get_option(other));
     }
-    add_limit(restore, "--until", period.until, period.typed,
-              "The end of that period. Default: now.")
+    add_limit(restore, "--until", period.until, period.typed, "End of the period. Default: now.")
         ->needs(since);
 }
 
 void add_search(Parser& parser) {
     auto& arguments = parser.arguments;
-    auto* search =
-        parser.add("search", "Find messages that have a text, across queues and backups.",
-                   Arguments::Command::search);
+    auto* search = parser.add("search", "Search messages for a string, across queues and backups.",
+                              Arguments::Command::search);
     search
         ->add_option("TEXT", arguments.messages.text,
-                     "What is in their body, properties or headers. Case matters.")
+                     "String to find in the body, properties or headers. Case-sensitive.")
         ->required()
-        ->check([](const std::string& text) { return text.empty() ? "the text is empty" : ""; });
+        ->check([](const std::string& text) {
+            return text.empty() ? "the search string is empty" : "";
+        });
     search
-        ->add_option("--queue", arguments.transfer.queues,
-                     "Only this queue, as NAME or VHOST/NAME, or a shell pattern of that. May be "
-                     "repeated.")
+        ->add_option(
+            "--queue", arguments.transfer.queues,
+            "Search only this queue: NAME, VHOST/NAME or a shell pattern. Can be repeated.")
         ->type_name("PATTERN")
         ->expected(1)
         ->allow_extra_args(false)
@@ -55,22 +55,22 @@ void add_search(Parser& parser) {
         ->add_option_function<std::string>(
             "--vhost",
             [&arguments](const std::string& vhost) { arguments.transfer.vhosts = {vhost}; },
-            "The vhost in which --queue NAME is; without --queue, all its queues.")
+            "Virtual host of --queue NAME. Without --queue: search all its queues.")
         ->type_name("VHOST");
     auto& period = arguments.period;
     add_limit(*search, "--since", period.since, period.typed,
-              "Only backups from this moment on, such as \"2026-12-18 14:05\", 14:05 or \"2 hours "
-              "ago\"; of a stream, messages written from then on.");
-    add_limit(*search, "--until", period.until, period.typed, "The same up to this moment.");
+              "Search only backups since this time, such as 14:05 or \"2 hours ago\". For a "
+              "stream: messages written since then.");
+    add_limit(*search, "--until", period.until, period.typed,
+              "Search only backups up to this time.");
     search
-        ->add_option("--source", arguments.source,
-                     "The node, cluster or identity whose backups are searched, where the "
-                     "repository has several.")
+        ->add_option(
+            "--source", arguments.source,
+            "Node, cluster or identity whose backups to search, if the repository has several.")
         ->type_name("NODE");
     search
         ->add_option("--with", arguments.cluster.with,
-                     "Of a cluster's backups: a further repository that has parts of them. May be "
-                     "repeated.")
+                     "Another repository that holds parts of a cluster's backups. Can be repeated.")
         ->type_name("DIR")
         ->allow_extra_args(false);
 }

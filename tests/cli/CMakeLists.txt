@@ -17,21 +17,22 @@ add_hot_backup_test(cli.show_list
 add_hot_backup_test(cli.output
     LABEL unit
     SOURCES output_test.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/output/output.cpp
+        ${PROJECT_SOURCE_DIR}/sidecar/cli/output/printable.cpp
     LIBRARIES hot_backup_backup)
 
 add_hot_backup_test(cli.quantity
     LABEL unit
-    SOURCES quantity_test.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/quantity.cpp)
+    SOURCES quantity_test.cpp
+    LIBRARIES hot_backup_repository)
 
 add_hot_backup_test(cli.moment
     LABEL unit
     SOURCES moment_test.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/moment.cpp
-        ${PROJECT_SOURCE_DIR}/sidecar/cli/quantity.cpp
     LIBRARIES hot_backup_repository)
 
 add_hot_backup_test(cli.usage
     LABEL unit
-    SOURCES usage_test.cpp samples.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/usage_error.cpp
+    SOURCES usage_test.cpp samples.cpp
     LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
 
 add_hot_backup_test(cli.configured_repository

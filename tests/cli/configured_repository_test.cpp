@@ -66,6 +66,7 @@ TEST_CASE("the setting is found in rabbitmq.conf as RabbitMQ reads it") {
     CHECK(in("hot_backup.repository = /a b/ü") == "/a b/ü");
     CHECK(in("  hot_backup.repository=/a  # the disk\r\n") == "/a");
     CHECK(in("hot_backup.repository = '/a#b'\n") == "/a#b");
+    CHECK(in("hot_backup.repository = \"/a b\"\n") == "/a b");
     CHECK(in("hot_backup.repository = /a\nhot_backup.repository = /b\n") == "/b");
     CHECK(in("# hot_backup.repository = /a\nhot_backup.repository.x = /b\n").empty());
     CHECK(in("").empty());
@@ -120,6 +121,24 @@ TEST_CASE("files are read where RabbitMQ reads them, and in its order") {
     std::ofstream(other.string() + ".config")
         << "[{rabbitmq_hot_backup, [{repository, \"/older\"}]}].";
     CHECK(machine.chosen(no_others) == "/older");
+}
+
+TEST_CASE("references in the repository setting are expanded while the node is down") {
+    const Machine machine;
+    machine.write("rabbitmq.conf",
+                  "cluster_name = shop\n"
+                  "hot_backup.repository = $(BACKUPS)/$(cluster_name)\n");
+    CHECK(machine.chosen({{"BACKUPS", "/mnt"}}) == "/mnt/shop");
+    CHECK_THAT(machine.run({"list"}).line("error")["hint"].get<std::string>(),
+               Contains("$(BACKUPS)") && !Contains("cannot read"));
+    machine.write("rabbitmq-env.conf", "export BACKUPS=/srv\n");
+    CHECK(machine.chosen() == "/srv/shop");
+    machine.write("place", "/from/file\n");
+    machine.write("rabbitmq.conf", "hot_backup.repository = $(<" +
+                                       (machine.configuration() / "place").string() + ")\n");
+    CHECK(machine.chosen() == "/from/file");
+    machine.write("rabbitmq.conf", "hot_backup.repository = /$(hot_backup.repository)\n");
+    CHECK(machine.chosen() == "/var/backups/rabbitmq");
 }
 
 TEST_CASE("commands work in the configured repository, and say so") {
@@ -179,8 +198,9 @@ TEST_CASE("where there is no repository, the error says what to do") {
 
     // It may be configured in a way that only RabbitMQ understands.
     machine.write("conf.d/10.conf", "hot_backup.repository = $(<secret)\n");
-    CHECK_THAT(machine.run({"list"}).line("error")["hint"].get<std::string>(),
-               Contains((machine.configuration() / "conf.d/10.conf").string()) && Contains("sudo"));
+    CHECK_THAT(
+        machine.run({"list"}).line("error")["hint"].get<std::string>(),
+        Contains((machine.configuration() / "conf.d/10.conf").string()) && Contains("$(<secret)"));
 }
 
 TEST_CASE("a user who may not read the configuration is told") {

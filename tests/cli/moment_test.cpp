@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <random>
+
 namespace moment_cases {
 
 using namespace hot_backup;
@@ -59,6 +61,28 @@ TEST_CASE("a moment is written as people say it") {
         {"90min ago", "2026-12-18T13:00:00Z"},
         {"1.5 minutes ago", "2026-12-18T14:28:30Z"},
         {"3 days ago", "2026-12-15T14:30:00Z"},
+        {"now", "2026-12-18T14:30:00Z"},
+        {"an hour ago", "2026-12-18T13:30:00Z"},
+        {"1h30m ago", "2026-12-18T13:00:00Z"},
+        {"1 week ago", "2026-12-11T14:30:00Z"},
+        {"yesterday", "2026-12-16T23:00:00Z"},
+        {"2026-12-18", "2026-12-17T23:00:00Z"},
+        {"2026-12-18 UTC", "2026-12-18T00:00:00Z"},
+        {"yesterday 3:45pm", "2026-12-17T14:45:00Z"},
+        {"3 PM", "2026-12-18T14:00:00Z"},
+        {"12am", "2026-12-17T23:00:00Z"},
+        {"12:10pm", "2026-12-18T11:10:00Z"},
+        {"@1797602700", "2026-12-18T14:05:00Z"},
+        {"20261218T140500Z", "2026-12-18T14:05:00Z"},
+        {"Fri Dec 18 14:05:00 UTC 2026", "2026-12-18T14:05:00Z"},
+        {"Tue Dec  8 02:05:00 PM CET 2026", "2026-12-08T13:05:00Z"},
+        {"Fri 18 Dec 14:05:00 GMT 2026", "2026-12-18T14:05:00Z"},
+        {"Fri, 18 Dec 2026 14:05:00 +0100", "2026-12-18T13:05:00Z"},
+        {"2026-10-25 02:30 CEST", "2026-10-25T00:30:00Z"},
+        {"2026-10-25 02:30 CET", "2026-10-25T01:30:00Z"},
+        {"2026-07-01 08:00 America/New_York", "2026-07-01T12:00:00Z"},
+        {"8:00 America/New_York", "2026-12-18T13:00:00Z"},
+        {"2026-09-06 America/Santiago", "2026-09-06T04:00:00Z"},
     }));
     CAPTURE(row.text);
     CHECK(to_text(parse_moment(row.text, now)) == to_text(at(row.time)));
@@ -68,30 +92,62 @@ TEST_CASE("what is no moment is refused with the right ways to write one") {
     const harness::TimeZone zone(berlin);
     const auto now = at("2026-12-18T14:30:00Z");
     for (const std::string text :
-         {"", "yesterday", "2026-12-18", "2026-13-18 14:05", "2026-02-30 14:05", "24:00", "14:60",
-          "14.05", "2026-12-18 14:05 CET", "2 moons ago", "hours ago", "2026-12-18 14:05 +25:00",
-          "9999999999 days ago", "20261218T140500.000Z", "14:05\n"}) {
+         {"", "14", "13pm", "0am", "UTC", "@", "@1797602700000", "yesterday noon",
+          "2026-13-18 14:05", "2026-02-30 14:05", "24:00", "14:60", "14.05", "2 moons ago",
+          "hours ago", "2026-12-18 14:05 +25:00", "9999999999 days ago", "20261218T140500",
+          "14:05\n"}) {
         CAPTURE(text);
-        CHECK_THAT(refuse(text, now), Contains("is no moment / Write it as \"2026-12-18 14:05\""));
+        CHECK_THAT(refuse(text, now),
+                   Contains("invalid time \"" + text + "\" / Use a form such as"));
     }
-    CHECK_THAT(refuse(std::string(100'000, '1'), now), Contains("60 characters"));
+    CHECK_THAT(refuse(std::string(100'000, '1'), now), Contains("100 characters"));
+    CHECK_THAT(refuse("20261218T140500.000Z", now), Contains("it is a backup ID"));
+    CHECK_THAT(refuse("2026-07-01 14:05 CET", now), Contains("CET is not the local time zone"));
+    CHECK_THAT(refuse("14:05 Europe/Atlantis", now), Contains("unknown time zone"));
+    CHECK_THAT(refuse("2026-11-01 01:30 America/New_York", now), Contains("-04:00 for the first"));
+    CHECK(moment_text(now) == "2026-12-18 15:30:00 +01:00");
+}
+
+TEST_CASE("random sequences of the grammar's words give a time or a usage error") {
+    const harness::TimeZone zone(berlin);
+    const auto now = at("2026-12-18T14:30:00Z");
+    const std::vector<std::string> words{
+        "2026-12-18", "0000-1-1", "9999-99-99", "yesterday",  "14:05",       "12",   "pm", "T",
+        "Z",          "+01",      "CET",        "Asia/Tokyo", "Dec",         "2026", "@",  "ago",
+        "an",         "h",        ".",          "\xff",       "99999999999", " ",    " ",  " "};
+    std::mt19937 random(20261228);
+    int accepted = 0;
+    for (int round = 0; round < 500; ++round) {
+        std::string text;
+        for (auto count = 1 + random() % 5; count > 0; --count) {
+            text += words[random() % words.size()];
+        }
+        CAPTURE(text);
+        try {
+            REQUIRE(parse_time(text, now).time_since_epoch() > -std::chrono::years{2000});
+            ++accepted;
+        } catch (const Error& error) {
+            REQUIRE(error.code() == ErrorCode::usage);
+        }
+    }
+    CHECK(accepted > 5);
 }
 
 TEST_CASE("a moment to come is refused") {
     const harness::TimeZone zone(berlin);
     const auto now = at("2026-12-18T14:30:00Z");
-    CHECK_THAT(
-        refuse("15:31", now),
-        Contains("is still to come: it is 2026-12-18 15:30:00 +01:00") && Contains("\"yesterday"));
-    CHECK_THAT(refuse("2027-12-18 14:05", now), Contains("still to come"));
+    CHECK_THAT(refuse("15:31", now),
+               Contains("in the future; the current time is 2026-12-18 15:30:00 +01:00") &&
+                   Contains("\"yesterday"));
+    CHECK_THAT(refuse("2027-12-18 14:05", now), Contains("in the future"));
     CHECK(parse_moment("15:30", now) == now);
 }
 
 TEST_CASE("an hour that clocks left out, or went through twice, is no moment by itself") {
     const harness::TimeZone zone(berlin);
     const auto now = at("2026-12-18T14:30:00Z");
-    CHECK_THAT(refuse("2026-03-29 02:30", now), Contains("never was"));
-    CHECK_THAT(refuse("2026-10-25 02:30", now), Contains("was twice") &&
+    CHECK_THAT(refuse("2026-03-29 02:30", now), Contains("was skipped"));
+    CHECK_THAT(refuse("2026-10-25 02:30", now), Contains("occurred twice") &&
                                                     Contains("+02:00 for the first") &&
                                                     Contains("+01:00 for the second"));
     CHECK(parse_moment("2026-10-25 02:30 +02:00", now) == at("2026-10-25T00:30:00Z"));

@@ -174,6 +174,20 @@ TEST_CASE("prune says in words what it does, and in which calendar") {
     CHECK_THAT(utc, Contains("begin in UTC\n"));
     CHECK_THAT(utc, Contains(first + "  would remove  "));
     CHECK_THAT(utc, Contains("1 backup would be removed, 1 kept"));
+    CHECK(run("CET-1", {"--keep-daily", "5", "--time-zone", "UTC"}) == utc);
+
+    const auto named = run("UTC0", {"--keep-daily", "5", "--time-zone", "Europe/Berlin"});
+    CHECK_THAT(named, Contains("begin in Europe/Berlin (now CE"));
+    CHECK_THAT(named, Contains("0 backups would be removed, 2 kept"));
+    const auto refusal = [&](const char* zone, const std::string& database) {
+        return run_cli({"prune", "-r", repository, "--keep-last", "1", "--time-zone", zone},
+                       {{{"TZDIR", database}}, {}, {}})
+            .error_output;
+    };
+    CHECK_THAT(refusal("Europe/Atlantis", ""), Contains("unknown time zone \"Europe/Atlantis\""));
+    CHECK_THAT(refusal("Europe/Berlin", files / "none"), Contains("Install the tzdata package"));
+    CHECK_THAT(prune(repository, {"--keep-within", "6m7d"}).output, Contains("is ambiguous"));
+    CHECK(open(repository).list().size() == 2);
 }
 
 TEST_CASE("what is protected, the last that verifies, and what cannot be read is never pruned") {

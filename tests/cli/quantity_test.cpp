@@ -1,10 +1,15 @@
 // Times and sizes of the command line: what people write, and what nobody means.
-#include "sidecar/cli/quantity.hpp"
+#include "sidecar/base/quantity.hpp"
+
+#include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
 
 #include <catch2/catch.hpp>
 
 #include <array>
+#include <fstream>
 #include <random>
+#include <sstream>
 #include <string>
 
 namespace quantity_cases {
@@ -42,22 +47,37 @@ std::string in_some_case(std::mt19937_64& random, std::string text) {
 
 }  // namespace
 
-TEST_CASE("times are read as people write them") {
-    CHECK(parse_duration("250", 1ms) == 250ms);
-    CHECK(parse_duration("250ms", 1s) == 250ms);
-    CHECK(parse_duration("1.5 s", 1ms) == 1500ms);
-    CHECK(parse_duration("0", 1s) == 0ms);
-    CHECK(parse_duration("5min", 1s) == 5min);
-    CHECK(parse_duration("5m", 1s) == 5min);
-    CHECK(parse_duration(" 2H ", 1s) == 2h);
-    CHECK(parse_duration("1d", 1s) == 24h);
-    CHECK(parse_duration("0.0005s", 1s) == 0ms);
-    for (const std::string text :
-         {"", " ", "ms", "-1", "+1", "1.", ".5", "1.2.3", "1e3", "0x10", "1 s 2", "1 month", "1MB",
-          "1s30", "1,5s", "1234567890123456789", "999999999999999999d", "5\n"}) {
-        CAPTURE(text);
-        CHECK_FALSE(parse_duration(text, 1s));
+TEST_CASE("durations and sizes match the vectors that the plugin's tests read") {
+    std::ifstream vectors(harness::source_path("tests/cli/quantities.txt"));
+    int count = 0;
+    for (std::string line; std::getline(vectors, line);) {
+        if (line.starts_with('#')) {
+            continue;
+        }
+        CAPTURE(line);
+        std::istringstream fields(line);
+        std::array<std::string, 3> row;
+        for (auto& field : row) {
+            std::getline(fields, field, '|');
+        }
+        const auto& [kind, text, expected] = row;
+        if (kind == "size") {
+            const auto size = parse_size(text);
+            CHECK((size ? std::to_string(*size) : "-") == expected);
+        } else if (kind == "duration") {
+            const auto time = parse_duration(text, 1s);
+            CHECK((time ? std::to_string(time->count()) : "-") == expected);
+        } else {
+            CHECK_THAT(harness::run_cli({"prune", "--keep-within", text}).error_output,
+                       Catch::Contains("is ambiguous"));
+        }
+        ++count;
     }
+    CHECK(count > 80);
+    CHECK(parse_duration("250", 1ms) == 250ms);
+    CHECK(parse_duration("0.0005s", 1s) == 0ms);
+    CHECK_FALSE(parse_duration("250", 0ms));
+    CHECK_FALSE(parse_duration("5\n", 1s));
 }
 
 TEST_CASE("long periods have units, and are spelled out") {
@@ -70,22 +90,6 @@ TEST_CASE("long periods have units, and are spelled out") {
     CHECK(words("2w") == "2 weeks (14 days)");
     CHECK(words("6mo") == "6 months (180 days)");
     CHECK(words("1y") == "1 year (365 days)");
-}
-
-TEST_CASE("sizes are read as people write them") {
-    CHECK(parse_size("0") == 0);
-    CHECK(parse_size("50MB") == 50'000'000);
-    CHECK(parse_size("50m") == 50'000'000);
-    CHECK(parse_size("1GiB") == 1'073'741'824);
-    CHECK(parse_size("1.5 kb") == 1500);
-    CHECK(parse_size("1.3KiB") == 1331);
-    CHECK(parse_size("12b") == 12);
-    CHECK(parse_size("999999999999999999") == 999'999'999'999'999'999);
-    for (const std::string text : {"", "MB", "-5MB", "5 M B", "5MBs", "5ib", "5bb", "5%", "2EB",
-                                   "1.1234567MB", "1000000000000000000", "5MB/s", "5s"}) {
-        CAPTURE(text);
-        CHECK_FALSE(parse_size(text));
-    }
 }
 
 TEST_CASE("whatever number is written with whatever unit, it is read as that many") {

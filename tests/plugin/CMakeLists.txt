@@ -40,6 +40,9 @@ foreach(source ${test_sources})
     endif()
 endforeach()
 
+set_property(TEST plugin.setting APPEND PROPERTY ENVIRONMENT
+    "HOT_BACKUP_QUANTITIES=${PROJECT_SOURCE_DIR}/tests/cli/quantities.txt")
+
 # Where the library is that naps come from.
 if(HOT_BACKUP_PROGRAMS)
     set(native ${HOT_BACKUP_PROGRAMS})

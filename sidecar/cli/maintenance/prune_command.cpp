@@ -1,7 +1,8 @@
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/quantity.hpp"
+#include "sidecar/base/time_zone.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
-#include "sidecar/cli/quantity.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/open.hpp"
@@ -14,18 +15,19 @@
 namespace hot_backup {
 namespace {
 
-std::string describe_time_zone(bool utc) {
-    if (utc) {
+std::string describe_time_zone(const PruneArguments& prune) {
+    if (prune.utc) {
         return "UTC";
     }
+    const auto name = prune.named_zone.empty() ? "local time" : prune.named_zone;
     const auto now = std::time(nullptr);
     std::tm local{};
     std::array<char, 64> text{};
     if (::localtime_r(&now, &local) == nullptr ||
-        std::strftime(text.data(), text.size(), "local time (now %Z, UTC%z)", &local) == 0) {
-        return "local time";
+        std::strftime(text.data(), text.size(), " (now %Z, UTC%z)", &local) == 0) {
+        return name;
     }
-    return text.data();
+    return name + text.data();
 }
 
 std::string describe(const RetentionReasons& reasons) {
@@ -45,7 +47,7 @@ void report(const PruneDecision& candidate, bool dry_run, Output& output) {
         line += "keep    " + describe(candidate.reasons);
     } else {
         line += (dry_run ? "would remove  " : "remove  ") + format_bytes(candidate.pack_bytes) +
-                (backup.intact == false ? ", damaged" : "");
+                (backup.intact == false ? ", corrupt" : "");
     }
     output.line(line + (candidate.problem.empty() ? "" : ": " + printable(candidate.problem)));
 
@@ -93,7 +95,7 @@ void report_sources(const PrunePlan& plan, Output& output) {
 // `dry_run`: nothing is removed, or not yet.
 void report_all(const PrunePlan& candidates, const PruneArguments& prune, bool dry_run,
                 Output& output) {
-    output.line("days, weeks, months and years begin in " + describe_time_zone(prune.utc));
+    output.line("days, weeks, months and years begin in " + describe_time_zone(prune));
     if (prune.rules.within.count() > 0) {
         output.line("keeping every backup of the last " + spell_out(prune.rules.within));
     }
@@ -106,8 +108,8 @@ void report_all(const PrunePlan& candidates, const PruneArguments& prune, bool d
                       [](const PruneDecision& candidate) { return !candidate.backup.readable; });
     if (unreadable > 0) {
         output.warning(plural(static_cast<std::uint64_t>(unreadable), "backup", "backups") +
-                       " cannot be read and may hold packs of others: see `verify --all`, and "
-                       "`delete` what is of no use");
+                       " cannot be read and may hold data that other backups use: check with "
+                       "`verify --all`, and `delete` any that you do not need");
     }
 }
 
@@ -119,7 +121,9 @@ void summarize(std::size_t backups, const PruneResult& result, const PruneArgume
                 " kept, " + format_bytes(result.bytes_freed) +
                 (prune.dry_run ? " would be freed" : " freed"));
     OrderedJson json{{"dry_run", prune.dry_run},
-                     {"time_zone", prune.utc ? "utc" : "local"},
+                     {"time_zone", prune.utc                  ? "utc"
+                                   : prune.named_zone.empty() ? "local"
+                                                              : prune.named_zone},
                      {"kept", kept},
                      {"removed", result.removed},
                      {"bytes_freed", result.bytes_freed}};
@@ -140,7 +144,7 @@ std::vector<std::string> ask_about(const Repository& repository, const PruneRequ
         !confirm("Delete " + plural(predicted.removed.size(), "backup", "backups") + " (" +
                      format_bytes(predicted.bytes_freed) + ")?",
                  throw_if_interrupted)) {
-        throw Error(ErrorCode::failed, "nothing was deleted: it was not confirmed",
+        throw Error(ErrorCode::failed, "nothing was deleted: the deletion was not confirmed",
                     "Answer y, or add --yes.");
     }
     return std::move(predicted.removed);
@@ -150,6 +154,10 @@ std::vector<std::string> ask_about(const Repository& repository, const PruneRequ
 
 ExitCode prune_command(const Arguments& arguments, Output& output) {
     const auto& wanted = arguments.prune;
+    std::optional<ScopedTimeZone> zone;
+    if (!wanted.named_zone.empty()) {
+        zone.emplace(wanted.named_zone);
+    }
     const auto repository = open_repository(arguments.repository);
     const auto request = [&] {
         return PruneRequest{wanted.rules, wanted.utc, now(), arguments.source, wanted.identity};
@@ -174,7 +182,8 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
     const auto result = lock ? prune(repository, *lock, plan) : predict_prune(repository, plan);
     for (const auto& decision : plan) {
         if (!decision.kept() && !std::ranges::binary_search(result.removed, decision.backup.id)) {
-            output.warning("backup " + decision.backup.id + " stays: it was protected just now");
+            output.warning("backup " + decision.backup.id +
+                           " was kept: it has just been protected");
         }
     }
     summarize(backups, result, wanted, output);

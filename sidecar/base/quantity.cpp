@@ -1,13 +1,14 @@
-#include "sidecar/cli/quantity.hpp"
+#include "sidecar/base/quantity.hpp"
+
+#include "sidecar/base/text.hpp"
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <string>
 
 namespace hot_backup {
 namespace {
-
-constexpr std::string_view decimal_digits = "0123456789";
 
 // A number and what comes behind it, in lower case.
 struct Quantity {
@@ -20,7 +21,7 @@ struct Quantity {
 
 // Takes the digits that the text begins with. Nothing when there are none, or more than `most`.
 std::optional<std::uint64_t> take_digits(std::string_view& text, std::size_t most) {
-    const auto count = std::min(text.find_first_not_of(decimal_digits), text.size());
+    const auto count = std::min(text.find_first_not_of("0123456789"), text.size());
     if (count == 0 || count > most) {
         return std::nullopt;
     }
@@ -32,16 +33,11 @@ std::optional<std::uint64_t> take_digits(std::string_view& text, std::size_t mos
     return number;
 }
 
-std::string_view without_blanks(std::string_view text) {
-    const auto first = std::min(text.find_first_not_of(' '), text.size());
-    text.remove_prefix(first);
-    return text.substr(0, text.find_last_not_of(' ') + 1);
-}
-
-std::optional<Quantity> read_quantity(std::string_view text) {
-    text = without_blanks(text);
+// Takes the number and the unit that the text begins with, and the spaces around them.
+std::optional<Quantity> take_quantity(std::string_view& text) {
+    text = trimmed(text, " ");
     Quantity quantity;
-    const auto whole = take_digits(text, 18);
+    const auto whole = text.starts_with('.') ? 0 : take_digits(text, 18);
     if (!whole) {
         return std::nullopt;
     }
@@ -49,7 +45,7 @@ std::optional<Quantity> read_quantity(std::string_view text) {
     if (text.starts_with('.')) {
         text.remove_prefix(1);
         const auto length = text.size();
-        const auto part = take_digits(text, 6);
+        const auto part = take_digits(text, 9);
         if (!part) {
             return std::nullopt;
         }
@@ -58,14 +54,17 @@ std::optional<Quantity> read_quantity(std::string_view text) {
             quantity.parts *= 10;
         }
     }
-    for (const char letter : without_blanks(text)) {
-        quantity.unit += letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter + 32) : letter;
+    text = trimmed(text, " ");
+    for (; !text.empty() && std::isalpha(static_cast<unsigned char>(text.front())) != 0;
+         text.remove_prefix(1)) {
+        quantity.unit += static_cast<char>(std::tolower(text.front()));
     }
+    text = trimmed(text, " ");
     return quantity;
 }
 
-std::optional<std::uint64_t> times(const Quantity& quantity, std::uint64_t unit) {
-    if (quantity.whole > (largest_quantity - unit) / unit) {
+std::optional<std::uint64_t> scaled(const Quantity& quantity, std::uint64_t unit) {
+    if (unit > largest_quantity || quantity.whole > (largest_quantity - unit) / unit) {
         return std::nullopt;
     }
     // The product itself may not fit, its two halves do.
@@ -75,24 +74,29 @@ std::optional<std::uint64_t> times(const Quantity& quantity, std::uint64_t unit)
 }
 
 struct TimeUnit {
-    std::string_view name;
-    std::string_view word;
+    std::string_view word;  // also accepted, as is its plural
     std::uint64_t milliseconds;
+    std::string_view abbreviations;  // each between spaces
 };
 constexpr std::uint64_t milliseconds_a_day = 86'400'000;
 // The largest first.
-constexpr std::array<TimeUnit, 9> time_units{{{"y", "year", 365 * milliseconds_a_day},
-                                              {"mo", "month", 30 * milliseconds_a_day},
-                                              {"w", "week", 7 * milliseconds_a_day},
-                                              {"d", "day", milliseconds_a_day},
-                                              {"h", "hour", 3'600'000},
-                                              {"min", "minute", 60'000},
-                                              {"m", "minute", 60'000},
-                                              {"s", "second", 1000},
-                                              {"ms", "millisecond", 1}}};
+constexpr std::array<TimeUnit, 8> time_units{{{"year", 365 * milliseconds_a_day, " y "},
+                                              {"month", 30 * milliseconds_a_day, " mo "},
+                                              {"week", 7 * milliseconds_a_day, " w "},
+                                              {"day", milliseconds_a_day, " d "},
+                                              {"hour", 3'600'000, " h hr hrs "},
+                                              {"minute", 60'000, " m min mins "},
+                                              {"second", 1000, " s sec secs "},
+                                              {"millisecond", 1, " ms "}}};
 
-std::uint64_t duration_unit(std::string_view name) {
-    const auto* const found = std::ranges::find(time_units, name, &TimeUnit::name);
+std::uint64_t duration_unit(const std::string& name) {
+    if (name == "f") {  // the fortnight of rabbitmq.conf
+        return 14 * milliseconds_a_day;
+    }
+    const auto* const found = std::ranges::find_if(time_units, [&](const TimeUnit& unit) {
+        return name == unit.word || name == std::string(unit.word) + 's' ||
+               unit.abbreviations.find(' ' + name + ' ') != std::string_view::npos;
+    });
     return found == time_units.end() ? 0 : found->milliseconds;
 }
 
@@ -122,17 +126,27 @@ std::uint64_t size_unit(std::string_view name) {
 
 std::optional<std::chrono::milliseconds> parse_duration(std::string_view text,
                                                         std::chrono::milliseconds unit) {
-    const auto quantity = read_quantity(text);
-    if (!quantity) {
-        return std::nullopt;
+    if (trimmed(text, " ") == "0") {
+        return std::chrono::milliseconds{0};
     }
-    const auto factor = quantity->unit.empty() ? static_cast<std::uint64_t>(unit.count())
-                                               : duration_unit(quantity->unit);
-    const auto count = factor == 0 ? std::nullopt : times(*quantity, factor);
-    if (!count) {
-        return std::nullopt;
-    }
-    return std::chrono::milliseconds(*count);
+    std::uint64_t total = 0;
+    bool is_first = true;
+    do {
+        const auto quantity = take_quantity(text);
+        if (!quantity) {
+            return std::nullopt;
+        }
+        const bool is_bare = quantity->unit.empty() && is_first && text.empty();
+        const auto factor =
+            is_bare ? static_cast<std::uint64_t>(unit.count()) : duration_unit(quantity->unit);
+        const auto count = factor == 0 ? std::nullopt : scaled(*quantity, factor);
+        if (!count || *count >= largest_quantity - total) {
+            return std::nullopt;
+        }
+        total += *count;
+        is_first = false;
+    } while (!text.empty());
+    return std::chrono::milliseconds(total);
 }
 
 std::string spell_out(std::chrono::milliseconds time) {
@@ -146,9 +160,9 @@ std::string spell_out(std::chrono::milliseconds time) {
 }
 
 std::optional<std::uint64_t> parse_size(std::string_view text) {
-    const auto quantity = read_quantity(text);
-    const auto factor = quantity ? size_unit(quantity->unit) : 0;
-    return factor == 0 ? std::nullopt : times(*quantity, factor);
+    const auto quantity = take_quantity(text);
+    const auto factor = quantity && text.empty() ? size_unit(quantity->unit) : 0;
+    return factor == 0 ? std::nullopt : scaled(*quantity, factor);
 }
 
 }  // namespace hot_backup
