@@ -74,6 +74,7 @@ tests_of() {
         docs/grafana/* | docs/prometheus-alerts.yml) echo 'schedule[.]metrics' ;;
         docs/monitoring.md) echo 'schedule[.]metrics' 'install[.]documents' ;;
         docs/restore.md) echo 'restore[.]beside_cluster' 'install[.]documents' ;;
+        docs/man/*) echo 'cli[.]help' 'install[.]layout' ;;
         *.md) echo 'install[.]documents' ;;
         *) echo harness 'plugin[.]xref' 'integration[.]backup' ;;
     esac

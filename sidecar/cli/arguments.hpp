@@ -100,6 +100,12 @@ struct ShowArguments {
     bool exact = false;  // count messages without a read budget; also for `diff`
 };
 
+struct CheckArguments {
+    bool offline = false;
+    bool node_given = false;                      // by --node
+    std::optional<std::chrono::seconds> max_age;  // none: derived from the schedule
+};
+
 struct NoteArguments {
     std::string text;
     std::optional<Timestamp> when;  // none: now
@@ -158,6 +164,10 @@ struct Arguments {
         protect,
         unprotect,
         note,
+        tag,
+        check,
+        status,
+        unlock,
         prune,
         key,
         messages,
@@ -215,6 +225,9 @@ struct Arguments {
         0};              // create, copy, delete, prune: how long to wait for another writer
     std::string reason;  // protect; may be empty
     NoteArguments note;
+    std::vector<std::string> tags;          // create, tag: to add; list: to select by
+    std::vector<std::string> removed_tags;  // tag
+    CheckArguments check;
     PruneArguments prune;
     CopyArguments copy;
     KeyArguments key;

@@ -29,11 +29,11 @@ Error nothing_so_old(const Repository& repository, Timestamp moment,
     const auto oldest = std::ranges::min_element(origins, {}, &BackupOrigin::instant);
     const bool are_all_later = oldest != origins.end() && oldest->instant > moment;
     return {ErrorCode::not_found,
-            "there is no backup of " + moment_text(moment) + " or before in " +
+            "there is no backup of " + moment_text(moment) + " or earlier in " +
                 repository.directory().string() +
-                (are_all_later || origins.empty() ? "" : ", except of other nodes"),
+                (are_all_later || origins.empty() ? "" : ", except for other nodes"),
             are_all_later
-                ? "The oldest, " + oldest->id + ", shows " + moment_text(oldest->instant) + '.'
+                ? "The oldest, " + oldest->id + ", is from " + moment_text(oldest->instant) + '.'
                 : "See `rabbitmq-hot-backup list`."};
 }
 
@@ -46,12 +46,12 @@ const BackupOrigin& report_found_at(const Repository& repository, const Reposito
     std::erase_if(unreadable, [&](const UnreadableBackup& backup) {
         return backup.id > id_then || (found && backup.id < found->id);
     });
-    report_passed_over(unreadable, "of that time, too,", output);
+    report_passed_over(unreadable, "also from that time", output);
     if (!found) {
         throw nothing_so_old(repository, moment, origins.readable);
     }
     const auto before = moment - found->instant;
-    output.note("backup " + found->id + " shows " + moment_text(found->instant) + ", " +
+    output.note("backup " + found->id + " is from " + moment_text(found->instant) + ", " +
                 span_text(before) + " before " + moment_text(moment) +
                 (has_several_sources(origins.readable) ? ", of " + source_name(*found) : ""));
     output.message({{"message_type", "chosen"},
@@ -76,7 +76,7 @@ void warn_of_other_identities(const std::vector<BackupOrigin>& origins, const Ba
 }
 
 Error ambiguous_choice(const std::vector<const BackupOrigin*>& candidates, Output& output) {
-    std::string hint = "Name one with --source NODE, --source IDENTITY, or by its ID:";
+    std::string hint = "Choose one with --source NODE, --source IDENTITY or its ID:";
     for (const BackupOrigin* candidate : candidates) {
         hint += ' ' + describe_origin(*candidate) +
                 (candidate->identity.empty() ? "" : " (identity " + candidate->identity + ')') +
@@ -87,14 +87,14 @@ Error ambiguous_choice(const std::vector<const BackupOrigin*>& candidates, Outpu
     }
     return {ErrorCode::usage,
             "the choice of a backup is ambiguous: the repository has backups of " +
-                std::to_string(candidates.size()) + " brokers or identities that may be meant",
+                std::to_string(candidates.size()) + " matching brokers or identities",
             hint};
 }
 
 Error no_such_source(const Repository& repository, const std::string& source) {
     return {ErrorCode::not_found,
             "repository " + repository.directory().string() + " has no backup of " + source,
-            "See `rabbitmq-hot-backup list` for the nodes that it has backups of."};
+            "See `rabbitmq-hot-backup list` for the nodes in this repository."};
 }
 
 void require_source(const Repository& repository, const std::vector<BackupOrigin>& origins,
@@ -113,7 +113,7 @@ BackupOrigin named_backup(const Repository& repository, const Arguments& argumen
         throw Error(ErrorCode::usage,
                     "backup " + origin.id + " is of " + source_name(origin) + ", not of " +
                         arguments.source,
-                    "Leave out --source, or use `latest` in the place of the ID.");
+                    "Omit --source, or use `latest` instead of the ID.");
     }
     return origin;
 }
@@ -236,8 +236,8 @@ Period choose_period(const Repository& repository, const Arguments& arguments,
         throw Error(ErrorCode::not_found,
                     "there is no backup" +
                         (several && choice.chosen ? " of " + source_name(*choice.chosen) : "") +
-                        (period.since ? " from " + moment_text(*period.since) + " on" : "") +
-                        " in " + repository.directory().string(),
+                        (period.since ? " since " + moment_text(*period.since) : "") + " in " +
+                        repository.directory().string(),
                     "See `rabbitmq-hot-backup list`.");
     }
     if (several && choice.chosen != nullptr) {
@@ -259,8 +259,8 @@ std::string choose_part(const Repository& repository, const std::string& backup_
                         const std::string& node) {
     if (!repository.has_cluster(backup_id)) {
         if (!node.empty()) {
-            throw Error(ErrorCode::usage, "backup " + backup_id + " is not of a cluster",
-                        "Leave out --part: there is nothing to choose from.");
+            throw Error(ErrorCode::usage, "backup " + backup_id + " is not a cluster backup",
+                        "Omit --part.");
         }
         return backup_id;
     }
@@ -278,8 +278,8 @@ std::string choose_part(const Repository& repository, const std::string& backup_
         throw Error(ErrorCode::not_found,
                     "the part of " + part.node + ", " + part.backup + ", is not in repository " +
                         repository.directory().string(),
-                    "It was made in " + part.path + " on host " + part.host +
-                        ": do this there, or name that repository.");
+                    "It was created in " + part.path + " on host " + part.host +
+                        ": run the command there, or specify that repository.");
     }
     return part.backup;
 }
@@ -288,7 +288,7 @@ std::string resolve_whole(const Repository& repository, const std::string& text)
     auto id = repository.resolve(text);
     if (const auto whole = repository.cluster_of(id)) {
         throw Error(ErrorCode::usage, id + " is a part of cluster backup " + *whole,
-                    "Name the whole.");
+                    "Specify the ID of the cluster backup.");
     }
     return id;
 }

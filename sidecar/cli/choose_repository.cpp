@@ -11,7 +11,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr const char* how_to_name = "name it with --repository DIR";
+constexpr const char* how_to_name = "specify it with --repository DIR";
 
 // Of a list of names and values.
 StoreVariables store_variables(const erlang::Term& answer) {
@@ -58,10 +58,10 @@ std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& no
     if (has_scheme(path->bytes) || variables.contains(copy_destination_variable)) {
         complete_environment(variables);
     }
-    ChosenRepository chosen{path->bytes, "as the node " + connection.node() + " is configured",
+    ChosenRepository chosen{path->bytes, "configured on node " + connection.node(),
                             "The node " + connection.node() +
-                                " is configured for this one. Begin it with `rabbitmq-hot-backup "
-                                "create`; if you meant another one, " +
+                                " is configured to use this repository. Initialize it with "
+                                "`rabbitmq-hot-backup create`. To use another one, " +
                                 how_to_name + "."};
     // A plugin that knows no keys answers with an error.
     const auto key = connection.rpc("rabbit_hot_backup_settings", "key_file", {}, node.timeout);
@@ -78,17 +78,21 @@ ChosenRepository choose_configured_repository() {
     for (const auto& file : configured.unread) {
         unread += (unread.empty() ? "" : ", ") + file.string();
     }
-    const auto hint =
+    auto hint =
         unread.empty()
-            ? std::string(
-                  "Begin it with `rabbitmq-hot-backup create`; if you meant another one, ") +
+            ? std::string("Initialize it with `rabbitmq-hot-backup create`. To use another one, ") +
                   how_to_name + "."
-            : "RabbitMQ may be configured for another one in " + unread +
+            : "Another repository may be configured in " + unread +
                   ", which this user cannot read: run this with sudo, or " + how_to_name + ".";
+    if (!configured.unresolved.empty()) {
+        hint = "Cannot resolve hot_backup.repository = " + configured.unresolved +
+               ". It must be an absolute path or a URL: set the variables that it uses, or " +
+               how_to_name + ".";
+    }
     if (configured.path.empty()) {
         return {default_repository, "the default", hint, unread.empty(), configured.key_file};
     }
-    return {configured.path, "as " + configured.file.string() + " has it", hint, unread.empty(),
+    return {configured.path, "configured in " + configured.file.string(), hint, unread.empty(),
             configured.key_file};
 }
 

@@ -38,7 +38,7 @@ bool is_interactive(const Output& output) {
 
 bool confirm(const std::string& question, const std::function<void()>& poll) {
     std::cout << std::flush;
-    std::cerr << question << " [y/N] " << std::flush;
+    std::cerr << escape_controls(question) << " [y/N] " << std::flush;
     constexpr std::array agreements{"y", "Y", "yes", "Yes", "YES"};
     return std::ranges::find(agreements, read_answer(poll)) != agreements.end();
 }

@@ -13,6 +13,7 @@
 #include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <exception>
 #include <filesystem>
 #include <memory>
@@ -60,6 +61,14 @@ ExitCode run(const Arguments& arguments, Output& output) {
             return unprotect_command(arguments, output);
         case Arguments::Command::note:
             return note_command(arguments, output);
+        case Arguments::Command::tag:
+            return tag_command(arguments, output);
+        case Arguments::Command::check:
+            return check_command(arguments, output);
+        case Arguments::Command::status:
+            return status_command(arguments, output);
+        case Arguments::Command::unlock:
+            return unlock_command(arguments, output);
         case Arguments::Command::prune:
             return prune_command(arguments, output);
         case Arguments::Command::key:
@@ -121,6 +130,9 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
     if (command == Arguments::Command::messages && !arguments.directory.directory.empty()) {
         return run(arguments, output);
     }
+    if (command == Arguments::Command::check) {  // which reports a bad repository as one item
+        return run(arguments, output);
+    }
     refuse_unknown_schemes(arguments);
     if (is_in_store(arguments.copy.to) &&
         !is_same_location(arguments.copy.to, arguments.repository)) {
@@ -152,7 +164,7 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
         arguments.target_dir.empty() ? std::string() : last_repository(arguments.target_dir);
     if (!last.empty() && last != chosen.path) {
         output.warning("the node's last backup is not in " + chosen.path + " but in " + last +
-                       ": for that one, add --repository " + last);
+                       ": to use it, add --repository " + last);
     }
     try {
         return run_with_backup(std::move(arguments), output);
@@ -196,7 +208,16 @@ ExitCode run_command_line(int argc, const char* const* argv) {
     try {
         const auto arguments = parse_arguments(argc, argv);
         if (!arguments) {
+            if (!Output::reader_left()) {
+                output.finish();
+            }
             return exit_done;
+        }
+        output.set_verbosity(arguments->verbosity);
+        const auto start = std::chrono::steady_clock::now();
+        if (arguments->repository_given) {
+            output.detail("repository " +
+                          hide_password(arguments->repository, arguments->repository));
         }
         if (arguments->transfer.password_in_url) {
             output.warning(
@@ -205,6 +226,11 @@ ExitCode run_command_line(int argc, const char* const* argv) {
         }
         keys_at_hand() = key_source(*arguments, output);
         const auto code = run_to_the_end_or_signal(*arguments, output);
+        if (code != exit_done) {
+            output.print_held_lines();
+        }
+        const std::chrono::duration<double> time = std::chrono::steady_clock::now() - start;
+        output.detail("finished in " + format_duration(time.count()));
         if (Output::reader_left()) {
             return exit_failed;
         }

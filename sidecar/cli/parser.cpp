@@ -1,9 +1,9 @@
 #include "sidecar/cli/parser.hpp"
 
+#include "sidecar/base/quantity.hpp"
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/help_text.hpp"
 #include "sidecar/cli/moment.hpp"
-#include "sidecar/cli/quantity.hpp"
 
 namespace hot_backup {
 
@@ -14,27 +14,26 @@ CLI::App* Parser::add(const char* name, const char* description, Arguments::Comm
     subcommand->callback([this, command] { arguments.command = command; });
     subcommand
         ->add_option("-r,--repository", arguments.repository,
-                     "Directory of the backups, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or "
-                     "gs://BUCKET/PREFIX. Default: the environment's "
-                     "RABBITMQ_HOT_BACKUP_REPOSITORY, then the one that the node is "
-                     "configured for (hot_backup.repository), then /var/backups/rabbitmq.")
+                     "The repository. A directory, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or "
+                     "gs://BUCKET/PREFIX. Default: $RABBITMQ_HOT_BACKUP_REPOSITORY, then the "
+                     "node's hot_backup.repository, then /var/backups/rabbitmq.")
         ->type_name("DIR")
         ->each([this](const std::string&) { arguments.repository_given = true; });
-    auto* key_file = subcommand->add_option(
-        "--key-file", arguments.key_file,
-        "A key of the repository, if it is encrypted; a new one gets encrypted with it. Default: "
-        "the environment's RABBITMQ_HOT_BACKUP_KEY_FILE, then the node's "
-        "hot_backup.encryption.key_file.");
+    auto* key_file =
+        subcommand->add_option("--key-file", arguments.key_file,
+                               "Key of an encrypted repository. A new repository is encrypted with "
+                               "it. Default: $RABBITMQ_HOT_BACKUP_KEY_FILE, then the node's "
+                               "hot_backup.encryption.key_file.");
     key_file->type_name("FILE");
     auto* password_file = subcommand->add_option(
         "--password-file", arguments.password_file,
-        "The same with a password, in the first line of a file or a pipe; - is standard input. "
-        "Default: the environment's RABBITMQ_HOT_BACKUP_PASSWORD_FILE; a terminal is asked.");
+        "Read the repository password from the first line of a file or pipe. - is standard input. "
+        "Default: $RABBITMQ_HOT_BACKUP_PASSWORD_FILE, or prompt on a terminal.");
     password_file->type_name("FILE")->excludes(key_file);
     subcommand
         ->add_option("--password-command", arguments.password_command,
-                     "A shell command that prints the password. Default: the environment's "
-                     "RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND.")
+                     "Shell command that prints the repository password. Default: "
+                     "$RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND.")
         ->type_name("COMMAND")
         ->excludes(key_file)
         ->excludes(password_file);
@@ -42,15 +41,14 @@ CLI::App* Parser::add(const char* name, const char* description, Arguments::Comm
         subcommand->add_flag("--allow-unencrypted", arguments.allow_unencrypted,
                              "Accept an unencrypted repository although a key is given.");
     }
-    subcommand->add_flag("--json", arguments.json,
-                         "One JSON object a line: status, summary, damage, error, and so on.");
+    subcommand->add_flag("--json", arguments.json, "Print JSON, one object per line.");
     subcommand->footer(help_footer(name));
     return subcommand;
 }
 
 void Parser::add_backup(CLI::App& subcommand) {
     arguments.backups = {"latest"};
-    subcommand.add_option("ID", arguments.backups, "A backup, the start of its ID, or latest.")
+    subcommand.add_option("ID", arguments.backups, "Backup ID, a unique prefix of it, or latest.")
         ->expected(1)
         ->capture_default_str();
     add_moment(subcommand);
@@ -60,7 +58,7 @@ CLI::App* Parser::add_several(const char* name, const char* description,
                               Arguments::Command command) {
     auto* subcommand = add(name, description, command);
     auto* id = subcommand->add_option("ID", arguments.backups,
-                                      "Backups: each by its ID, its start, or latest.");
+                                      "Backup IDs, unique prefixes of them, or latest.");
     require_backup(*subcommand, *id, command);
     return subcommand;
 }
@@ -70,9 +68,9 @@ void Parser::add_moment(CLI::App& subcommand) {
         .add_option_function<std::string>(
             "--at,--before",
             [this](const std::string& text) { arguments.moment = parse_moment(text, now()); },
-            "In the place of the ID: the last backup that shows this moment or an earlier one, "
-            "such as \"2026-12-18 14:05\", 14:05 or \"2 hours ago\".")
-        ->type_name("MOMENT");
+            "Use the last backup at or before this time instead of an ID. For example: "
+            "\"2026-12-18 14:05\", 14:05 or \"2 hours ago\".")
+        ->type_name("TIME");
 }
 
 void Parser::require_backup(CLI::App& subcommand, CLI::Option& id, Arguments::Command command) {
@@ -90,14 +88,14 @@ void Parser::add_connection(CLI::App& subcommand) {
                         "The node uses long (fully qualified) names.");
     subcommand
         .add_option("--cookie-file", arguments.credentials.cookie_file,
-                    "File with the Erlang cookie. Default: the environment's "
-                    "RABBITMQ_ERLANG_COOKIE, then ~/.erlang.cookie, then RabbitMQ's "
+                    "File with the Erlang cookie. Default: $RABBITMQ_ERLANG_COOKIE, then "
+                    "~/.erlang.cookie, then RabbitMQ's "
                     "own.")
         ->type_name("FILE");
     subcommand
         .add_option("--tls", arguments.credentials.tls_file,
-                    "The file that the nodes have for -ssl_dist_optfile, where they talk TLS. "
-                    "Default: the one that rabbitmq-env.conf names.")
+                    "The nodes' -ssl_dist_optfile, if they use inter-node TLS. Default: the one in "
+                    "rabbitmq-env.conf.")
         ->type_name("FILE");
 }
 
@@ -122,7 +120,7 @@ CLI::Option* Parser::add_duration(CLI::App& subcommand, const std::string& name,
                 store(parse_duration(text, range.unit).value());
             },
             description)
-        ->type_name("TIME")
+        ->type_name("DURATION")
         ->check([range](const std::string& text) { return duration_problem(text, range); });
 }
 
@@ -132,33 +130,32 @@ void Parser::add_retry_lock(CLI::App& subcommand) {
         [this](std::chrono::milliseconds time) {
             arguments.retry_lock = std::chrono::ceil<std::chrono::seconds>(time);
         },
-        "How long to wait for another writer of the repository, such as 30s or 5min; without a "
-        "unit: seconds. Default: 0.");
+        "How long to wait if the repository is locked, such as 30s or 5min. A plain number is "
+        "seconds. Default: 0.");
 }
 
 std::vector<CLI::Option*> Parser::add_sandbox(CLI::App& subcommand) {
     auto& sandbox = arguments.sandbox;
     return {
         subcommand
-            .add_option(
-                "--rabbitmq-home", sandbox.rabbitmq_home,
-                "The RabbitMQ server to boot: the directory with sbin and plugins. Default: "
-                "the one installed here.")
+            .add_option("--rabbitmq-home", sandbox.rabbitmq_home,
+                        "RabbitMQ installation for the temporary broker (the directory with sbin "
+                        "and plugins). Default: the installed one.")
             ->type_name("DIR"),
         subcommand
             .add_option("--scratch", sandbox.scratch,
-                        "Where the scratch directory is made. Default: the environment's "
-                        "TMPDIR, else /var/tmp.")
+                        "Directory for temporary files. Default: $TMPDIR, then /var/tmp.")
             ->type_name("DIR"),
-        subcommand.add_flag("--any-version", sandbox.any_version,
-                            "Boot a later version of RabbitMQ than the backup's, too."),
+        subcommand.add_flag(
+            "--any-version", sandbox.any_version,
+            "Allow a newer RabbitMQ version than the backup's for the temporary broker."),
         add_duration(
             subcommand, "--boot-timeout", {1s, 1s, 24h, "1s to 1d", "90s or 10min"},
             [&sandbox](std::chrono::milliseconds time) {
                 sandbox.boot_timeout = std::chrono::ceil<std::chrono::seconds>(time);
             },
-            "How long the broker may take to boot, such as 90s or 10min; without a unit: "
-            "seconds. Default: 10min."),
+            "How long the temporary broker may take to start, such as 90s or 10min. A plain number "
+            "is seconds. Default: 10min."),
     };
 }
 

@@ -4,6 +4,7 @@
 
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/command_tree.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -33,10 +34,15 @@ struct Parser {
                                      const DurationRange& range,
                                      const std::function<void(std::chrono::milliseconds)>& store,
                                      const std::string& description);
+    // Repeatable; a value may have several, separated by commas.
+    static CLI::Option* add_tags(CLI::App& subcommand, const std::string& name,
+                                 std::vector<std::string>& tags, const std::string& description);
     void add_retry_lock(CLI::App& subcommand);
     // Of a command that boots a broker from a backup.
     std::vector<CLI::Option*> add_sandbox(CLI::App& subcommand);
 };
+
+CommandTree command_tree(const CLI::App& app);
 
 void add_create(Parser& parser);
 void add_list(Parser& parser);
@@ -61,6 +67,10 @@ void add_copy(Parser& parser);
 // delete, protect and unprotect.
 void add_annotations(Parser& parser);
 void add_note(Parser& parser);
+void add_tag(Parser& parser);
+void add_check(Parser& parser);
+void add_status(Parser& parser);
+void add_unlock(Parser& parser);
 void add_prune(Parser& parser);
 void add_key(Parser& parser);
 

@@ -8,29 +8,30 @@ void add_scope(Parser& parser, CLI::App& restore, CLI::Option* into) {
     auto& transfer = parser.arguments.transfer;
     restore
         .add_option("--to-vhost", transfer.to_vhost,
-                    "Another vhost, for queues of one. It is made where it is not there.")
+                    "Restore the queues of one vhost into this vhost, which is created if needed.")
         ->type_name("VHOST")
         ->needs(into);
     restore
         .add_option_function<std::string>(
             "--queue-type", [&transfer](const std::string&) { transfer.quorum = true; },
-            "quorum: classic queues that are not there become quorum queues.")
+            "Create missing classic queues as quorum queues.")
         ->check(CLI::IsMember({"quorum"}))
         ->type_name("quorum")
         ->needs(into);
-    restore.add_flag("--users", transfer.users, "Also users that are not there.")->needs(into);
+    restore.add_flag("--users", transfer.users, "Also restore missing users.")->needs(into);
     restore
         .add_flag("--permissions", transfer.permissions,
-                  "Also users' permissions in the queues' vhosts.")
+                  "Also restore user permissions in the queues' vhosts.")
         ->needs(into);
     restore
         .add_flag("--parameters", transfer.parameters,
-                  "Also runtime parameters: shovels, federation, operator policies. They take "
-                  "effect at once.")
+                  "Also restore runtime parameters: shovels, federation, operator policies. They "
+                  "take effect immediately.")
         ->needs(into);
-    auto* everything = restore.add_flag("--everything", transfer.everything,
-                                        "All queues, exchanges, policies, users, permissions, "
-                                        "parameters and retained MQTT messages.");
+    auto* everything =
+        restore.add_flag("--everything", transfer.everything,
+                         "Restore all queues, exchanges, policies, users, permissions, "
+                         "parameters and retained MQTT messages.");
     everything->needs(into);
     for (const auto* selection : {"--queue", "--vhost", "--as", "--to-vhost"}) {
         everything->excludes(restore.get_option(selection));
@@ -43,12 +44,12 @@ void add_choice(Parser& parser, CLI::App& restore, CLI::Option* into) {
     auto* numbers = restore.add_option_function<std::string>(
         "--message",
         [&choice](const std::string& text) { choice.numbers = parse_numbers(text).value(); },
-        "Only these messages of the one queue, by their numbers, such as 3,7,10-20: `messages` "
-        "shows them.");
+        "Restore only these messages of a single queue, such as 3,7,10-20. `messages` prints the "
+        "numbers.");
     numbers->type_name("N,M")->check(numbers_problem);
     auto* text = restore.add_option("--grep", choice.text,
-                                    "Only messages of the one queue that have this in their body, "
-                                    "properties or headers.");
+                                    "Restore only the messages of a single queue whose body, "
+                                    "properties or headers contain this text.");
     text->type_name("TEXT");
     for (auto* option : {numbers, text}) {
         option->needs(into);
@@ -61,10 +62,10 @@ void add_choice(Parser& parser, CLI::App& restore, CLI::Option* into) {
 
 void add_restore_into(Parser& parser, CLI::App& restore) {
     auto& transfer = parser.arguments.transfer;
-    auto* into = restore.add_option("--into", transfer.into,
-                                    "The running node that gets queues and their messages. Default "
-                                    "with --queue: the local node. Or any broker, without the "
-                                    "plugin: amqp[s]://USER@HOST:PORT/VHOST.");
+    auto* into = restore.add_option(
+        "--into", transfer.into,
+        "Restore queues and messages into this running broker. Either a node with the plugin, or "
+        "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue: the local node.");
     into->type_name("NODE|URL")->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
     into->excludes("--beside-cluster");
@@ -81,63 +82,55 @@ void add_restore_into(Parser& parser, CLI::App& restore) {
     with_into(restore
                   .add_option_function<std::vector<std::string>>(
                       "--queue", take_queues,
-                      "A queue, or a shell pattern of queues. Without a vhost: in that "
-                      "of --vhost, or in the default one. May be repeated.")
+                      "Queue to restore, or a shell pattern. The vhost defaults to --vhost, then "
+                      "to the default vhost. May be repeated.")
                   ->type_name("[VHOST/]NAME")
                   ->expected(1)
                   ->take_all());
     with_into(restore
                   .add_option("--vhost", transfer.vhosts,
-                              "The vhost in which --queue NAME is; without --queue, all its "
-                              "queues. May be repeated.")
+                              "The vhost of --queue NAME. Without --queue, restore all its queues. "
+                              "May be repeated.")
                   ->type_name("VHOST")
                   ->expected(1)
                   ->take_all());
-    with_into(restore.add_flag("--all", parser.arguments.all, "All queues of the backup."));
+    with_into(restore.add_flag("--all", parser.arguments.all, "Restore all queues."));
     with_into(restore
                   .add_option("--as", transfer.as,
-                              "Another name for the one queue, which is bound to nothing.")
+                              "Restore a single queue under this name, without bindings.")
                   ->type_name("NAME"));
     add_scope(parser, restore, into);
     with_into(restore
                   .add_option("--with", parser.arguments.cluster.with,
-                              "Of a cluster's backup: further repositories that have parts of "
-                              "it, mounted or copied here.")
+                              "Additional repositories that hold parts of a cluster backup.")
                   ->type_name("DIR"));
     with_into(restore.add_flag("--delayed", transfer.delayed,
-                               "Also messages that the delayed message exchange keeps until "
-                               "they are due. With --all, --vhost and --everything they come "
-                               "anyway."));
+                               "Also restore messages waiting in delayed message exchanges. "
+                               "Implied by --all, --vhost and --everything."));
     with_into(restore.add_flag("--delayed-only", transfer.delayed_only,
-                               "Only these, of the exchanges of the queues: no queue gets its "
-                               "messages back."));
+                               "Restore only the delayed messages of the queues' exchanges, not "
+                               "the messages in the queues."));
     with_into(restore.add_flag("--if-empty", transfer.if_empty,
-                               "Refuse when one of the queues has messages already."));
+                               "Fail if a target queue already contains messages."));
     with_into(restore.add_flag("--definitions-only", transfer.definitions_only,
-                               "Declare what is missing; bring no messages."));
-    with_into(restore.add_flag("--dry-run", transfer.dry_run,
-                               "Say what would be done, and change nothing."));
+                               "Declare missing definitions, but restore no messages."));
     with_into(restore
                   .add_option("--journal", transfer.journal,
-                              "File that says how far the restore is, until it is complete: "
-                              "with it the same command goes on where it was cut off. Default: "
-                              "a file in the directory of --scratch.")
+                              "Progress file that lets the same command resume an interrupted "
+                              "restore. Default: a file in the --scratch directory.")
                   ->type_name("FILE"));
     with_into(restore
                   .add_flag("--missing", transfer.missing,
-                            "Only messages that the live queue does not have now. Consumes "
+                            "Restore only messages that are not in the live queue. Consumes "
                             "nothing; a second run adds nothing.")
                   ->excludes("--if-empty", "--definitions-only", "--delayed", "--delayed-only",
                              "--journal"));
     add_choice(parser, restore, into);
     parser.add_rate_limit(
-        restore,
-        "With --into: bytes of messages a second at the most, such as 50MB; 0: no "
-        "limit.");
+        restore, "With --into: maximum message bytes per second, such as 50MB. 0 is unlimited.");
     restore
-        .add_flag(
-            "--boot", parser.arguments.boot,
-            "With --into: read from a broker booted from the backup, not from the queues' files.")
+        .add_flag("--boot", parser.arguments.boot,
+                  "Read messages through a temporary broker instead of from the queue files.")
         ->needs("--into");
     parser.add_connection(restore);
     add_amqp_options(restore);
@@ -147,43 +140,44 @@ void add_restore_into(Parser& parser, CLI::App& restore) {
 }  // namespace
 
 void add_restore(Parser& parser) {
-    auto* restore =
-        parser.add("restore",
-                   "Make a node's directory again from a backup (--target-dir), or bring "
-                   "queues of it into a running node (--into).",
-                   Arguments::Command::restore);
+    auto* restore = parser.add(
+        "restore",
+        "Restore queues into a running broker (--into), or a node's data directory (--target-dir).",
+        Arguments::Command::restore);
     parser.add_backup(*restore);
     restore
-        ->add_option("--source", parser.arguments.source,
-                     "The node, cluster or identity whose backup is restored. Default: the "
-                     "target's own.")
+        ->add_option(
+            "--source", parser.arguments.source,
+            "Restore a backup of this node, cluster or identity. Default: the target's own.")
         ->type_name("NODE");
     restore
-        ->add_option(
-            "--target-dir", parser.arguments.target_dir,
-            "The data directory to make, such as /var/lib/rabbitmq/mnesia/rabbit@HOST. Of a "
-            "cluster's backup: the directory in which each node gets its own.")
+        ->add_option("--target-dir", parser.arguments.target_dir,
+                     "Restore a node into this data directory, such as "
+                     "/var/lib/rabbitmq/mnesia/rabbit@HOST. A cluster backup gets one subdirectory "
+                     "per node.")
         ->type_name("DIR");
     restore
-        ->add_option("--part", parser.arguments.cluster.part,
-                     "Of a cluster's backup this node only; --target-dir is its data "
-                     "directory then.")
+        ->add_option(
+            "--part", parser.arguments.cluster.part,
+            "Restore only this node of a cluster backup. --target-dir is then its data directory.")
         ->type_name("NODE");
     restore->add_flag("--force", parser.arguments.force,
-                      "What is there already is moved aside, never deleted.");
+                      "Move existing data in --target-dir aside. Nothing is deleted.");
+    restore->add_flag("--dry-run", parser.arguments.transfer.dry_run,
+                      "Show what would be restored, and change nothing.");
     restore->add_flag("--salvage", parser.arguments.salvage,
-                      "Leave out what is damaged, and list it.");
+                      "With --target-dir: skip corrupt files, and list them.");
     restore
         ->add_option("--owner", parser.arguments.owner,
-                     "Whom the files shall belong to. Default, as root: the owner of what is "
-                     "replaced, or of the directory around it.")
+                     "Owner of the restored files. Default for root: the owner of the replaced "
+                     "directory, or of its parent.")
         ->type_name("USER[:GROUP]");
     restore->add_flag("--beside-cluster", parser.arguments.cluster.beside,
-                      "Restore also where other nodes of the cluster run. Started beside them, "
-                      "a node as it was brings back old messages and loses new ones.");
+                      "Restore even if other nodes of the cluster are running. A restored node "
+                      "that joins them brings back old messages and loses new ones.");
     auto* as_node = restore->add_option("--as-node", parser.arguments.as_node,
-                                        "Another name for a node without a cluster, such as "
-                                        "rabbit@NEW. A restore drill under that name comes first.");
+                                        "Rename a single-node broker, such as to rabbit@NEW. Runs "
+                                        "a test restore under that name first.");
     add_restore_into(parser, *restore);
     add_restore_period(parser, *restore);
     as_node->type_name("NODE")->excludes("--into", "--salvage", "--part", "--beside-cluster");

@@ -1,27 +1,18 @@
-// What is wrong with a command line that the parser does not take, in words for somebody who has
-// mistyped or guessed.
+// Usage errors: explains a command line that the parser rejected, and suggests what was meant.
 #pragma once
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/cli/command_tree.hpp"
 
 #include <string>
 #include <vector>
 
 namespace hot_backup {
 
-struct KnownOption {
-    std::string name;  // with its dashes
-    bool takes_value = false;
-};
-
-struct KnownCommand {
-    std::string name;
-    std::vector<KnownOption> options;
-};
-
-// `words`: the command line without the program. `reason`: the parser's, for what is not a matter
-// of unknown names.
-Error usage_error(const std::vector<KnownCommand>& commands, const std::vector<std::string>& words,
+// `words`: the result of with_command_first(). `reason`: the parser's message, which is used unless
+// a command or option is unknown.
+Error usage_error(const CommandTree& tree, const std::vector<std::string>& words,
                   const std::string& reason);
+Error unknown_command(const CommandTree& tree, const std::string& name);
 
 }  // namespace hot_backup

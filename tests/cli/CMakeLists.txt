@@ -35,6 +35,11 @@ add_hot_backup_test(cli.usage
     SOURCES usage_test.cpp samples.cpp
     LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
 
+add_hot_backup_test(cli.help
+    LABEL unit
+    SOURCES help_test.cpp samples.cpp
+    LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
+
 add_hot_backup_test(cli.configured_repository
     LABEL unit
     SOURCES configured_repository_test.cpp samples.cpp
@@ -49,7 +54,7 @@ add_hot_backup_test(cli.released_messages
     LABEL integration
     SOURCES released_messages_test.cpp)
 
-foreach(name IN ITEMS archive at cluster copy diff history identity key list annotations prune relative_paths released)
+foreach(name IN ITEMS archive at cluster copy diff history identity key list annotations prune relative_paths released dry_run terminal)
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp

@@ -260,7 +260,7 @@ TEST_CASE("wrong usage is exit code 2") {
     make_backup(repository);
     CHECK(run_cli({}).exit_code == 2);
     CHECK(run_cli({"restart"}).exit_code == 2);
-    CHECK(run_cli({"list", "--verbose"}).exit_code == 2);
+    CHECK(run_cli({"list", "--loud"}).exit_code == 2);
     CHECK(run_both({"verify", "latest", "--all"}, repository).exit_code == 2);
     CHECK(run_both({"show", "2"}, repository).exit_code == 2);
     CHECK(run_both({"delete"}, repository).exit_code == 2);

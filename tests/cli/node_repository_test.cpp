@@ -59,7 +59,7 @@ TEST_CASE("a node that is told a key makes encrypted backups, and the commands f
         {.environment = broker.client_environment()}, std::chrono::minutes(2));
     CHECK(refused.exit_code == 1);
     CHECK_THAT(refused.line("error")["message"].get<std::string>(),
-               Catch::Contains("the key file is of no use"));
+               Catch::Contains("cannot use the key file"));
     CHECK_FALSE(std::filesystem::exists(broker.repository() / "repository.json"));
 
     const auto status_says = [&](const std::string& encrypted) {

@@ -2,6 +2,9 @@
 
 #include <catch2/catch.hpp>
 
+#include <random>
+#include <sstream>
+
 namespace output_cases {
 
 using namespace hot_backup;
@@ -24,6 +27,37 @@ TEST_CASE("columns are counted in characters, not bytes") {
 TEST_CASE("names cannot reach the terminal with control characters") {
     CHECK(printable("a\x1b[2Jb\n") == "a\\x1b[2Jb\\x0a");
     CHECK(printable("\xc3\xa4") == "\xc3\xa4");
+    CHECK(printable("\xc2\x9bK\x7f") == "\\u009bK\\x7f");
+    CHECK(printable("\x9bK\xe2\x80") == "\\x9bK\\xe2\\x80");
+    CHECK(printable("\xf0\x9f\x90\xb0\xc2\xa0") == "\xf0\x9f\x90\xb0\xc2\xa0");
+}
+
+TEST_CASE("escaped JSON has no control characters and keeps its value") {
+    std::vector<std::uint32_t> controls{0x1b,   0x7f,   0x80,   0x85,   0x9b,  0x9f,
+                                        0x2028, 0x202a, 0x202e, 0x2066, 0x2069};
+    std::mt19937 random(20261228);
+    for (int round = 0; round < 2000; ++round) {
+        std::string text;
+        for (int i = 0; i < 8; ++i) {
+            append_utf8(text, random() % 2 == 0 ? controls[random() % controls.size()]
+                                                : static_cast<std::uint32_t>(random() % 0x3000));
+        }
+        std::ostringstream stream;
+        {
+            const EscapingFilter filter(stream);
+            stream << to_line(OrderedJson(text)) << '\n';
+        }
+        const auto escaped = stream.str();
+        REQUIRE(OrderedJson::parse(escaped) == text);
+        for (const auto code : controls) {
+            std::string control;
+            append_utf8(control, code);
+            REQUIRE((escaped + printable(text)).find(control) == std::string::npos);
+        }
+        const auto truncated = printable(text.substr(random() % text.size()));
+        REQUIRE(is_utf8(truncated));
+        REQUIRE(printable(truncated) == truncated);
+    }
 }
 
 TEST_CASE("pauses are shown in milliseconds") {

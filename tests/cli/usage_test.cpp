@@ -1,6 +1,5 @@
 // What somebody sees who mistypes, guesses, or has not read the manual.
 #include "sidecar/base/nearest.hpp"
-#include "sidecar/cli/usage_error.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -108,16 +107,43 @@ TEST_CASE("a misspelt command or option is named, with the one that was meant") 
     CHECK_THAT(refuse({"protect", "--reason", "--repositry"}).message, Contains("ID"));
 }
 
+TEST_CASE("commands of other backup tools lead to ours") {
+    CHECK_THAT(refuse({"backup"}).hint, Contains("`create`"));
+    CHECK_THAT(refuse({"-r", "/x", "init"}).hint, Contains("`create`") && Contains("`key create`"));
+    CHECK_THAT(refuse({"snapshots"}).hint, Contains("`list`"));
+    CHECK_THAT(refuse({"forget", "--keep-last", "3"}).hint, Contains("`prune`"));
+}
+
+TEST_CASE("common options may come before the command") {
+    const harness::TempDir files;
+    // A value that is also the name of a command.
+    const auto id = cli_test::make_backup(files / "list");
+    for (std::vector<std::string> words : std::vector<std::vector<std::string>>{
+             {"-r", "list", "--json"},
+             {"--json", "-rlist"},
+             {"--repository=list", "-q", "--json"},
+             {"--json", "--repository", "list", "--allow-unencrypted"}}) {
+        words.insert(words.end(), {"show", "latest"});
+        CAPTURE(words);
+        CHECK(run_cli(words, {.directory = files.path()}).line("summary")["backup"] == id);
+    }
+    CHECK(run_cli({"-r"}).exit_code == 2);
+    CHECK(run_cli({"--help", "list"}).output == run_cli({"list", "--help"}).output);
+}
+
 TEST_CASE("what is missing is said with the next step") {
-    CHECK_THAT(refuse({"--repository", "/x", "list"}).hint, Contains("after the command"));
+    CHECK(refuse({"--all", "verify"}).message == "--all must come after the command");
+    CHECK_THAT(refuse({"--repositry", "/x", "list"}).hint, Contains("Did you mean --repository?"));
+    CHECK(refuse({"-r", "/x"}).message == "no command given");
+    CHECK(refuse({"-r", "/x", "crate"}).message == "unknown command crate");
     const auto nothing = run_cli({});
     CHECK(nothing.exit_code == 2);
     CHECK_THAT(nothing.error_output, Contains("no command") && Contains("create"));
     CHECK_THAT(refuse({"delete"}).hint, Contains("delete --help"));
     CHECK_THAT(refuse({"restore"}).message, Contains("--target-dir or --into"));
-    CHECK(refuse({"verify", "latest", "--all"}).message == "ID and --all do not go together");
-    CHECK(refuse({"show", "--limit", "3"}).message == "--limit only goes together with --list");
-    CHECK(refuse({"show", "latest", "latest"}).message == "ID: only one is taken, not 2");
+    CHECK(refuse({"verify", "latest", "--all"}).message == "ID and --all cannot be used together");
+    CHECK(refuse({"show", "--limit", "3"}).message == "--limit requires --list");
+    CHECK(refuse({"show", "latest", "latest"}).message == "ID: expected one value, got 2");
     CHECK_THAT(run_cli({"protect", "latest", "--reason"}).error_output,
                Contains("--reason needs a value: TEXT"));
 }

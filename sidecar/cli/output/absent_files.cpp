@@ -76,7 +76,7 @@ void print_absent_files(const std::vector<NamedFile>& files, Output& output) {
                 printable(file.setting) + ")";
     }
     if (!text.empty()) {
-        output.line("not in the backup, and named by the configuration: " + text);
+        output.line("referenced by the configuration but not in the backup: " + text);
     }
 }
 

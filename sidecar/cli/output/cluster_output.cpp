@@ -77,8 +77,8 @@ OrderedJson to_json(const std::string& cluster_id, const ClusterManifest& manife
 
 std::string describe_stop(const ClusterManifest& manifest) {
     const auto& stop = manifest.summary.stop;
-    auto text = format_pause(stop.pause_us) + " at the most, all " +
-                plural(manifest.parts.size(), "node", "nodes") + " still together";
+    auto text = format_pause(stop.pause_us) + " at most, all " +
+                plural(manifest.parts.size(), "node", "nodes") + " paused together";
     if (stop.overlap_us > 0) {
         text += " for " + format_pause(stop.overlap_us);
     }

@@ -5,7 +5,7 @@
 namespace hot_backup {
 
 std::string describe_damage(const FileDamage& damage) {
-    return printable(damage.path) + " is damaged" +
+    return printable(damage.path) + " is corrupt" +
            (damage.offset ? " at offset " + std::to_string(*damage.offset) : "") + ": " +
            printable(damage.reason);
 }
@@ -29,8 +29,8 @@ std::vector<std::string> damage_warnings(const Findings& findings) {
     std::vector<std::string> lines;
     for (const auto& damage : findings.damage) {
         if (lines.size() == most_places) {
-            lines.push_back(plural(findings.damage.size() - most_places, "more damaged place is",
-                                   "more damaged places are") +
+            lines.push_back(plural(findings.damage.size() - most_places, "more corrupt location is",
+                                   "more corrupt locations are") +
                             " not listed");
             break;
         }
@@ -44,7 +44,7 @@ std::vector<std::string> damage_warnings(const Findings& findings) {
     }
     if (findings.metadata_loss) {
         lines.emplace_back(
-            "the metadata is damaged: users, exchanges, bindings, policies and queue arguments "
+            "the metadata is corrupt: users, exchanges, bindings, policies and queue arguments "
             "may be missing or outdated");
     }
     return lines;

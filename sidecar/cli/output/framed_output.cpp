@@ -34,8 +34,8 @@ void wait_for_demand() {
     char byte = 0;
     const auto got = retry([&] { return ::read(STDIN_FILENO, &byte, 1); });
     if (got <= 0) {
-        throw Error(ErrorCode::interrupted, "the program that reads the frames has gone away",
-                    "It ends standard input when it wants no more.");
+        throw Error(ErrorCode::interrupted, "the reader of the frames has exited",
+                    "Closing standard input cancels the output.");
     }
 }
 
@@ -46,7 +46,7 @@ void write_all(std::string_view bytes) {
         if (written < 0) {
             throw Error(ErrorCode::failed,
                         "cannot write to standard output: " + std::system_category().message(errno),
-                        "Check that the program it goes to takes all of it.");
+                        "Check for a full disk or a closed pipe.");
         }
         bytes.remove_prefix(static_cast<std::size_t>(written));
     }

@@ -48,18 +48,26 @@ std::optional<std::uint64_t> Pace::seconds_left(Time now, std::uint64_t done,
     return done < total ? (total - done + *speed - 1) / *speed : 0;
 }
 
-Output::Output(bool json) : json_(json), terminal_(!json && ::isatty(STDERR_FILENO) == 1) {}
+Output::Output(bool json) : json_(json), terminal_(!json && ::isatty(STDERR_FILENO) == 1) {
+    if (::isatty(STDOUT_FILENO) == 1) {
+        terminal_filter_.emplace(std::cout);
+    }
+}
 
 void Output::name_repository(const std::string& path, std::string_view reason) {
     repository_ = path;
-    if (terminal_) {
-        std::cerr << "repository " << printable(path) << " (" << printable(reason) << ")\n";
+    if (terminal_ || verbosity_ == Verbosity::verbose) {
+        note("repository " + path + " (" + std::string(reason) + ")");
     }
 }
 
 void Output::progress(std::string_view phase, std::uint64_t done, std::uint64_t total) {
+    if (is_quiet()) {
+        return;
+    }
     const auto now = std::chrono::steady_clock::now();
     if (phase != phase_) {
+        detail(phase);
         phase_ = phase;
         pace_.begin(now, done);
     } else if (done != total && now - shown_at_ < std::chrono::milliseconds(200)) {
@@ -84,11 +92,14 @@ void Output::progress_message(Time now, std::uint64_t done, std::uint64_t total)
     if (const auto left = pace_.seconds_left(now, done, total)) {
         status["seconds_remaining"] = *left;
     }
-    std::cout << to_line(status) << '\n' << std::flush;
+    std::cout << escape_controls(to_line(status)) << '\n' << std::flush;
 }
 
 void Output::progress_line(Time now, std::uint64_t done, std::uint64_t total) {
-    std::cerr << "\r\033[K" << phase_ << ": " << format_bytes(done);
+    std::cerr << "\r\033[K" << printable(phase_);
+    if (done > 0 || total > 0) {
+        std::cerr << ": " << format_bytes(done);
+    }
     if (total > 0) {
         std::cerr << " of " << format_bytes(total) << " (" << percent(done, total) << " %)";
     }
@@ -103,10 +114,26 @@ void Output::progress_line(Time now, std::uint64_t done, std::uint64_t total) {
 }
 
 void Output::line(std::string_view text) {
-    if (!json_) {
-        clear_progress();
-        std::cout << text << '\n';
+    if (json_) {
+        return;
     }
+    if (verbosity_ == Verbosity::silent) {
+        constexpr std::size_t most_held = 10'000;  // a standby runs for months
+        if (held_lines_.size() == most_held) {
+            held_lines_.pop_front();
+        }
+        held_lines_.emplace_back(text);
+        return;
+    }
+    clear_progress();
+    std::cout << escape_controls(text) << '\n';
+}
+
+void Output::print_held_lines() {
+    for (const auto& text : held_lines_) {
+        std::cout << escape_controls(text) << '\n';
+    }
+    held_lines_.clear();
 }
 
 std::string Output::summary_line(OrderedJson object) const {
@@ -137,11 +164,23 @@ void Output::message(const OrderedJson& object) {
 
 void Output::json_line(std::string_view line) {
     if (json_) {
-        std::cout << line << '\n';
+        std::cout << escape_controls(line) << '\n';
     }
 }
 
 void Output::note(std::string_view text) {
+    if (!is_quiet()) {
+        print_diagnostic(text);
+    }
+}
+
+void Output::detail(std::string_view text) {
+    if (verbosity_ == Verbosity::verbose) {
+        print_diagnostic(text);
+    }
+}
+
+void Output::print_diagnostic(std::string_view text) {
     if (!json_) {
         clear_progress();
         std::cout << std::flush;
@@ -154,7 +193,7 @@ void Output::warning(std::string_view text) {
     if (warnings_.size() < most_kept) {
         warnings_.push_back(printable(text));
     }
-    note("WARNING: " + std::string(text));
+    print_diagnostic("WARNING: " + std::string(text));
 }
 
 std::string error_line(const Error& error) {
@@ -166,10 +205,11 @@ std::string error_line(const Error& error) {
 
 void Output::error(const Error& error) {
     if (json_) {
-        std::cout << error_line(error) << '\n' << std::flush;
+        std::cout << escape_controls(error_line(error)) << '\n' << std::flush;
         return;
     }
     clear_progress();
+    print_held_lines();
     std::cout << std::flush;
     std::cerr << "ERROR: " << printable(error.what()) << '\n';
     if (!error.hint().empty()) {
@@ -180,7 +220,7 @@ void Output::error(const Error& error) {
 void Output::finish() {
     if (!std::cout.flush()) {
         throw Error(ErrorCode::failed, "cannot write to standard output",
-                    "Check that the disk or the program it goes to takes all of it.");
+                    "Check for a full disk or a closed pipe.");
     }
 }
 
@@ -242,19 +282,6 @@ std::string pad(std::string_view text, std::size_t width) {
     std::string padded(text);
     padded.append(width > columns ? width - columns : 0, ' ');
     return padded;
-}
-
-std::string printable(std::string_view text) {
-    std::string result;
-    for (const char byte : text) {
-        const auto code = static_cast<unsigned char>(byte);
-        if (code < 0x20 || code == 0x7F) {
-            result += "\\x" + to_hex({&byte, 1});
-        } else {
-            result += byte;
-        }
-    }
-    return result;
 }
 
 }  // namespace hot_backup

@@ -8,9 +8,12 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/cli/output/printable.hpp"
+#include "sidecar/cli/output/verbosity.hpp"
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,6 +43,9 @@ public:
     explicit Output(bool json);
 
     bool json() const noexcept { return json_; }
+    void set_verbosity(Verbosity verbosity) noexcept { verbosity_ = verbosity; }
+    // Prints the lines that Verbosity::silent held back. They explain a failure.
+    void print_held_lines();
 
     // Of a command that was not told its repository: people see it, and why it is this one, and
     // every summary has it.
@@ -59,6 +65,8 @@ public:
     void message(const OrderedJson& object);
     // What a command has decided, for people: beside its result, which may go to a program.
     void note(std::string_view text);
+    // Only with --verbose, on standard error.
+    void detail(std::string_view text);
     // What the operator should know although the work is done. With --json nothing is printed: a
     // summary can have the first hundred as warnings().
     void warning(std::string_view text);
@@ -77,9 +85,15 @@ private:
     void progress_line(Time now, std::uint64_t done, std::uint64_t total);
     void progress_message(Time now, std::uint64_t done, std::uint64_t total);
     void clear_progress();
+    void print_diagnostic(std::string_view text);
+    bool is_quiet() const noexcept { return verbosity_ < Verbosity::normal; }
 
     bool json_;
     bool terminal_;
+    Verbosity verbosity_ = Verbosity::normal;
+    std::deque<std::string> held_lines_;
+    std::optional<EscapingFilter>
+        terminal_filter_;  // for commands that write to std::cout directly
     bool progress_shown_ = false;
     std::string repository_;
     std::vector<std::string> warnings_;
@@ -104,7 +118,5 @@ std::string format_pause(std::uint64_t microseconds);
 std::string plural(std::uint64_t count, std::string_view one, std::string_view many);
 // Pads with spaces to `width` columns, counting code points of UTF-8.
 std::string pad(std::string_view text, std::size_t width);
-// The text with control characters escaped: names may hold what would confuse a terminal.
-std::string printable(std::string_view text);
 
 }  // namespace hot_backup

@@ -68,7 +68,7 @@ std::unique_ptr<OpenFile> create_in_directory(const Path& path) {
         }
         // No backup is missing, which that code is about, but the directory.
         throw Error(ErrorCode::failed, "there is no directory " + path.parent_path().string(),
-                    "Name a file in a directory that exists.");
+                    "Create the directory, or choose another file.");
     }
 }
 
@@ -94,7 +94,7 @@ void write_special_file(const Path& path, const std::function<void(std::ostream&
     }
     if (!stream) {
         throw Error(ErrorCode::failed, "cannot write to " + path.string(),
-                    "Name a file in a directory that you may write to.");
+                    "Choose a file in a writable directory.");
     }
 }
 

@@ -21,7 +21,7 @@ void print_stray_bindings(const std::vector<StrayBinding>& strays, std::string_v
     constexpr std::size_t most = 20;
     for (std::size_t n = 0; n < strays.size() && n < most; ++n) {
         output.line(std::string(label) + printable(strays[n].describe()) +
-                    ": the exchange is gone");
+                    ": the exchange no longer exists");
     }
     if (strays.size() > most) {
         output.line(std::string(label) + "and " + std::to_string(strays.size() - most) +

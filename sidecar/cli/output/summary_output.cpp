@@ -15,10 +15,9 @@ std::string describe_counts(const Counts& counts) {
 }
 
 std::string describe_cut(const CutSummary& cut) {
-    return format_pause(cut.pause_us) + " (" + format_pause(cut.acquisition_us) +
-           " to stop everything, " + format_pause(cut.hold_us) + " held), " +
-           plural(cut.attempts, "attempt", "attempts") + ", " +
-           plural(cut.passes, "pass", "passes");
+    return format_pause(cut.pause_us) + " (" + format_pause(cut.acquisition_us) + " to suspend, " +
+           format_pause(cut.hold_us) + " held), " + plural(cut.attempts, "attempt", "attempts") +
+           ", " + plural(cut.passes, "pass", "passes");
 }
 
 void warn_of_synthesized_metadata(const std::string& backup_id, const Summary& summary,

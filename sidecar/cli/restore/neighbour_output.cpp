@@ -25,15 +25,15 @@ std::vector<std::string> names_of(const std::vector<Neighbour>& neighbours,
     const auto& first = restored.front();
     throw Error(
         ErrorCode::failed,
-        joined(running, ", ") + (running.size() == 1 ? " runs" : " run") + " in the cluster of " +
-            joined(restored, ", ") +
-            ": beside members that have gone on, an old one brings back messages that were "
-            "deleted, and loses new ones that were confirmed",
-        "Let an empty node take its place: `rabbitmqctl -n " + running.front() +
+        joined(running, ", ") + (running.size() == 1 ? " is running" : " are running") +
+            " in the cluster of " + joined(restored, ", ") +
+            ": a restored node that joins running members brings back deleted messages and loses "
+            "newly confirmed ones",
+        "Replace it with an empty node: `rabbitmqctl -n " + running.front() +
             " forget_cluster_node " + first + "`, start " + first +
-            " empty, let it join, and grow the queues: docs/restore.md, \"One node of a cluster "
-            "is lost\", has the commands. To restore the whole cluster, stop all of its nodes "
-            "first. --beside-cluster restores all the same.");
+            " empty, join it to the cluster, and grow the queues. See docs/restore.md, \"One node "
+            "of a cluster is lost\". To restore the whole cluster, stop all of its nodes "
+            "first. --beside-cluster overrides this check.");
 }
 
 void warn(const std::vector<Neighbour>& neighbours, Output& output) {
@@ -45,19 +45,19 @@ void warn(const std::vector<Neighbour>& neighbours, Output& output) {
     }
     if (!unknown.empty()) {
         output.warning(
-            "nobody can tell from here whether these nodes of the cluster have gone on: " +
+            "cannot determine whether these cluster nodes are still running: " +
             joined(unknown, "; ") +
-            ". Look there, with `rabbitmqctl cluster_status`, or name the cluster's cookie with "
-            "--cookie-file. Where one serves, do not start what is restored here: it would bring "
-            "back old messages and lose new ones; docs/restore.md, \"One node of a cluster is "
+            ". Check them with `rabbitmqctl cluster_status`, or specify the cluster's cookie with "
+            "--cookie-file. If one is running, do not start the restored node: it would bring back "
+            "old messages and lose new ones. See docs/restore.md, \"One node of a cluster is "
             "lost\"");
     }
     const auto apart = names_of(neighbours, Neighbour::State::apart);
     if (!apart.empty()) {
         output.warning(joined(apart, ", ") +
-                       (apart.size() == 1 ? " runs by itself" : " run by themselves") +
-                       ", not in a cluster with what is restored here. Stop it, and restore its "
-                       "part, too, before you start this one");
+                       (apart.size() == 1 ? " is running standalone" : " are running standalone") +
+                       ", not clustered with the restored node. Stop it and restore its part "
+                       "before you start this node");
     }
 }
 

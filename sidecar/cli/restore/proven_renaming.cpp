@@ -12,7 +12,7 @@ namespace {
 
 constexpr const char* without_renaming =
     "Without --as-node a node keeps its name, also on another host. "
-    "`restore --into NODE --everything` fills a running node of any name.";
+    "`restore --into NODE --everything` restores into a running node of any name.";
 
 bool is_node_name(std::string_view name) {
     constexpr std::size_t longest =
@@ -31,17 +31,16 @@ bool is_node_name(std::string_view name) {
 void throw_if_hopeless(const BackupSet& backup, const Repository& repository,
                        const Arguments& arguments) {
     if (!is_node_name(arguments.as_node)) {
-        throw Error(ErrorCode::usage,
-                    "\"" + printable(arguments.as_node) + "\" is no name of a node",
-                    "Write it with its host, as --as-node rabbit@NEW.");
+        throw Error(ErrorCode::usage, "invalid node name \"" + printable(arguments.as_node) + "\"",
+                    "Include the host, such as --as-node rabbit@NEW.");
     }
     if (backup.nodes.front().summary.part) {
         throw no_renaming_in_cluster();
     }
     if (!is_among_tried(backup.rabbitmq_version)) {
         throw Error(ErrorCode::failed,
-                    "this program does not know where RabbitMQ " +
-                        printable(backup.rabbitmq_version) + " keeps the name of a node",
+                    "renaming a node of RabbitMQ " + printable(backup.rabbitmq_version) +
+                        " is not supported",
                     without_renaming);
     }
     const Target target(arguments.target_dir, repository.directory());
@@ -54,7 +53,13 @@ void throw_if_hopeless(const BackupSet& backup, const Repository& repository,
 }  // namespace
 
 Error no_renaming_in_cluster() {
-    return {ErrorCode::usage, "the nodes of a cluster cannot get other names", without_renaming};
+    return {ErrorCode::usage, "the nodes of a cluster cannot be renamed", without_renaming};
+}
+
+void check_renaming(const Repository& repository, const std::string& id,
+                    const Arguments& arguments) {
+    const std::vector repositories{repository};
+    throw_if_hopeless(find_backup_set(repositories, id), repository, arguments);
 }
 
 Renaming proven_renaming(const Repository& repository, const std::string& id,
@@ -73,7 +78,7 @@ Renaming proven_renaming(const Repository& repository, const std::string& id,
     const auto drill =
         hold_drill(backup, options, callbacks, progress, [&](const Difference& difference) {
             if (!difference.excuse.empty()) {
-                output.line("not proven: " + printable(to_text(difference)));
+                output.line("not verified: " + printable(to_text(difference)));
             } else if (finding.empty()) {
                 finding = printable(to_text(difference));
             }
@@ -83,11 +88,11 @@ Renaming proven_renaming(const Repository& repository, const std::string& id,
     }
     if (drill.findings > 0) {
         throw Error(ErrorCode::failed,
-                    "nothing was restored, for as " + arguments.as_node +
-                        " the node serves something else than the backup has: " + finding,
+                    "nothing was restored: renamed to " + arguments.as_node +
+                        ", the node does not match the backup: " + finding,
                     without_renaming);
     }
-    output.line("a drill as " + arguments.as_node + " served " +
+    output.line("a test restore as " + arguments.as_node + " served " +
                 plural(drill.queues.queues, "queue", "queues") + " with " +
                 plural(drill.queues.messages, "message", "messages"));
     return *options.renaming;

@@ -16,4 +16,8 @@ Renaming proven_renaming(const Repository& repository, const std::string& id,
 // For a backup of a cluster, or of one of its members.
 Error no_renaming_in_cluster();
 
+// The checks that proven_renaming() makes before its drill.
+void check_renaming(const Repository& repository, const std::string& id,
+                    const Arguments& arguments);
+
 }  // namespace hot_backup

@@ -4,6 +4,7 @@
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/restore/dry_run.hpp"
 #include "sidecar/cli/restore/neighbour_output.hpp"
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/cli/restore/restored_node.hpp"
@@ -64,9 +65,9 @@ std::vector<Neighbour> checked_neighbours(const Repository& repository, const st
 void throw_if_lost(std::size_t files) {
     if (files > 0) {
         throw Error(ErrorCode::damaged,
-                    "the backup is damaged: " + plural(files, "file is", "files are") +
-                        " missing in the restored node, or cut off",
-                    "See which are listed as lost; another backup may have them whole.");
+                    "the backup is corrupt: " + plural(files, "file is", "files are") +
+                        " missing or truncated in the restored node",
+                    "They are listed as LOST. Another backup may have intact copies.");
     }
 }
 
@@ -88,6 +89,15 @@ void add_others(const Repository& repository, const std::string& cluster, const 
     json["start_alone"] = start_alone_json(first, others);
 }
 
+ExitCode finish_dry_run(OrderedJson json, const std::vector<Neighbour>& neighbours,
+                        Output& output) {
+    json["dry_run"] = true;
+    json["other_nodes"] = to_json(neighbours);
+    output.line("Dry run: nothing was changed.");
+    output.summary(std::move(json));
+    return exit_done;
+}
+
 // A node's backup, or its part of a cluster's.
 ExitCode restore_one(const Repository& repository, const std::string& id,
                      const BackupOrigin& origin, const Arguments& arguments, Output& output) {
@@ -98,6 +108,11 @@ ExitCode restore_one(const Repository& repository, const std::string& id,
         repository, cluster, {{summary.node, id, arguments.target_dir}}, arguments, output);
     if (!arguments.as_node.empty() && !neighbours.empty()) {
         throw no_renaming_in_cluster();
+    }
+    if (arguments.transfer.dry_run) {
+        auto json = dry_run_restore(repository, id, arguments.target_dir, arguments, output);
+        json["source"] = to_json(origin);
+        return finish_dry_run(std::move(json), neighbours, output);
     }
     const auto restored = restore(repository, id, cluster, arguments.target_dir, arguments, output);
     print(restored, output);
@@ -129,8 +144,8 @@ Parts find_parts(const Repository& repository, const std::string& cluster,
         } else if (part.repository == repository.id()) {
             throw Error(ErrorCode::damaged,
                         "the part of " + printable(part.node) + " in cluster backup " + cluster +
-                            " is not in this repository any more",
-                        "Restore another backup; or one node's part: --part NODE.");
+                            " is no longer in this repository",
+                        "Restore another backup, or a single node with --part NODE.");
         } else {
             parts.elsewhere.push_back(part);
             elsewhere += (elsewhere.empty() ? "" : "; ") + place_of(part);
@@ -139,10 +154,11 @@ Parts find_parts(const Repository& repository, const std::string& cluster,
     if (parts.here.empty()) {
         throw Error(ErrorCode::not_found,
                     "no part of cluster backup " + cluster + " is in this repository",
-                    "Restore each where it is: " + elsewhere + ".");
+                    "Restore each part from its own repository: " + elsewhere + ".");
     }
     if (!elsewhere.empty()) {
-        output.line("Not in this repository, to be restored where they are: " + elsewhere + ".");
+        output.line("Not in this repository; restore these parts from their own: " + elsewhere +
+                    ".");
     }
     return parts;
 }
@@ -150,9 +166,8 @@ Parts find_parts(const Repository& repository, const std::string& cluster,
 // A manifest that somebody else has written must not lead out of the target.
 Path target_of(const Path& base, const std::string& node) {
     if (node.empty() || node == "." || node == ".." || node.find('/') != std::string::npos) {
-        throw Error(ErrorCode::damaged, "\"" + printable(node) + "\" is no name of a node",
-                    "Restore another backup, or one node's part into a directory of your choice: "
-                    "--part NODE.");
+        throw Error(ErrorCode::damaged, "invalid node name \"" + printable(node) + "\"",
+                    "Restore another backup, or a single node with --part NODE.");
     }
     return base / node;
 }
@@ -165,11 +180,13 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
     const auto parts = find_parts(repository, cluster, manifest, output);
     const Path base = arguments.target_dir;
     std::error_code error;
-    std::filesystem::create_directory(base, error);
+    if (!arguments.transfer.dry_run) {
+        std::filesystem::create_directory(base, error);
+    }
     if (error) {
         throw Error(ErrorCode::failed,
-                    "cannot make directory " + printable(base.string()) + ": " + error.message(),
-                    "Name a directory below one that exists and may be written.");
+                    "cannot create directory " + printable(base.string()) + ": " + error.message(),
+                    "Its parent directory must exist and be writable.");
     }
     std::vector<NodeToRestore> nodes;
     for (const auto& part : parts.here) {
@@ -178,6 +195,18 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
     const auto neighbours = checked_neighbours(repository, cluster, nodes, arguments, output);
     OrderedJson json{{"backup", cluster}, {"kind", "cluster"}, {"source", to_json(origin)}};
     json["parts"] = OrderedJson::array();
+    json["elsewhere"] = OrderedJson::array();
+    for (const auto& part : parts.elsewhere) {
+        json["elsewhere"].push_back(
+            {{"node", part.node}, {"path", part.path}, {"host", part.host}});
+    }
+    if (arguments.transfer.dry_run) {
+        for (const auto& node : nodes) {
+            json["parts"].push_back(
+                dry_run_restore(repository, node.backup, node.target, arguments, output));
+        }
+        return finish_dry_run(std::move(json), neighbours, output);
+    }
     std::size_t lost = 0;
     std::optional<Restored> first;
     for (const auto& node : nodes) {
@@ -189,11 +218,6 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
         if (!first) {
             first = std::move(restored);
         }
-    }
-    json["elsewhere"] = OrderedJson::array();
-    for (const auto& part : parts.elsewhere) {
-        json["elsewhere"].push_back(
-            {{"node", part.node}, {"path", part.path}, {"host", part.host}});
     }
     output.line("Start all nodes of the cluster at the same time: each waits for the others.");
     add_others(repository, cluster, *first, neighbours, json, output);
@@ -213,12 +237,12 @@ std::string part_of(const Repository& repository, const std::string& cluster,
         }
         throw Error(ErrorCode::usage,
                     "cluster backup " + cluster + " has no part of " + printable(node),
-                    "It has those of " + nodes + ".");
+                    "It has parts of " + nodes + ".");
     }
     if (!repository.has_part(*part)) {
         throw Error(ErrorCode::not_found,
                     "the part of " + printable(node) + " is not in this repository",
-                    "Restore it where it is: " + place_of(*part) + ".");
+                    "Restore it from its own repository: " + place_of(*part) + ".");
     }
     return part->backup;
 }
@@ -249,8 +273,8 @@ ExitCode restore_command(const Arguments& arguments, Output& output) {
             !part.empty() && part != node) {
             throw Error(ErrorCode::usage,
                         "backup " + id + " is of " + printable(node) +
-                            " alone, and has no part of " + printable(part),
-                        "Leave out --part.");
+                            " only, and has no part of " + printable(part),
+                        "Omit --part.");
         }
         return restore_one(repository, id, origin, arguments, output);
     }

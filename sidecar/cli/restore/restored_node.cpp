@@ -36,7 +36,7 @@ void print_places(const Restored& restored, Output& output) {
     }
     if (node.configuration) {
         output.line("  configuration   " + printable(node.configuration->string()) +
-                    " (as the node had it; copy what you want to /etc/rabbitmq)");
+                    " (copy the files you need to /etc/rabbitmq)");
     }
     for (const MovedPart& part : node.moved_parts) {
         output.line("  moved           " + printable(part.from.string()) + " is now " +
@@ -62,14 +62,12 @@ std::optional<Path> named_files_of(const RestoredNode& node) {
 void print_named_files(const Restored& restored, Output& output) {
     if (const auto named = named_files_of(restored.node)) {
         output.line("  named files     " + printable(named->string()) +
-                    " has what the configuration names, each file by its path from / on: copy "
-                    "there what is missing");
+                    " (files that the configuration refers to, under their absolute paths; copy "
+                    "any that are missing)");
     }
     print_absent_files(restored.absent, output);
     if (!restored.absent.empty()) {
-        output.line(
-            "  Bring these yourself, or take the settings out: RabbitMQ needs them to "
-            "start.");
+        output.line("  Provide these files or remove the settings: RabbitMQ needs them to start.");
     }
 }
 
@@ -78,9 +76,8 @@ void print_recovery(const RecoveryForecast& recovery, Output& output) {
                 std::string(recovery.measured ? "about " : "roughly ") +
                 format_duration(std::ceil(recovery.seconds)) +
                 (recovery.measured ? ", as in the last restore drill"
-                                   : ", by the number of queues and messages") +
-                ". While it goes on, and some seconds longer, queues may show fewer messages than "
-                "they have.");
+                                   : ", estimated from the number of queues and messages") +
+                ". Until a few seconds after that, queues may report too few messages.");
 }
 
 void add_start(const Restored& restored, OrderedJson& json) {
@@ -110,11 +107,12 @@ void print(const Restored& restored, Output& output) {
     }
     if (!restored.renamed &&
         (node.data_directory != node.original_data_directory || !node.moved_parts.empty())) {
-        output.line("Make sure that the original node does not run: it has the same name.");
+        output.line("Make sure that the original node is not running: it has the same name.");
     }
     const auto& steps = restored.start;
-    output.line(steps.before.empty() ? "Start it with:"
-                                     : "Start it with these, the first ones only once, as root:");
+    output.line(steps.before.empty()
+                    ? "Start it with:"
+                    : "Start it as follows (the setup commands are needed only once, as root):");
     output.line("");
     print_commands(steps.before, output);
     print_commands(steps.command, output);
@@ -174,20 +172,20 @@ void print_start_alone(const Restored& first, const OtherNodes& others, Output& 
     }
     const auto alone = start_alone(first.node, first.start, others.names, others.khepri);
     output.line("");
-    output.line("The cluster had " + names +
-                ", too. Where these are restored as well, start all nodes at the same time: each "
-                "waits for the others. Only where they are given up for good, let " +
-                printable(first.node.node) + " begin without them:");
+    output.line("The cluster also had " + names +
+                ". If you restore those too, start all nodes at the same time: each waits for the "
+                "others. Only if they are permanently lost, start " +
+                printable(first.node.node) + " without them:");
     output.line("");
     if (!alone.before.empty()) {
         print_commands({alone.before}, output);
     }
-    output.line("  # start it as above, then what else was restored");
+    output.line("  # start it as above, then any other restored nodes");
     print_commands(alone.after, output);
     output.line("");
     output.line(std::string(alone.shrinks ? "Streams" : "Quorum queues and streams") +
-                " that had half of their members or more on nodes that are given up do not run "
-                "then: delete them, and declare them anew.");
+                " that had at least half of their members on the lost nodes will be unavailable: "
+                "delete and redeclare them.");
 }
 
 OrderedJson start_alone_json(const Restored& first, const OtherNodes& others) {

@@ -1,0 +1,66 @@
+#include "sidecar/cli/restore/dry_run.hpp"
+
+#include "sidecar/cli/output/absent_files.hpp"
+#include "sidecar/cli/restore/proven_renaming.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/restore/layout.hpp"
+#include "sidecar/restore/ownership.hpp"
+#include "sidecar/restore/target.hpp"
+
+namespace hot_backup {
+namespace {
+
+// Returns what would be moved aside.
+std::vector<Path> check_target(const Repository& repository, const Layout& layout, const Path& path,
+                               const Arguments& arguments) {
+    // A cluster restore creates --target-dir, which then holds nothing.
+    const bool creates_parent = path != arguments.target_dir && !is_there(arguments.target_dir);
+    const Target target(creates_parent ? Path(arguments.target_dir) : path, repository.directory());
+    target.throw_if_in_use();
+    [[maybe_unused]] const Ownership valid_owner(arguments.owner, target);
+    if (arguments.force) {
+        target.throw_unless_replaceable();
+    } else {
+        target.throw_if_occupied();
+    }
+    target.throw_unless_fits(layout.space());
+    return target.occupied();
+}
+
+}  // namespace
+
+OrderedJson dry_run_restore(const Repository& repository, const std::string& id, const Path& target,
+                            const Arguments& arguments, Output& output) {
+    const Layout layout(repository, id);
+    const auto& summary = layout.summary();
+    const bool renames = !arguments.as_node.empty() && arguments.as_node != summary.node;
+    if (renames) {
+        check_renaming(repository, id, arguments);
+    }
+    const auto occupied = check_target(repository, layout, target, arguments);
+    const auto directory = absolute_directory(target).string();
+    const auto absent = absent_files(repository, id);
+
+    output.line("would restore " + id + " of " + printable(summary.node) + ", RabbitMQ " +
+                printable(summary.rabbitmq_version) + ", " + format_bytes(layout.bytes()));
+    output.line("  data directory  " + printable(directory));
+    if (renames) {
+        output.line("  new node name   " + arguments.as_node + ", if a test restore succeeds");
+    }
+    auto moved_aside = OrderedJson::array();
+    for (const Path& path : occupied) {
+        output.line("  to move aside   " + printable(path.string()));
+        moved_aside.push_back(path.string());
+    }
+    print_absent_files(absent, output);
+    return {{"backup", id},
+            {"dry_run", true},
+            {"node", renames ? arguments.as_node : summary.node},
+            {"rabbitmq_version", summary.rabbitmq_version},
+            {"bytes", layout.bytes()},
+            {"data_dir", directory},
+            {"would_move_aside", moved_aside},
+            {"absent_files", to_json(absent)}};
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,229 @@
+// Help, `version` and shell completion. The commands are taken from the program's own help, so new
+// ones are covered automatically. Completion is tried in the real shells.
+#include "tests/cli/samples.hpp"
+#include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
+#include "tests/harness/temp_dir.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <fstream>
+#include <set>
+#include <sstream>
+
+namespace help_cases {
+
+using Catch::Contains;
+using harness::run_cli;
+using Words = std::set<std::string>;
+
+namespace {
+
+std::vector<std::string> lines_of(const std::string& text) {
+    std::vector<std::string> lines;
+    std::istringstream stream(text);
+    for (std::string line; std::getline(stream, line);) {
+        lines.push_back(line);
+    }
+    return lines;
+}
+
+Words commands() {
+    const auto help = run_cli({"--help"}).output;
+    const auto begin = help.find("Commands:\n");
+    Words names;
+    for (const auto& line : lines_of(help.substr(begin, help.find("\n\n", begin) - begin))) {
+        if (line.starts_with("  ") && line[2] != ' ') {
+            names.insert(line.substr(2, line.find(' ', 2) - 2));
+        }
+    }
+    REQUIRE(names.size() > 20);
+    return names;
+}
+
+Words long_options(const std::string& command) {
+    Words names;
+    for (const auto& line : lines_of(run_cli({command, "--help"}).output)) {
+        std::istringstream words(line.starts_with("  -") ? line : "");
+        for (std::string word; words >> word;) {
+            const bool has_more = word.ends_with(',');
+            if (word.starts_with("--")) {
+                names.insert(word.substr(0, word.size() - (has_more ? 1 : 0)));
+            }
+            if (!has_more) {
+                break;
+            }
+        }
+    }
+    return names;
+}
+
+// Each driver gets the script and then command lines. For each line it prints the candidates, one
+// per line, and then "END".
+constexpr const char* bash_driver = R"sh(
+source "$1"; shift
+compopt() { :; }  # works only while readline completes
+for line; do
+    read -ra COMP_WORDS <<< "${line//=/ = }"
+    [[ $line == *' ' ]] && COMP_WORDS+=('')
+    COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+    $(complete -p rabbitmq-hot-backup | cut -d ' ' -f 3)
+    printf '%s\n' "${COMPREPLY[@]}" END
+done)sh";
+
+constexpr const char* fish_driver = R"sh(
+source $argv[1]
+for line in $argv[2..]
+    complete -C "$line" | string replace -r '\t.*' '' | string replace -r '^--.*=' ''
+    echo END
+end)sh";
+
+// Zsh completes only in its line editor, so this types into a second shell on a pseudo-terminal.
+constexpr const char* zsh_driver = R"sh(
+export SCRIPT=$1; shift
+cat > $SCRIPT.setup << 'END'
+fpath=(${SCRIPT:h} $fpath)
+autoload -U compinit && compinit -u -D
+compadd() {
+    local -a found
+    if (( ! ${@[(I)-[ODA]]} )); then
+        builtin compadd -O found "$@"
+        print -rl -- $found >> $SCRIPT.found
+    fi
+    builtin compadd "$@"
+}
+try() { zle complete-word; BUFFER=''; print END >> $SCRIPT.found; print FINI''SHED }
+unsetopt auto_list auto_menu
+zle -N try; bindkey -e; bindkey '^T' try
+print REA''DY
+END
+zmodload zsh/zpty
+zpty shell 'TERM=vt100 zsh -f -i'
+zpty -w shell 'source $SCRIPT.setup'
+zpty -r shell seen '*READY*'
+for line; do
+    zpty -w -n shell "$line"$'\C-T'
+    zpty -r shell seen '*FINISHED*'
+done
+zpty -d shell
+cat $SCRIPT.found)sh";
+
+// What `shell` offers at the end of each line, in a directory with `archive/` and `a.key`.
+std::vector<Words> complete(const std::string& shell, const std::vector<std::string>& lines) {
+    const harness::TempDir files;
+    std::filesystem::create_directories(files / "work/archive");
+    std::ofstream(files / "work/a.key") << "key";
+    const auto script = files / "_rabbitmq-hot-backup";
+    std::ofstream(script) << run_cli({"completion", shell}).output;
+    std::ofstream(files / "driver") << (shell == "bash"  ? bash_driver
+                                        : shell == "zsh" ? zsh_driver
+                                                         : fish_driver);
+    std::vector<std::string> arguments{"HOME=" + files.path().string(), shell, files / "driver",
+                                       script};
+    for (const auto& line : lines) {
+        arguments.push_back("rabbitmq-hot-backup " + line);
+    }
+    const auto result = harness::run("env", arguments, {.directory = files / "work"});
+    INFO(result.error_output);
+    REQUIRE(result.exit_code == 0);
+    CHECK(result.error_output.empty());
+    std::vector<Words> offers(1);
+    for (const auto& line : lines_of(result.output)) {
+        if (line == "END") {
+            offers.emplace_back();
+        } else if (!line.empty()) {
+            offers.back().insert(line.substr(0, line.find('/')));
+        }
+    }
+    offers.pop_back();
+    REQUIRE(offers.size() == lines.size());
+    return offers;
+}
+
+}  // namespace
+
+TEST_CASE("the help of every command fits 100 columns and has an example") {
+    auto names = commands();
+    names.insert("");
+    for (const auto& name : names) {
+        CAPTURE(name);
+        const auto help = name.empty() ? run_cli({"--help"}) : run_cli({name, "--help"});
+        CHECK(help.exit_code == 0);
+        CHECK_THAT(help.output, Contains("Examples:\n"));
+        CHECK_THAT(help.output, !Contains("Excludes:") && !Contains("Needs:") &&
+                                    !Contains("INT in") && !Contains(":{"));
+        for (const auto& line : lines_of(help.output)) {
+            CAPTURE(line);
+            CHECK(line.size() <= 100);
+        }
+        CHECK((name.empty() ? run_cli({"help"}) : run_cli({"help", name})).output == help.output);
+    }
+    CHECK_THAT(run_cli({"help", "restore"}).output,
+               Contains("Options for --into:") && Contains("--owner USER[:GROUP]"));
+    const auto typo = run_cli({"help", "crate"});
+    CHECK(typo.exit_code == 2);
+    CHECK_THAT(typo.error_output, Contains("Did you mean create?"));
+}
+
+TEST_CASE("the manual page has every command and option") {
+    auto manual = cli_test::read_file(harness::source_path("docs/man/rabbitmq-hot-backup.1"));
+    std::erase(manual, '\\');
+    for (const auto& command : commands()) {
+        CAPTURE(command);
+        CHECK(manual.find("\n.B " + command) != std::string::npos);
+        for (const auto& option : long_options(command)) {
+            CAPTURE(option);
+            CHECK(manual.find(option) != std::string::npos);
+        }
+    }
+}
+
+TEST_CASE("version prints the same number as --version") {
+    const auto number = run_cli({"--version"}).output;
+    CHECK(run_cli({"version"}).output == "rabbitmq-hot-backup " + number);
+    CHECK(run_cli({"--json", "version"}).line("summary")["version"].get<std::string>() + "\n" ==
+          number);
+}
+
+TEST_CASE("each shell completes commands, choices and paths") {
+    const std::string shell = GENERATE("bash", "zsh", "fish");
+    const std::vector<std::pair<std::string, Words>> cases{
+        {"", commands()},
+        {"help ", commands()},
+        {"restor", {"restore"}},
+        {"-r list --json restor", {"restore"}},
+        {"--repository=/x restore --target-d", {"--target-dir"}},
+        {"--repos", {"--repository"}},
+        {"show lat", {"latest"}},
+        {"key rot", {"rotate"}},
+        {"completion ", {"bash", "fish", "zsh"}},
+        {"create --compression ", {"none", "zstd"}},
+        {"create --compression=zs", {"zstd"}},
+        {"create --rate-limit ", {}},
+        {"list --repository a", {"archive"}},
+        {"list --key-file a", {"a.key", "archive"}}};
+    std::vector<std::string> lines(cases.size());
+    std::ranges::transform(cases, lines.begin(), [](const auto& one) { return one.first; });
+    const auto offers = complete(shell, lines);
+    for (std::size_t i = 0; i < cases.size(); ++i) {
+        CAPTURE(shell, lines[i]);
+        CHECK(offers[i] == cases[i].second);
+    }
+}
+
+TEST_CASE("each shell completes every option of every command") {
+    const std::string shell = GENERATE("bash", "zsh", "fish");
+    std::vector<std::string> lines;
+    std::vector<Words> expected;
+    for (const auto& command : commands()) {
+        lines.push_back(command + " --");
+        expected.push_back(long_options(command));
+    }
+    const auto offers = complete(shell, lines);
+    for (std::size_t i = 0; i < lines.size(); ++i) {
+        CAPTURE(shell, lines[i]);
+        CHECK(offers[i] == expected[i]);
+    }
+}
+
+}  // namespace help_cases
