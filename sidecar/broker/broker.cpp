@@ -128,6 +128,9 @@ Broker::BackupOrder backup_order(const MapFields& fields) {
     }
     order.new_repository = fields.find("new_repository") && fields.atom("new_repository") == "true";
     order.full = fields.find("full") && fields.atom("full") == "true";
+    if (fields.find("tags")) {
+        order.tags = fields.texts("tags");
+    }
     if (fields.find("max_pause")) {
         order.max_pause = std::chrono::milliseconds(fields.integer("max_pause"));
     }

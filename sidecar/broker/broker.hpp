@@ -229,6 +229,7 @@ public:
         std::chrono::milliseconds lock_patience{0};
         bool new_repository = false;
         bool full = false;
+        std::vector<std::string> tags = {};
         std::optional<PartOrder> part;
         // As in BackupRequest.
         std::optional<std::chrono::milliseconds> max_pause;
