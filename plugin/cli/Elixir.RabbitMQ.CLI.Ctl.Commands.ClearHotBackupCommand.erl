@@ -1,4 +1,4 @@
-%% `rabbitmqctl clear_hot_backup`: lets a setting be as each node's configuration has it.
+%% `rabbitmqctl clear_hot_backup`: resets a setting to the value in each node's configuration.
 -module('Elixir.RabbitMQ.CLI.Ctl.Commands.ClearHotBackupCommand').
 
 -behaviour('Elixir.RabbitMQ.CLI.CommandBehaviour').
@@ -13,7 +13,7 @@ usage() ->
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
-    [{<<"<setting>">>, <<"that was set with `rabbitmqctl set_hot_backup`">>}].
+    [{<<"<setting>">>, <<"a setting that was changed with `rabbitmqctl set_hot_backup`">>}].
 
 -spec usage_doc_guides() -> [binary()].
 usage_doc_guides() ->
@@ -21,7 +21,7 @@ usage_doc_guides() ->
 
 -spec description() -> binary().
 description() ->
-    <<"Lets a setting of hot backups be as each node's configuration has it, without a restart">>.
+    <<"Resets a backup setting to the value in each node's config file, without a restart">>.
 
 -spec help_section() -> {plugin, atom()}.
 help_section() ->
@@ -54,11 +54,11 @@ validate(_, _) -> {validation_failure, too_many_args}.
 
 -spec banner([binary()], map()) -> binary().
 banner([Name], _) ->
-    <<"Clearing hot_backup.", Name/binary, " on all nodes ...">>.
+    <<"Clearing hot_backup.", (rabbit_hot_backup_parameter:setting_name(Name))/binary, " on all nodes ...">>.
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
 run([Name], Options) ->
-    rabbit_hot_backup_cli:change_setting(Options, Name, null).
+    rabbit_hot_backup_cli:change_setting(Options, rabbit_hot_backup_parameter:setting_name(Name), null).
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().
 output(Result, Options) ->

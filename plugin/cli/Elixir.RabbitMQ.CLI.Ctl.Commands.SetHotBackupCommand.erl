@@ -13,9 +13,8 @@ usage() ->
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
-    [{<<"<setting>">>, <<"as in rabbitmq.conf without `hot_backup.`: schedule, "
-                        "retention.keep_daily, ...">>},
-     {<<"<value>">>, <<"as there: \"30 2 * * *\", 7, 250ms, 50MB, true">>}].
+    [{<<"<setting>">>, <<"its name, with or without `hot_backup.`: schedule, retention.keep_daily, ...">>},
+     {<<"<value>">>, <<"as in rabbitmq.conf: \"30 2 * * *\", 7, 90min, 50MiB, true, none">>}].
 
 -spec usage_doc_guides() -> [binary()].
 usage_doc_guides() ->
@@ -23,7 +22,7 @@ usage_doc_guides() ->
 
 -spec description() -> binary().
 description() ->
-    <<"Changes a setting of hot backups on all nodes of the cluster, at once and without a restart">>.
+    <<"Changes a backup setting on all nodes of the cluster, without a restart">>.
 
 -spec help_section() -> {plugin, atom()}.
 help_section() ->
@@ -56,11 +55,12 @@ validate(_, _) -> {validation_failure, not_enough_args}.
 
 -spec banner([binary()], map()) -> binary().
 banner([Name, Value], _) ->
-    <<"Setting hot_backup.", Name/binary, " to \"", Value/binary, "\" on all nodes ...">>.
+    <<"Setting hot_backup.", (rabbit_hot_backup_parameter:setting_name(Name))/binary,
+      " to \"", Value/binary, "\" on all nodes ...">>.
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
 run([Name, Value], Options) ->
-    rabbit_hot_backup_cli:change_setting(Options, Name, Value).
+    rabbit_hot_backup_cli:change_setting(Options, rabbit_hot_backup_parameter:setting_name(Name), Value).
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().
 output(Result, Options) ->

@@ -56,7 +56,7 @@ TEST_CASE("it is said which backup that is, beside what the command prints") {
     CHECK(shown.exit_code == 0);
     CHECK(nlohmann::json::parse(shown.output).is_object());
     CHECK(shown.error_output == "backup " + hours.second +
-                                    " shows 2026-11-22 09:00:00 +01:00, 42 min 10 s before "
+                                    " is from 2026-11-22 09:00:00 +01:00, 42 min 10 s before "
                                     "2026-11-22 09:42:10 +01:00\n");
     const auto chosen = hours.run({"verify", "--at", "2026-11-22 09:42:10"}).line("chosen");
     CHECK(chosen["instant"] == "2026-11-22T08:00:00.000000Z");
@@ -93,13 +93,14 @@ TEST_CASE("a moment that names no backup says why") {
     CHECK(early.exit_code == 10);
     CHECK_THAT(early.line("error")["message"].get<std::string>(), Contains("no backup of"));
     CHECK_THAT(early.line("error")["hint"].get<std::string>(),
-               Contains("The oldest, " + hours.first + ", shows 2026-11-22 08:00:00 +01:00"));
+               Contains("The oldest, " + hours.first + ", is from 2026-11-22 08:00:00 +01:00"));
     CHECK(hours.run({"show", "--at", "2126-11-22 12:00"}).exit_code == 2);
     CHECK(hours.run({"show", "--at", "noon"}).exit_code == 2);
     CHECK(hours.run({"verify", "--all", "--at", "12:00"}).exit_code == 2);
     const auto both = hours.run({"show", hours.first, "--at", "2026-11-22 12:00"});
     CHECK(both.exit_code == 2);
-    CHECK_THAT(both.line("error")["message"].get<std::string>(), Contains("do not go together"));
+    CHECK_THAT(both.line("error")["message"].get<std::string>(),
+               Contains("cannot be used together"));
     // Without either nothing is deleted.
     CHECK(hours.run({"delete"}).exit_code == 2);
 }

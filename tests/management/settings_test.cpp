@@ -120,7 +120,7 @@ TEST_CASE("a change of settings is taken whole or not at all") {
                    Catch::StartsWith(name + " can only be set in the configuration file"));
     }
     CHECK(call(client, "PUT", "/settings", 400, {{"shedule", "@daily"}})["reason"] ==
-          "there is no setting shedule.");
+          "unknown setting shedule.");
     const auto log = settled_log(broker);
     CHECK_THAT(log, Catch::Contains("configure settings max_pause = 100, min_free_space = 1%"));
     clear_all(broker);
@@ -135,12 +135,16 @@ TEST_CASE("a change can be checked while somebody types") {
     for (const std::string run : good["next_runs"]["schedule"]) {
         CHECK_THAT(run, Catch::EndsWith("T02:30:00Z"));
     }
+    const auto named = call(client, "POST", "/settings/check", 200,
+                            {{"schedule", "30 2 ? * *"}, {"hot_backup.time_zone", "Asia/Kolkata"}});
+    CHECK_THAT(named["next_runs"]["schedule"].at(0).get<std::string>(),
+               Catch::EndsWith("T21:00:00Z"));
     const auto bad = call(client, "POST", "/settings/check", 200, {{"schedule", "61 2 * * *"}});
     CHECK(bad["next_runs"]["schedule"].empty());
     REQUIRE(bad["problems"].size() == 1);
     CHECK(bad["problems"][0]["name"] == "schedule");
     CHECK_THAT(bad["problems"][0]["reason"].get<std::string>(),
-               Catch::Contains("\"61\" is not a minute"));
+               Catch::Contains("invalid minute \"61\""));
     CHECK(setting(client, "schedule")["value"].is_null());
 }
 
@@ -155,7 +159,7 @@ TEST_CASE("nonsense that RabbitMQ has let into the parameter is told, and not ta
     const auto problems = call(client, "GET", "/settings", 200)["problems"];
     REQUIRE(problems.size() == 2);
     CHECK(call(client, "GET", "/status", 200)["problems"] == problems);
-    const std::string sentence = "max_pause must be from 1ms to 10s, not \"fast\". It is not taken";
+    const std::string sentence = "invalid setting: max_pause must be from 1ms to 10s, not \"fast\"";
     const auto times = [&] {
         const auto log = settled_log(broker);
         int found = 0;
@@ -169,7 +173,7 @@ TEST_CASE("nonsense that RabbitMQ has let into the parameter is told, and not ta
     // The settings have been looked at again when another problem is told.
     broker.rabbitmqctl({"set_global_parameter", "hot_backup", R"({"max_pause": "fast", "x": 1})"});
     harness::wait_for("the next problem", 30s, [&] {
-        return settled_log(broker).find("there is no setting x.") != std::string::npos;
+        return settled_log(broker).find("unknown setting x.") != std::string::npos;
     });
     CHECK(times() == 1);
 
@@ -206,7 +210,7 @@ TEST_CASE("only an administrator changes the global parameter, and the log names
         policymaker.request("PUT", path, body(1));
         is_reverted("retention.keep_last = 1");
         policymaker.request("DELETE", path);
-        is_reverted("retention.keep_last as configured");
+        is_reverted("retention.keep_last cleared");
         admin.request("DELETE", "/api/users/" + name);
     }
     clear_all(broker);
@@ -328,7 +332,7 @@ TEST_CASE("what is set on one node of a cluster holds on the others") {
         return cluster.at(node).tool("rabbitmqctl", arguments,
                                      {{"ERL_LIBS", harness::built_path("plugins")}});
     };
-    const auto set = ctl(0, {"set_hot_backup", "schedule", "30 2 * * *"});
+    const auto set = ctl(0, {"set_hot_backup", "hot_backup.schedule", "30 2 * * *"});
     INFO(set.output << set.error_output);
     CHECK(set.exit_code == 0);
     CHECK_THAT(set.output, Catch::Contains("schedule is 30 2 * * * on this node, next at 2"));

@@ -20,6 +20,12 @@ next_test_() ->
              {"  30\t2  * * * ", "2026-11-22 02:30:00", "2026-11-23 02:30:00"},
              {"*/20 * * * *", "2026-11-22 17:45:00", "2026-11-22 18:00:00"},
              {"5-59/20 * * * *", "2026-11-22 17:45:00", "2026-11-22 18:05:00"},
+             {"0/15 * * * *", "2026-11-22 17:45:00", "2026-11-22 18:00:00"},
+             {"5/20 * * * *", "2026-11-22 17:25:00", "2026-11-22 17:45:00"},
+             {"0 0 * * 1/2", "2026-11-20 00:00:00", "2026-11-23 00:00:00"},
+             {"0 3 ? * mon", "2026-11-21 00:00:00", "2026-11-23 03:00:00"},
+             {"0 3 1 * ?", "2026-11-21 00:00:00", "2026-12-01 03:00:00"},
+             {"@every 6 hours", "2026-11-22 17:45:54", "2026-11-22 18:00:00"},
              {"1,59,7-9 * * * *", "2026-11-22 17:08:00", "2026-11-22 17:09:00"},
              {"1,59,7-9 * * * *", "2026-11-22 17:09:00", "2026-11-22 17:59:00"},
              {"0 22-23,1 * * *", "2026-11-22 23:00:00", "2026-11-23 01:00:00"},
@@ -65,7 +71,7 @@ next_test_() ->
 
 refused_test_() ->
     [{Text, ?_assertEqual({error, unicode:characters_to_binary(
-                                    ["the schedule \"", Text, "\" is not understood: ", Reason])},
+                                    ["invalid cron expression \"", Text, "\": ", Reason])},
                           rabbit_hot_backup_cron:parse(Text))}
      || {Text, Reason} <-
             [{"", fields(0)},
@@ -81,43 +87,38 @@ refused_test_() ->
              {"@every 500ms", interval()},
              {"@every 1.5s", interval()},
              {"@every -5s", interval()},
-             {"@every 10 s", interval()},
-             {"@every 10s 5s", interval()},
-             {"60 * * * *", "\"60\" is not a minute, which is a number from 0 to 59"},
-             {"-1 * * * *", "\"\" is not a minute, which is a number from 0 to 59"},
-             {"1.5 * * * *", "\"1.5\" is not a minute, which is a number from 0 to 59"},
-             {"100 * * * *", "\"100\" is not a minute, which is a number from 0 to 59"},
-             {"* 24 * * *", "\"24\" is not an hour, which is a number from 0 to 23"},
-             {"* 1,,2 * * *", "\"\" is not an hour, which is a number from 0 to 23"},
-             {"* * 0 * *", "\"0\" is not a day of the month, which is a number from 1 to 31"},
+             {"CRON_TZ=UTC 0 3 * * *", "set the time zone with hot_backup.time_zone instead"},
+             {"60 * * * *", "invalid minute \"60\", expected 0 to 59"},
+             {"-1 * * * *", "invalid minute \"\", expected 0 to 59"},
+             {"1.5 * * * *", "invalid minute \"1.5\", expected 0 to 59"},
+             {"100 * * * *", "invalid minute \"100\", expected 0 to 59"},
+             {"* 24 * * *", "invalid hour \"24\", expected 0 to 23"},
+             {"* 1,,2 * * *", "invalid hour \"\", expected 0 to 23"},
+             {"* * 0 * *", "invalid day of month \"0\", expected 1 to 31"},
              {"* * * 13 *",
-              "\"13\" is not a month, which is a number from 1 to 12 or a name as jan"},
+              "invalid month \"13\", expected 1 to 12 or a name such as jan"},
              {"* * * mon *",
-              "\"mon\" is not a month, which is a number from 1 to 12 or a name as jan"},
+              "invalid month \"mon\", expected 1 to 12 or a name such as jan"},
              {"* * * * 8",
-              "\"8\" is not a day of the week, which is a number from 0 to 7 or a name as sun"},
+              "invalid day of week \"8\", expected 0 to 7 or a name such as sun"},
              {"* * * * sunday",
-              "\"sunday\" is not a day of the week, which is a number from 0 to 7 or a name as sun"},
-             {"30-10 * * * *", "the range \"30-10\" ends before it begins"},
-             {"* * * * fri-mon", "the range \"fri-mon\" ends before it begins"},
-             {"5/20 * * * *",
-              "the step in \"5/20\" needs a range before it, as in 0-59/2"},
-             {"*/0 * * * *", "\"0\" is not a step, a whole number from 1 on"},
-             {"*/ * * * *", "\"\" is not a step, a whole number from 1 on"},
-             {"*/1/2 * * * *", "\"1/2\" is not a step, a whole number from 1 on"},
-             {"0 0 30 2 *", "no month that it names has a day 30"},
-             {"0 0 31 4,6,9,11 *", "no month that it names has a day 31"}]].
+              "invalid day of week \"sunday\", expected 0 to 7 or a name such as sun"},
+             {"30-10 * * * *", "the range \"30-10\" ends before it starts"},
+             {"* * * * fri-mon", "the range \"fri-mon\" ends before it starts"},
+             {"*/0 * * * *", "invalid step \"0\", expected 1 to 99"},
+             {"*/ * * * *", "invalid step \"\", expected 1 to 99"},
+             {"*/1/2 * * * *", "invalid step \"1/2\", expected 1 to 99"},
+             {"0 0 30 2 *", "none of its months has a day 30"},
+             {"0 0 31 4,6,9,11 *", "none of its months has a day 31"}]].
 
 fields(Count) ->
-    io_lib:format("it has ~b fields and not five: minute, hour, day of the month, month, "
-                  "day of the week", [Count]).
+    io_lib:format("expected 5 fields (minute, hour, day of month, month, day of week), got ~b", [Count]).
 
 names() ->
-    "there are @hourly, @daily, @midnight, @weekly, @monthly, @yearly, @annually and "
-        "@every 10s (or another interval)".
+    "expected @hourly, @daily, @midnight, @weekly, @monthly, @yearly, @annually or @every DURATION".
 
 interval() ->
-    "@every needs an interval of at least 1s, in whole numbers with units: 10s, 5m, 1h30m or 1d".
+    "@every needs a duration in whole seconds, such as 10s, 5min or 1h30min".
 
 %% ------------------------------------------------------------------
 %% Clocks that are put forward and back
@@ -149,6 +150,35 @@ local_test() ->
     ?assertEqual("CET-1CEST,M3.5.0,M10.5.0/3", os:getenv("TZ")),
     ?assertEqual([(berlin())(Time) || Time <- times()], [Offset(Time) || Time <- times()]),
     ?assertEqual(at("2026-03-29 01:00:00"), next("30 2 * * *", at("2026-03-28 01:30:00"), Offset)).
+
+%% Against the C library, also after the last transition in each file.
+named_zones_test_() ->
+    Times = [Start + Step * 5400 || Start <- [at("2026-01-01 00:00:00"), at("2040-01-01 00:00:00")],
+                                    Step <- lists:seq(0, 5856)],
+    [{timeout, 120, {Zone, fun() ->
+         Offset = rabbit_hot_backup_cron:offset(list_to_binary(Zone)),
+         Printed = os:cmd(lists:flatten(
+                            io_lib:format("(seq -f @%.0f ~b 5400 ~b; seq -f @%.0f ~b 5400 ~b) | TZ=~s date -f - +%z",
+                                          [lists:nth(N, Times) || N <- [1, 5857, 5858, 11714]] ++ [Zone]))),
+         Expected = [Z div 100 * 3600 + Z rem 100 * 60
+                     || Line <- string:lexemes(Printed, "\n"), Z <- [list_to_integer(Line)]],
+         ?assertEqual([], [Time || {Time, Ahead} <- lists:zip(Times, Expected), Offset(Time) =/= Ahead])
+     end}} || Zone <- ["Europe/Berlin", "Europe/Dublin", "America/New_York", "America/Nuuk", "America/Santiago",
+                       "Australia/Lord_Howe", "Asia/Kathmandu", "Africa/Casablanca", "Etc/GMT+5"]].
+
+a_missing_zone_or_database_is_explained_test() ->
+    Reason = fun(Name) ->
+                     {error, Text} = rabbit_hot_backup_time_zone:load(Name),
+                     lists:flatten(Text)
+             end,
+    [?assertMatch("unknown time zone" ++ _, Reason(Name))
+     || Name <- ["Europe/Atlantis", "Europe", "", "zone.tab", "leapseconds", "../zoneinfo/UTC"]],
+    os:putenv("TZDIR", "/nonexistent"),
+    try
+        ?assertNotEqual(nomatch, string:find(Reason("Europe/Berlin"), "Install the tzdata package"))
+    after
+        os:unsetenv("TZDIR")
+    end.
 
 times() ->
     lists:seq(at("2025-01-01 00:00:00"), at("2028-01-01 00:00:00"), 1800).

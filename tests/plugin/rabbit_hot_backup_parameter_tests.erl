@@ -34,7 +34,7 @@ nonsense_is_not_taken() ->
                  #{<<"max_pause">> => <<"fast">>, <<"shedule">> => <<"@daily">>, <<"secrets">> => true,
                    <<"time_zone">> => <<"utc">>}),
     ?assertEqual([{<<"max_pause">>, <<"max_pause must be from 1ms to 10s, not \"fast\"">>},
-                  {<<"shedule">>, <<"there is no setting shedule">>}],
+                  {<<"shedule">>, <<"unknown setting shedule">>}],
                  lists:sort([Problem || {Name, _} = Problem <- Problems, Name =/= <<"secrets">>])),
     {_, Secrets} = lists:keyfind(<<"secrets">>, 1, Problems),
     ?assertNotEqual(nomatch, string:find(Secrets, "can only be set in the configuration file")).
@@ -45,6 +45,10 @@ changes_are_checked() ->
                  rabbit_hot_backup_parameter:changed(
                    #{<<"max_pause">> => null, <<"junk">> => null, <<"schedule">> => <<"@daily">>,
                      <<"rate_limit">> => <<"1024KB">>, <<"time_zone">> => null}, Before)),
+    ?assertEqual({#{<<"retention.keep_daily">> => 7}, []},
+                 rabbit_hot_backup_parameter:changed(#{<<"hot_backup.retention.keep_daily">> => 7}, #{})),
+    %% Written directly into the parameter, such a name has no effect.
+    ?assertMatch([_], rabbit_hot_backup_parameter:problems(#{<<"hot_backup.max_pause">> => 40})),
     %% None, whatever the configuration says: not the same as `null`.
     ?assertEqual({#{<<"schedule">> => <<"none">>}, []},
                  rabbit_hot_backup_parameter:changed(#{<<"schedule">> => <<"none">>}, nonsense)),

@@ -1,5 +1,4 @@
-%% What each setting may be is said twice: here for the runtime parameter, and in priv/schema for
-%% rabbitmq.conf. Both have to take the same texts, for the same values.
+%% The values that each setting accepts, from rabbitmq.conf and from the runtime parameter.
 -module(rabbit_hot_backup_setting_tests).
 
 -include_lib("eunit/include/eunit.hrl").
@@ -16,33 +15,75 @@
                 "@every 500ms", "@every 5s1m", "@every 100000s",
                 "@reboot", "61 2 * * *", "30 2 * *", "none", "None", "1000000000000000"]).
 
-%% What the schema's pattern cannot see of a schedule, and the plugin does.
--define(ONLY_HERE, ["0 0 31 2 *", "30-10 2 * * *", "5/10 * * * *"]).
-
+%% The schema passes any text on, so the broker boots, and both sources mean the same by it.
 agreement_test_() ->
-    {timeout, 120, fun() ->
+    {timeout, 240, fun() ->
         Schema = schema(),
-        [?assertEqual({Name, Text, in_schema(Schema, Setting, Text)}, {Name, Text, here(Setting, Text)})
+        [?assertEqual({Name, Text, in_file(Schema, Setting, Text)}, {Name, Text, here(Setting, Text)})
          || #{name := Name} = Setting <- settable(), Text <- ?TEXTS],
-        [?assertEqual({Text, error}, {Text, here(setting(<<"schedule">>), Text)}) || Text <- ?ONLY_HERE]
+        [?assertEqual({Name, {ok, "x y"}}, {Name, in_schema(Schema, Setting, "x y")})
+         || #{name := Name} = Setting <- rabbit_hot_backup_setting:all()]
     end}.
 
-%% The broker has to boot, so the schema passes it on.
-a_capital_m_is_ambiguous_test_() ->
-    {timeout, 60, fun() ->
-        Setting = setting(<<"retention.keep_within">>),
-        ?assertEqual({ok, {ambiguous, "6M"}}, in_schema(schema(), Setting, "6M")),
-        {error, Reason} = rabbit_hot_backup_setting:read(Setting, <<"6M">>),
-        ?assertNotEqual(nomatch, string:find(Reason, "ambiguous"))
+vectors_of_the_cli_test() ->
+    {ok, Bytes} = file:read_file(os:getenv("HOT_BACKUP_QUANTITIES")),
+    Rows = [string:split(Line, "|", all)
+            || [First | _] = Line <- string:split(unicode:characters_to_list(Bytes), "\n", all), First =/= $#],
+    ?assert(length(Rows) > 80),
+    Shown = fun({ok, Value}) -> integer_to_list(Value);
+               (error) -> "-"
+            end,
+    [case Row of
+         ["duration", Text, Value] ->
+             ?assertEqual({Text, Value}, {Text, Shown(rabbit_hot_backup_quantity:duration(Text, 1000))});
+         ["size", Text | Values] ->
+             ?assertEqual({Text, lists:last(Values)}, {Text, Shown(rabbit_hot_backup_quantity:size(Text))});
+         ["ambiguous", Text, _] ->
+             {error, Reason} = rabbit_hot_backup_setting:read(setting(<<"retention.keep_within">>),
+                                                              list_to_binary(Text)),
+             ?assertNotEqual(nomatch, string:find(Reason, "is ambiguous"))
+     end || Row <- Rows].
+
+random_text_is_rejected_or_written_back_test_() ->
+    {timeout, 120, fun() ->
+        _ = rand:seed(exsss, 20261228),
+        Letters = "01259..  mshdyoinKMGBi%\"\x{b5}",
+        Texts = [[lists:nth(rand:uniform(length(Letters)), Letters) || _ <- lists:seq(1, rand:uniform(6))]
+                 || _ <- lists:seq(1, 5000)],
+        Accepted = [?assertEqual({Text, {ok, Value}},
+                                 {Text, rabbit_hot_backup_setting:read(
+                                          Setting, rabbit_hot_backup_setting:write(Setting, Value))})
+                    || Name <- [<<"retention.keep_within">>, <<"min_free_space">>, <<"max_pause">>],
+                       Setting <- [setting(Name)], Text <- Texts,
+                       {ok, Value} <- [here(Setting, Text)]],
+        ?assert(length(Accepted) > 100)
     end}.
 
-%% Likewise. The value stays in force, so that the program refuses it and no backup goes elsewhere.
+common_forms_test() ->
+    [?assertEqual({Name, Text, {ok, Value}},
+                  {Name, Text, rabbit_hot_backup_setting:from_configuration(setting(Name), Text)})
+     || {Name, Text, Value} <- [{<<"retention.keep_within">>, "7 days", 604800000},
+                                {<<"retention.keep_daily">>, "none", 0},
+                                {<<"min_free_space">>, "20Gi", 21474836480},
+                                {<<"time_zone">>, "UTC", utc},
+                                {<<"time_zone">>, "Europe/Berlin", <<"Europe/Berlin">>},
+                                {<<"schedule">>, "\"0 3 * * *\"", "0 3 * * *"},
+                                {<<"repository">>, "'s3://b/p'", "s3://b/p"},
+                                {<<"hook.timeout">>, "5min", 300000},
+                                {<<"s3.lock">>, "4 weeks", "28d"},
+                                {<<"s3.endpoint">>, "none", "none"},
+                                {<<"encryption.key_file">>, "None", none},
+                                {<<"secrets">>, "True", true}]],
+    [?assertMatch({Name, {ok, _}}, {Name, rabbit_hot_backup_setting:from_configuration(Setting, "none")})
+     || #{name := Name, default := none} = Setting <- rabbit_hot_backup_setting:all()].
+
+%% The value stays in force, so that the program refuses it and no backup goes elsewhere.
 an_unknown_scheme_does_not_stop_the_boot_test_() ->
     {timeout, 60, fun() ->
         Schema = schema(),
         [begin
              ?assertEqual({ok, Text}, in_schema(Schema, Setting, Text)),
-             ?assert(rabbit_hot_backup_setting:is_valid(Setting, Text)),
+             ?assertEqual({ok, Text}, rabbit_hot_backup_setting:from_configuration(Setting, Text)),
              Shown = rabbit_hot_backup_setting:without_query(Setting, Text),
              ?assert(rabbit_hot_backup_setting:has_unknown_scheme(Shown)),
              {error, Reason} = rabbit_hot_backup_setting:read(Setting, list_to_binary(Text)),
@@ -60,24 +101,15 @@ periods_are_spelled_out_test() ->
      end || {Text, Words} <- [{"6m", <<"6 minutes">>}, {"60min", <<"1 hour">>},
                               {"6mo", <<"6 months (180 days)">>}, {"1y", <<"1 year (365 days)">>}]].
 
-%% The sentences, too, where the schema's are ours.
-sentences_test_() ->
-    {timeout, 60, fun() ->
-        Schema = schema(),
-        [begin
-             Setting = setting(Name),
-             {error, Said} = map(Schema, Name, Text),
-             Must = unicode:characters_to_list(rabbit_hot_backup_setting:must(Setting)),
-             ?assertEqual({Name, Said, true}, {Name, Said, string:find(Said, Must) =/= nomatch}),
-             {error, Reason} = rabbit_hot_backup_setting:read(Setting, list_to_binary(Text)),
-             ?assertEqual({Reason, true}, {Reason, string:prefix(Reason, Name) =/= nomatch})
-         end || {Name, Text} <- [{<<"repository">>, "x"}, {<<"copy_to">>, "x"},
-                                 {<<"max_pause">>, "fast"},
-                                 {<<"max_pause">>, "11s"}, {<<"rate_limit">>, "x"},
-                                 {<<"min_free_space">>, "x"}, {<<"schedule">>, "61 2 * * *"},
-                                 {<<"drill.schedule">>, "x"}, {<<"retention.keep_last">>, "-1"},
-                                 {<<"retention.keep_within">>, "2"}]]
-    end}.
+errors_name_the_setting_test() ->
+    [begin
+         {error, Reason} = rabbit_hot_backup_setting:read(setting(Name), Text),
+         ?assertEqual({Reason, true}, {Reason, string:prefix(Reason, Name) =/= nomatch}),
+         ?assertEqual({Reason, true}, {Reason, string:find(Reason, Text) =/= nomatch})
+     end || {Name, Text} <- [{<<"repository">>, <<"backups">>}, {<<"max_pause">>, <<"11s">>},
+                             {<<"rate_limit">>, <<"fast">>}, {<<"min_free_space">>, <<"100%">>},
+                             {<<"schedule">>, <<"61 2 * * *">>}, {<<"time_zone">>, <<"Mars/Olympus">>},
+                             {<<"retention.keep_last">>, <<"-1">>}, {<<"retention.keep_within">>, <<"12">>}]].
 
 %% What is shown can be written, and means the same.
 what_is_written_is_read_test() ->
@@ -89,6 +121,8 @@ what_is_written_is_read_test() ->
                                        {<<"max_pause">>, <<" 250ms ">>, <<"250ms">>},
                                        {<<"max_pause">>, <<"2000">>, <<"2s">>},
                                        {<<"rate_limit">>, <<"51200KB">>, <<"50MB">>},
+                                       {<<"rate_limit">>, <<"50MiB">>, <<"50MB">>},
+                                       {<<"min_free_space">>, <<"1TB">>, <<"1TB">>},
                                        {<<"rate_limit">>, 0, <<"0">>},
                                        {<<"rate_limit">>, <<"1000">>, <<"1000">>},
                                        {<<"min_free_space">>, <<"5%">>, <<"5%">>},
@@ -119,7 +153,7 @@ setting(Name) ->
     Setting.
 
 here(Setting, Text) ->
-    case rabbit_hot_backup_setting:read(Setting, list_to_binary(Text)) of
+    case rabbit_hot_backup_setting:read(Setting, unicode:characters_to_binary(Text)) of
         {ok, Value} -> {ok, Value};
         {error, _} -> error
     end.
@@ -128,25 +162,19 @@ schema() ->
     Plugin = filename:dirname(filename:dirname(code:which(rabbit_hot_backup_setting))),
     cuttlefish_schema:files([filename:join(Plugin, "priv/schema/rabbitmq_hot_backup.schema")]).
 
-in_schema(Schema, #{name := Name, key := Key}, Text) ->
-    case map(Schema, Name, Text) of
-        {ok, Settings} ->
-            Value = case Key of
-                        {Rules, Rule} -> proplists:get_value(Rule, proplists:get_value(Rules, Settings));
-                        _ -> proplists:get_value(Key, Settings)
-                    end,
-            {ok, Value};
-        {error, _} ->
-            error
+in_file(Schema, Setting, Text) ->
+    {ok, Term} = in_schema(Schema, Setting, Text),
+    case rabbit_hot_backup_setting:from_configuration(Setting, Term) of
+        {ok, Value} -> {ok, Value};
+        {error, _} -> error
     end.
 
-map(Schema, Name, Text) ->
+in_schema(Schema, #{name := Name, key := Key}, Text) ->
     Variable = ["hot_backup" | string:lexemes(binary_to_list(Name), ".")],
-    case cuttlefish_generator:map(Schema, [{Variable, Text}]) of
-        {error, _, {errorlist, Errors}} ->
-            {error, lists:flatten([[cuttlefish_error:xlate(Error), "\n"] || Error <- Errors])};
-        Configuration ->
-            {ok, proplists:get_value(rabbitmq_hot_backup, Configuration)}
+    [{rabbitmq_hot_backup, Settings}] = cuttlefish_generator:map(Schema, [{Variable, Text}]),
+    case Key of
+        {Rules, Rule} -> {ok, proplists:get_value(Rule, proplists:get_value(Rules, Settings))};
+        _ -> {ok, proplists:get_value(Key, Settings)}
     end.
 
 %% Configurations that spell out the default must keep the path style that an endpoint implies.

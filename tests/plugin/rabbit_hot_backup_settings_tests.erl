@@ -13,6 +13,8 @@ settings_test_() ->
       fun a_key_is_never_forgotten/0,
       fun defaults_are_those_of_the_application/0,
       fun an_ambiguous_period_deletes_nothing/0,
+      fun an_invalid_rule_or_zone_deletes_nothing/0,
+      fun no_default_replaces_a_location_or_a_lock/0,
       fun retention_becomes_options/0,
       fun a_frequent_schedule_has_other_defaults/0]}.
 
@@ -116,9 +118,29 @@ answers() ->
         ++ [rabbit_hot_backup_settings:hook(When) || When <- [before, 'after']].
 
 an_ambiguous_period_deletes_nothing() ->
-    set([{retention, [{keep_within, {ambiguous, "6M"}}, {keep_last, 3}]}]),
+    set([{retention, [{keep_within, "6M"}, {keep_last, 3}]}]),
     ?assertEqual([], rabbit_hot_backup_settings:retention()),
     ?assertMatch([{<<"retention.keep_within">>, _}], rabbit_hot_backup_settings:problems()).
+
+an_invalid_rule_or_zone_deletes_nothing() ->
+    set([{retention, [{keep_daily, "3O"}, {keep_last, "3"}]}]),
+    ?assertEqual([], rabbit_hot_backup_settings:retention()),
+    set([{retention, [{keep_last, "3"}]}, {time_zone, "Europe/Atlantis"}]),
+    ?assertEqual([], rabbit_hot_backup_settings:retention()),
+    ?assertMatch([{<<"time_zone">>, _}], rabbit_hot_backup_settings:problems()),
+    set([{time_zone, "Europe/Berlin"}]),
+    ?assertEqual(<<"--keep-last=3--time-zone=Europe/Berlin">>,
+                 iolist_to_binary(rabbit_hot_backup_settings:retention_options(
+                                    rabbit_hot_backup_settings:retention()))).
+
+no_default_replaces_a_location_or_a_lock() ->
+    set([{repository, "backups"}, {copy_to, "copies"}, {s3_lock, "30"}, {s3_endpoint, "host?sig=hidden"}]),
+    ?assert(rabbit_hot_backup_setting:has_unknown_scheme(rabbit_hot_backup_settings:repository())),
+    ?assert(rabbit_hot_backup_setting:has_unknown_scheme(rabbit_hot_backup_settings:copy_to())),
+    ?assertEqual([{"AWS_ENDPOINT_URL_S3", "host?"}, {"HOT_BACKUP_S3_LOCK", "30"}],
+                 rabbit_hot_backup_store:variables()),
+    ?assertEqual([<<"repository">>, <<"copy_to">>, <<"s3.endpoint">>, <<"s3.lock">>],
+                 [Name || {Name, _} <- rabbit_hot_backup_settings:problems()]).
 
 retention_becomes_options() ->
     set([{retention, [{keep_daily, 7}, {keep_last, 3}, {keep_yearly, 0},

@@ -1,6 +1,7 @@
-// hot_backup.* in rabbitmq.conf: what is right is taken, and what is wrong is refused with a
-// sentence when the node boots.
+// hot_backup.* in rabbitmq.conf: valid values apply, and invalid ones are reported without stopping
+// the broker.
 #include "tests/harness/broker.hpp"
+#include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 
 #include <catch2/catch.hpp>
@@ -33,18 +34,19 @@ TEST_CASE("settings of rabbitmq.conf reach the plugin, and need not wait for it"
     BrokerOptions options;
     options.configuration = R"(
 hot_backup.max_pause = 120ms
-hot_backup.rate_limit = 20MB
-hot_backup.schedule = 30 2 * * mon-fri
+hot_backup.rate_limit = 20MiB
+hot_backup.schedule = "30 2 * * mon-fri"
 hot_backup.schedule.scope = node
 hot_backup.schedule.allow_missing = true
-hot_backup.time_zone = utc
+hot_backup.time_zone = Europe/Berlin
 hot_backup.verify_after_backup = false
 hot_backup.drill.schedule = @monthly
-hot_backup.retention.keep_within = 2h
+hot_backup.retention.keep_within = 120min
 hot_backup.retention.keep_last = 3
 hot_backup.retention.keep_daily = 7
 hot_backup.copy_to = /mnt/copies
-hot_backup.copy_to.retention.keep_within = 2d
+hot_backup.copy_to.retention.keep_within = 2 days
+hot_backup.encryption.key_file = none
 hot_backup.copy_to.retention.keep_daily = 30
 hot_backup.min_free_space = 10%
 hot_backup.hook.before = /usr/local/bin/before
@@ -58,7 +60,8 @@ hot_backup.hook.timeout = 5m
     CHECK(setting(broker, "schedule_scope()") == "node");
     CHECK(setting(broker, "schedule_allow_missing()") == "true");
     CHECK_THAT(setting(broker, "schedule(drill)"), Catch::Contains("@monthly"));
-    CHECK(setting(broker, "time_zone()") == "utc");
+    CHECK_THAT(setting(broker, "time_zone()"), Catch::Contains("Europe/Berlin"));
+    CHECK(setting(broker, "problems()") == "[]");
     CHECK(setting(broker, "verify_after_backup()") == "false");
     CHECK(setting(broker, "min_free_space()") == "{percent,10}");
     CHECK_THAT(setting(broker, "hook(before)"), Catch::Contains("/usr/local/bin/before"));
@@ -93,21 +96,12 @@ TEST_CASE("not one setting is required") {
     CHECK(setting(broker, "copy_retention()") == "[]");
 }
 
-TEST_CASE("a value of the wrong kind is refused when the node boots") {
-    const std::string said = refusal(R"(
+TEST_CASE("invalid values are reported, and the broker boots") {
+    const Broker broker({.configuration = R"(
 hot_backup.time_zone = mars
 hot_backup.verify_after_backup = perhaps
 hot_backup.retention.keep_last = many
-)");
-    CHECK_THAT(said, Catch::Contains("\"mars\" is not a valid enum value, acceptable values are: "
-                                     "local, utc"));
-    CHECK_THAT(said, Catch::Contains("\"perhaps\" is not a valid enum value"));
-    CHECK_THAT(said, Catch::Contains("\"many\" cannot be converted to a(n) integer"));
-}
-
-TEST_CASE("a value that makes no sense is refused when the node boots") {
-    const std::string said = refusal(R"(
-hot_backup.repository = backups
+hot_backup.retention.keep_daily = 7
 hot_backup.max_pause = 11s
 hot_backup.rate_limit = fast
 hot_backup.schedule = 61 2 * * *
@@ -120,26 +114,24 @@ hot_backup.encryption.key_file = backup.key
 hot_backup.hook.before = before.sh
 hot_backup.hook.timeout = 10ms
 hot_backup.standby.repository = backups
-hot_backup.standby.delay = 60
-)");
-    for (const std::string sentence :
-         {"hot_backup.repository invalid, must be an absolute path",
-          "hot_backup.max_pause invalid, must be from 1ms to 10s",
-          "hot_backup.rate_limit invalid, must be a number of bytes, as 50MB",
-          "hot_backup.schedule invalid, must be five fields as in crontab",
-          "hot_backup.drill.schedule invalid, must be five fields as in crontab",
-          "hot_backup.retention.keep_weekly invalid, must be a number of backups to keep",
-          "hot_backup.copy_to invalid, must be an absolute path, one that begins with /, or "
-          "s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX, or none",
-          "hot_backup.copy_to.retention.keep_daily invalid, must be a number of backups to keep",
-          "hot_backup.min_free_space invalid, must be a number of bytes, as 20GB, or a part",
-          "hot_backup.encryption.key_file invalid, must be an absolute path",
-          "hot_backup.standby.repository invalid, must be an absolute path",
-          "hot_backup.standby.delay invalid, must be a time with its unit",
-          "hot_backup.hook.before invalid, must be an absolute path",
-          "hot_backup.hook.timeout invalid, must be from 1s to 1d"}) {
-        CHECK_THAT(said, Catch::Contains(sentence));
+hot_backup.standby.delay = soon
+)"});
+    wait_for("the last invalid setting in the log", std::chrono::seconds{30}, [&] {
+        return broker.log().find("invalid setting: hook.timeout") != std::string::npos;
+    });
+    const auto log = broker.log();
+    for (const std::string name :
+         {"time_zone", "verify_after_backup", "retention.keep_last", "max_pause", "rate_limit",
+          "schedule", "drill.schedule", "retention.keep_weekly", "copy_to",
+          "copy_to.retention.keep_daily", "min_free_space", "encryption.key_file",
+          "standby.repository", "standby.delay", "hook.before", "hook.timeout"}) {
+        CHECK_THAT(log, Catch::Contains("invalid setting: " + name +
+                                        " in this node's configuration must be "));
     }
+    CHECK_THAT(log, Catch::Contains("unknown time zone \"mars\""));
+    CHECK(setting(broker, "max_pause()") == "250");
+    CHECK(setting(broker, "retention()") == "[]");
+    CHECK(setting(broker, "key_file()") != "none");
 }
 
 TEST_CASE("a setting that does not exist is refused when the node boots") {

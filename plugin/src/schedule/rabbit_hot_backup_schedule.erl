@@ -26,7 +26,7 @@
 -type run() :: kind() | part.
 %% `part`: what is left to do for this node's part of a backup that another node's schedule had made.
 
--type status() :: #{time_zone := local | utc,
+-type status() :: #{time_zone := rabbit_hot_backup_cron:zone(),
                     suspended := boolean(),
                     backup := line(),
                     drill := line()}.
@@ -57,7 +57,7 @@
                 upkeep_at = now_ms() :: integer(),
                 too_slow_at = now_ms() :: integer()}).
 
--type schedule() :: {Text :: binary(), TimeZone :: local | utc}.
+-type schedule() :: {Text :: binary(), TimeZone :: rabbit_hot_backup_cron:zone()}.
 
 %% How often the clock and the settings are looked at, in milliseconds; and whether the node has
 %% booted.
@@ -106,7 +106,7 @@ handle_call(status, _, Known) ->
               drill => line(drill, State)}, State};
 handle_call(run_now, _, #state{runs = #{backup := _}} = State) ->
     {reply, {error, rabbit_hot_backup_protocol:error(
-                      busy, "a scheduled backup is going on", [],
+                      busy, "a scheduled backup is already running", [],
                       "Wait until it has finished.")}, State};
 handle_call(run_now, _, State) ->
     {reply, ok, start(backup, backup, State#state{upkeep_at = now_ms()})}.
@@ -174,7 +174,7 @@ schedule(Kind) ->
         false -> rabbit_hot_backup_settings:schedule(Kind)
     end.
 
--spec plan(kind(), local | utc, {ok, binary(), rabbit_hot_backup_cron:schedule()} | none,
+-spec plan(kind(), rabbit_hot_backup_cron:zone(), {ok, binary(), rabbit_hot_backup_cron:schedule()} | none,
            #state{}) -> #state{}.
 plan(Kind, _, none, #state{plans = Plans} = State) ->
     State#state{plans = maps:remove(Kind, Plans)};
@@ -191,9 +191,7 @@ plan(Kind, Zone, {ok, Text, Schedule}, #state{plans = Plans} = State) ->
 %% Each of them once.
 tell_problems(#state{problems = Known} = State) ->
     Problems = rabbit_hot_backup_settings:problems(),
-    lists:foreach(fun({_, Reason}) ->
-                          rabbit_hot_backup_compat:log(warning, "~ts. It is not taken", [Reason])
-                  end, Problems -- Known),
+    ok = rabbit_hot_backup_settings:log_problems(Problems -- Known),
     State#state{problems = Problems}.
 
 -spec look(#state{}) -> #state{}.
@@ -245,8 +243,8 @@ skipped(Kind) ->
                drill -> "restore drill"
            end,
     rabbit_hot_backup_protocol:error(
-      busy, "a scheduled ~ts was left out: the one before it is still going on", [Name],
-      "See what it waits for, or let it be made less often.").
+      busy, "a scheduled ~ts was skipped: the previous one is still running", [Name],
+      "Check what the running job is waiting for, or schedule it less often.").
 
 -spec catch_up(#state{}) -> #state{}.
 %% What somebody ordered before the node had booted is the backup that was missed.
@@ -283,7 +281,8 @@ ended(Kind, Reason, #state{runs = Runs, last = Last} = State) ->
         {shutdown, Outcome} when Outcome =:= done; Outcome =:= failed ->
             Left#state{last = Last#{Kind => #{finished => now_s(), outcome => Outcome}}};
         _ ->
-            Error = rabbit_hot_backup_protocol:error(failed, "the run crashed: ~tp", [Reason]),
+            Error = rabbit_hot_backup_protocol:error(
+                      failed, "the scheduled run failed: ~ts", [rabbit_hot_backup_reason:describe(Reason)]),
             ok = rabbit_hot_backup_monitor:failed(step(Kind), Error),
             Left#state{last = Last#{Kind => #{finished => now_s(), outcome => failed}}}
     end.

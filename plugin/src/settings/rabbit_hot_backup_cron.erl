@@ -1,7 +1,8 @@
 %% Cron schedule: computes when a crontab(5) expression is due: `30 2 * * mon-fri`, `@daily`.
 %%
 %% Five fields: minute, hour, day of the month, month, day of the week (Sunday is 0 and 7). A field
-%% is `*`, or a list of numbers, names and ranges; `*` and ranges may have a step. If both day
+%% is `*`, or a list of numbers, names and ranges, each with an optional step. As in Kubernetes,
+%% `?` is `*`, and `5/15` runs from 5 to the end of the field. If both day
 %% fields are restricted, that is, neither begins with `*`, a match of either is enough.
 %%
 %% Daylight saving time: a skipped time is due when the clock moves forward, and a repeated time is
@@ -16,10 +17,12 @@
 -export([parse/1, next/3, is_frequent/1]).
 -export([offset/1]).
 
--export_type([schedule/0, offset/0, seconds/0]).
+-export_type([schedule/0, zone/0, offset/0, seconds/0]).
 
 -type seconds() :: integer().
 %% Unix time.
+
+-type zone() :: local | utc | binary().
 
 -type offset() :: fun((seconds()) -> integer()).
 %% How many seconds the calendar is ahead of UTC at a time.
@@ -45,27 +48,25 @@ parse(Text) ->
     try
         case string:lexemes(expand(string:lowercase(Written)), " \t") of
             ["@every" | Interval] -> {ok, {every, interval(Interval)}};
-            Fields -> {ok, check_days(fields(Fields))}
+            Fields -> {ok, check_days(fields([star(Field) || Field <- Fields]))}
         end
     catch
         throw:{not_understood, Reason} ->
             {error, unicode:characters_to_binary(
-                      io_lib:format("the schedule \"~ts\" is not understood: ~ts",
+                      io_lib:format("invalid cron expression \"~ts\": ~ts",
                                     [Written, Reason]))}
     end.
 
 -spec interval(Words :: [string()]) -> Seconds :: pos_integer().
 interval(Words) ->
-    Pattern = "^(?:([0-9]{1,5})d)?(?:([0-9]{1,5})h)?(?:([0-9]{1,5})m(?:in)?)?(?:([0-9]{1,5})s)?$",
-    Counts = case re:run(lists:join(" ", Words), Pattern, [unicode, {capture, [1, 2, 3, 4], list}]) of
-                 {match, Numbers} -> [list_to_integer("0" ++ Number) || Number <- Numbers];
-                 nomatch -> [0, 0, 0, 0]
-             end,
-    case lists:sum([Count * Unit || {Count, Unit} <- lists:zip(Counts, [?DAY, 3600, 60, 1])]) of
-        0 -> not_understood("@every needs an interval of at least 1s, in whole numbers with units: "
-                            "10s, 5m, 1h30m or 1d", []);
-        Seconds -> Seconds
+    case rabbit_hot_backup_quantity:duration(lists:append(lists:join(" ", Words)), 0) of
+        {ok, Milliseconds} when Milliseconds > 0, Milliseconds rem 1000 =:= 0 -> Milliseconds div 1000;
+        _ -> not_understood("@every needs a duration in whole seconds, such as 10s, 5min or 1h30min", [])
     end.
+
+-spec star(string()) -> string().
+star("?" ++ Step) -> "*" ++ Step;
+star(Field) -> Field.
 
 -spec expand(string()) -> string().
 expand("@every" ++ Rest = Text) when Rest =:= ""; hd(Rest) =:= $\s; hd(Rest) =:= $\t ->
@@ -80,18 +81,21 @@ expand("@" ++ _ = Name) ->
               "@annually" => "0 0 1 1 *"},
     case Known of
         #{Name := Fields} -> Fields;
-        #{} -> not_understood("there are @hourly, @daily, @midnight, @weekly, @monthly, @yearly, "
-                              "@annually and @every 10s (or another interval)", [])
+        #{} -> not_understood("expected @hourly, @daily, @midnight, @weekly, @monthly, @yearly, "
+                              "@annually or @every DURATION", [])
     end;
 expand(Text) ->
-    Text.
+    case lists:prefix("cron_tz=", Text) orelse lists:prefix("tz=", Text) of
+        true -> not_understood("set the time zone with hot_backup.time_zone instead", []);
+        false -> Text
+    end.
 
 -spec fields([string()]) -> #schedule{}.
 fields([Minutes, Hours, Days, Months, Weekdays]) ->
-    #schedule{minutes = field({"a minute", 0, 59, []}, Minutes),
-              hours = field({"an hour", 0, 23, []}, Hours),
-              days = field({"a day of the month", 1, 31, []}, Days),
-              months = field({"a month", 1, 12, ["jan", "feb", "mar", "apr", "may", "jun", "jul",
+    #schedule{minutes = field({"minute", 0, 59, []}, Minutes),
+              hours = field({"hour", 0, 23, []}, Hours),
+              days = field({"day of month", 1, 31, []}, Days),
+              months = field({"month", 1, 12, ["jan", "feb", "mar", "apr", "may", "jun", "jul",
                                                "aug", "sep", "oct", "nov", "dec"]}, Months),
               weekdays = weekdays(Weekdays),
               days_rule = case hd(Days) =:= $* orelse hd(Weekdays) =:= $* of
@@ -99,13 +103,12 @@ fields([Minutes, Hours, Days, Months, Weekdays]) ->
                               false -> either
                           end};
 fields(Fields) ->
-    not_understood("it has ~b fields and not five: minute, hour, day of the month, month, "
-                   "day of the week", [length(Fields)]).
+    not_understood("expected 5 fields (minute, hour, day of month, month, day of week), got ~b", [length(Fields)]).
 
 -spec weekdays(string()) -> [1..7].
 weekdays(Text) ->
     Names = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"],
-    Days = field({"a day of the week", 0, 7, Names}, Text),
+    Days = field({"day of week", 0, 7, Names}, Text),
     lists:usort([case Day of 0 -> 7; _ -> Day end || Day <- Days]).
 
 -spec field(field(), string()) -> [non_neg_integer()].
@@ -123,8 +126,9 @@ values({_, First, Last, _} = Field, Text) ->
         {"*", _} -> lists:seq(First, Last, Step);
         {_, [From, To]} -> range(Field, Text, value(Field, From), value(Field, To), Step);
         {_, [_]} when Range =:= Text -> [value(Field, Range)];
-        _ -> not_understood("the step in \"~ts\" needs a range before it, as in ~b-~b/2",
-                            [Text, First, Last])
+        %% Sunday does not count twice.
+        {_, [_]} when Last =:= 7 -> lists:seq(value(Field, Range) rem 7, 6, Step);
+        {_, [_]} -> lists:seq(value(Field, Range), Last, Step)
     end.
 
 -spec range(field(), string(), integer(), integer(), pos_integer()) -> [integer()].
@@ -134,13 +138,13 @@ range({_, 0, 7, _}, _, From, 0, Step) ->
     %% A week that ends on Sunday.
     lists:seq(From, 7, Step);
 range(_, Text, _, _, _) ->
-    not_understood("the range \"~ts\" ends before it begins", [Text]).
+    not_understood("the range \"~ts\" ends before it starts", [Text]).
 
 -spec step(string()) -> pos_integer().
 step(Text) ->
     case number(Text) of
         Step when is_integer(Step), Step > 0 -> Step;
-        _ -> not_understood("\"~ts\" is not a step, a whole number from 1 on", [Text])
+        _ -> not_understood("invalid step \"~ts\", expected 1 to 99", [Text])
     end.
 
 -spec value(field(), string()) -> integer().
@@ -148,9 +152,9 @@ value({Name, First, Last, Names}, Text) ->
     case {number(Text), position(Text, Names, First)} of
         {Number, _} when is_integer(Number), Number >= First, Number =< Last -> Number;
         {error, Number} when is_integer(Number) -> Number;
-        _ -> not_understood("\"~ts\" is not ~ts, which is a number from ~b to ~b~ts",
-                            [Text, Name, First, Last,
-                             [[" or a name as ", hd(Names)] || Names =/= []]])
+        _ -> not_understood("invalid ~ts \"~ts\", expected ~b to ~b~ts",
+                            [Name, Text, First, Last,
+                             [[" or a name such as ", hd(Names)] || Names =/= []]])
     end.
 
 -spec number(string()) -> non_neg_integer() | error.
@@ -173,7 +177,7 @@ position(Name, [_ | Names], Position) -> position(Name, Names, Position + 1).
 check_days(#schedule{days = Days, months = Months, days_rule = both} = Schedule) ->
     %% 2024 is a leap year.
     case [Month || Month <- Months, hd(Days) =< calendar:last_day_of_the_month(2024, Month)] of
-        [] -> not_understood("no month that it names has a day ~b", [hd(Days)]);
+        [] -> not_understood("none of its months has a day ~b", [hd(Days)]);
         _ -> Schedule
     end;
 check_days(Schedule) ->
@@ -185,8 +189,13 @@ not_understood(Format, Arguments) ->
 
 %% ------------------------------------------------------------------
 
--spec offset(local | utc) -> offset().
-%% Of this machine's clock, or that of UTC.
+-spec offset(zone()) -> offset().
+%% Local time replaces a zone whose file has disappeared since the setting was validated.
+offset(Name) when is_binary(Name) ->
+    case rabbit_hot_backup_time_zone:load(binary_to_list(Name)) of
+        {ok, Offset} -> Offset;
+        {error, _} -> offset(local)
+    end;
 offset(utc) ->
     fun(_) -> 0 end;
 offset(local) ->

@@ -7,7 +7,7 @@
 -module(rabbit_hot_backup_parameter).
 
 -export([name/0, read/0, stored/0, from_value/1, write/2, is_imported_at_boot/1]).
--export([value/2, changed/2, problems/1, unconfirmed/0, difference/2, describe/1]).
+-export([setting_name/1, value/2, changed/2, problems/1, unconfirmed/0, difference/2, describe/1]).
 
 -export_type([parameter/0, changes/0, problem/0]).
 
@@ -72,8 +72,8 @@ is_imported_at_boot(Parameter) ->
 unconfirmed() ->
     Stored = rabbit_hot_backup_approval:unconfirmed(),
     [{null, <<"the global parameter hot_backup was changed by an unknown user, on a node where the "
-              "plugin did not run (", (describe(difference(read(), Stored)))/binary,
-              "); an administrator has to set it again">>}
+              "plugin was not running (", (describe(difference(read(), Stored)))/binary,
+              "); an administrator must set it again">>}
      || Stored =/= none, Stored =/= read(), Stored =:= stored()].
 
 %% ------------------------------------------------------------------
@@ -93,14 +93,24 @@ value(_, _) ->
 entry(#{settable := true} = Setting, Written) ->
     rabbit_hot_backup_setting:read(Setting, Written);
 entry(#{name := Name}, _) ->
-    {error, <<Name/binary, " can only be set in the configuration file of each node: what runs "
-              "programs there, or puts secrets into backups, is up to who owns that file">>}.
+    {error, <<Name/binary, " can only be set in the configuration file of each node, because it "
+              "affects which programs run there or how credentials and data are used">>}.
+
+-spec setting_name(Typed :: binary()) -> binary().
+%% A name may be typed as in rabbitmq.conf.
+setting_name(<<"hot_backup.", Name/binary>>) -> Name;
+setting_name(Name) -> Name.
 
 -spec changed(changes(), parameter()) -> {parameter(), [problem()]}.
 %% The parameter with those changes that make sense, and why the others do not.
 changed(Changes, nonsense) ->
     changed(Changes, #{});
 changed(Changes, Parameter) ->
+    Named = maps:from_list([{setting_name(Name), Written} || {Name, Written} <- maps:to_list(Changes)]),
+    applied(Named, maps:without(maps:keys(Changes) -- maps:keys(Named), Parameter)).
+
+-spec applied(changes(), parameter()) -> {parameter(), [problem()]}.
+applied(Changes, Parameter) ->
     maps:fold(fun(Name, null, {Known, Problems}) when is_map_key(Name, Known) ->
                       {maps:remove(Name, Known), Problems};
                  (Name, Written, {Known, Problems}) ->
@@ -117,7 +127,7 @@ change(Name, Written) ->
     case {rabbit_hot_backup_setting:find(Name), Written} of
         {none, _} ->
             {error, unicode:characters_to_binary(
-                      io_lib:format("there is no setting ~ts", [Name], [{chars_limit, 200}]))};
+                      io_lib:format("unknown setting ~ts", [Name], [{chars_limit, 200}]))};
         {{ok, #{settable := true}}, null} ->
             {ok, null};
         {{ok, Setting}, _} ->
@@ -132,9 +142,9 @@ change(Name, Written) ->
 -spec problems(parameter()) -> [problem()].
 %% What in it is not taken.
 problems(nonsense) ->
-    [{null, <<"the global parameter hot_backup is no object of settings and their values">>}];
+    [{null, <<"the global parameter hot_backup must be a JSON object of settings and their values">>}];
 problems(Parameter) ->
-    {_, Problems} = changed(Parameter, #{}),
+    {_, Problems} = applied(Parameter, #{}),
     Problems.
 
 -spec difference(Old :: parameter(), New :: parameter()) -> changes().
@@ -149,12 +159,14 @@ difference(Old, New) ->
                                 maps:find(Name, Old) =/= {ok, Written}]).
 
 -spec describe(changes()) -> binary().
-%% For the log: `max_pause = 100ms, schedule as configured`.
+%% For the log: `max_pause = 100ms, schedule cleared`.
 describe(Changes) ->
     Parts = [case Written of
-                 null -> [Name, " as configured"];
+                 null -> [Name, " cleared"];
                  _ when is_binary(Written) -> [Name, " = ", Written];
-                 _ -> [Name, " = ", io_lib:format("~0tp", [Written])]
+                 _ when is_integer(Written) -> [Name, " = ", integer_to_list(Written)];
+                 _ when is_boolean(Written) -> [Name, " = ", atom_to_list(Written)];
+                 _ -> [Name, " = (invalid value)"]
              end || {Name, Written} <- lists:sort(maps:to_list(Changes))],
     unicode:characters_to_binary(io_lib:format("~ts", [lists:join(", ", Parts)],
                                                [{chars_limit, 1000}])).

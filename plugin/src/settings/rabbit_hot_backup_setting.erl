@@ -1,13 +1,12 @@
 %% Setting definitions: the name, syntax and valid values of each setting, both in rabbitmq.conf and
 %% in the runtime parameter.
 %%
-%% priv/schema repeats them, because RabbitMQ reads it before it can load a module of the plugin.
-%% The test plugin.setting compares the two.
+%% priv/schema passes the values of rabbitmq.conf on as text, so this is their only parser.
 -module(rabbit_hot_backup_setting).
 
 -export([all/0, find/1]).
--export([read/2, write/2, is_valid/2, must/1, spell_out/1]).
--export([has_unknown_scheme/1, without_query/2]).
+-export([read/2, from_configuration/2, write/2, must/1, spell_out/1]).
+-export([is_text/1, has_unknown_scheme/1, without_query/2]).
 
 -export_type([setting/0, key/0]).
 
@@ -19,15 +18,17 @@
 %% `settable`: by the runtime parameter, that is, by every administrator. What runs programs or
 %% stores secrets is up to the owner of the configuration file.
 
--type type() :: place | optional_place | path | address | region | hook | pause | hook_timeout | age | bytes | space | schedule | count
-              | days | delay | word | {one_of, [atom()]} | {or_none, type()}.
+-type type() :: place | optional_place | hook | pause | hook_timeout | age | bytes | space | schedule
+              | zone | count | period | delay | {one_of, [atom()]} | {storage, storage_type()}.
+
+-type storage_type() :: path | address | region | days | word | sse | storage_class.
+%% The program receives these as text, and reads "none" as not set.
 
 %% A path has no more characters, and nothing else nearly as many.
 -define(LONGEST, 4096).
 
-%% A minute, and ten years.
--define(SHORTEST_AGE, 60 * 1000).
--define(LONGEST_AGE, 3650 * 24 * 60 * 60 * 1000).
+-define(MINUTE, 60000).
+-define(DAY, 86400000).
 
 -spec all() -> [setting()].
 all() ->
@@ -37,21 +38,21 @@ all() ->
      setting("schedule.scope", schedule_scope, {one_of, [cluster, node]}, cluster),
      setting("schedule.allow_missing", schedule_allow_missing, Switch, false),
      setting("drill.schedule", drill_schedule, schedule, none),
-     setting("time_zone", time_zone, {one_of, [local, utc]}, local)]
+     setting("time_zone", time_zone, zone, local)]
         ++ rules("retention", retention)
         ++ [setting("copy_to", copy_to, optional_place, none)]
         ++ rules("copy_to.retention", copy_retention)
         ++
         [setting("verify_after_backup", verify_after_backup, Switch, true),
-         file_only("verify_period", verify_period, days, none),
+         file_only("verify_period", verify_period, period, none),
          setting("max_pause", max_pause, pause, 250),
          setting("rate_limit", rate_limit, bytes, 0),
          setting("compression", compression, {one_of, [zstd, none]}, zstd),
          setting("min_free_space", min_free_space, space, {percent, 5})]
-        ++ s3_settings("s3", "s3", fun(Type) -> Type end)
-        ++ s3_settings("copy_to.s3", "copy_s3", fun(Type) -> {or_none, Type} end)
-        ++ cloud_settings("", "", fun(Type) -> Type end)
-        ++ cloud_settings("copy_to.", "copy_", fun(Type) -> {or_none, Type} end)
+        ++ s3_settings("s3", "s3")
+        ++ s3_settings("copy_to.s3", "copy_s3")
+        ++ cloud_settings("", "")
+        ++ cloud_settings("copy_to.", "copy_")
         ++
         [file_only("secrets", secrets, Switch, false),
          file_only("encryption.key_file", encryption_key_file, hook, none),
@@ -62,35 +63,36 @@ all() ->
          file_only("hook.after", hook_after, hook, none),
          file_only("hook.timeout", hook_timeout, hook_timeout, 60000)].
 
--spec s3_settings(Prefix :: string(), KeyPrefix :: string(), fun((type()) -> type())) -> [setting()].
+-spec s3_settings(Prefix :: string(), KeyPrefix :: string()) -> [setting()].
 %% Only the file may set them: the node's credentials are sent to the endpoint, and a profile can
 %% run a command.
-s3_settings(Prefix, KeyPrefix, Widen) ->
+s3_settings(Prefix, KeyPrefix) ->
     [file_only(Prefix ++ "." ++ Name, list_to_atom(KeyPrefix ++ "_" ++ Name), Type, Default)
-     || {Name, Type, Default} <- [{"endpoint", Widen(address), none},
-                                  {"region", region, none},
+     || {Name, Type, Default} <- [{"endpoint", {storage, address}, none},
+                                  {"region", {storage, region}, none},
                                   {"path_style", {one_of, [true, false, virtual]}, false},
-                                  {"ca_file", Widen(path), none},
-                                  {"profile", word, none},
-                                  {"sse", word, none},
-                                  {"kms_key_id", word, none},
-                                  {"storage_class", word, none},
-                                  {"lock", Widen(days), none}]].
+                                  {"ca_file", {storage, path}, none},
+                                  {"profile", {storage, word}, none},
+                                  {"sse", {storage, sse}, none},
+                                  {"kms_key_id", {storage, word}, none},
+                                  {"storage_class", {storage, storage_class}, none},
+                                  {"lock", {storage, days}, none}]].
 
--spec cloud_settings(Prefix :: string(), KeyPrefix :: string(), fun((type()) -> type())) -> [setting()].
+-spec cloud_settings(Prefix :: string(), KeyPrefix :: string()) -> [setting()].
 %% The same of azure:// and gs://.
-cloud_settings(Prefix, KeyPrefix, Widen) ->
-    [file_only(Prefix ++ Store ++ "." ++ Name, list_to_atom(KeyPrefix ++ Store ++ "_" ++ Name), Type, none)
+cloud_settings(Prefix, KeyPrefix) ->
+    [file_only(Prefix ++ Store ++ "." ++ Name, list_to_atom(KeyPrefix ++ Store ++ "_" ++ Name),
+               {storage, Type}, none)
      || {Store, Name, Type} <- [{"azure", "account", word},
-                                {"azure", "endpoint", Widen(address)},
-                                {"azure", "ca_file", Widen(path)},
-                                {"azure", "key_file", Widen(path)},
-                                {"azure", "sas_file", Widen(path)},
+                                {"azure", "endpoint", address},
+                                {"azure", "ca_file", path},
+                                {"azure", "key_file", path},
+                                {"azure", "sas_file", path},
                                 {"azure", "client_id", word},
-                                {"gs", "endpoint", Widen(address)},
-                                {"gs", "ca_file", Widen(path)},
-                                {"gs", "hmac_file", Widen(path)},
-                                {"gs", "credentials_file", Widen(path)}]].
+                                {"gs", "endpoint", address},
+                                {"gs", "ca_file", path},
+                                {"gs", "hmac_file", path},
+                                {"gs", "credentials_file", path}]].
 
 -spec rules(Prefix :: string(), retention | copy_retention) -> [setting()].
 rules(Prefix, Key) ->
@@ -133,19 +135,37 @@ read(#{name := Name, type := Type} = Setting, Written) ->
             {error, refusal("~ts must be ~ts", [Name, must(Setting)])}
     end.
 
+-spec from_configuration(setting(), term()) -> {ok, term()} | {error, Must :: iodata()}.
+%% rabbitmq.conf gives text; advanced.config may also give the value itself, or any other term. The
+%% error does not repeat the value, which may hold a secret.
+from_configuration(#{type := Type} = Setting, Term) ->
+    case {is_verbatim(Type, Term), is_text(Term) andalso text(unicode:characters_to_binary(Term))} of
+        {true, _} ->
+            {ok, Term};
+        {false, {ok, Text}} ->
+            case value(Type, Text) of
+                {ok, Value} -> {ok, Value};
+                {error, Reason} when Type =:= schedule; Type =:= zone; Type =:= age ->
+                    {error, ["corrected: ", Reason]};
+                _ -> {error, must(Setting)}
+            end;
+        {false, _} ->
+            {error, must(Setting)}
+    end.
+
 -spec refusal(io:format(), [term()]) -> binary().
 %% What was written may be as long as a request.
 refusal(Format, Arguments) ->
     unicode:characters_to_binary(io_lib:format(Format, Arguments, [{chars_limit, 1000}])).
 
 -spec text(term()) -> {ok, string()} | error.
-%% Blanks around it do not count in rabbitmq.conf either.
+%% Without the blanks and the quotes around it.
 text(Number) when is_integer(Number) -> {ok, integer_to_list(Number)};
 text(Switch) when is_boolean(Switch) -> {ok, atom_to_list(Switch)};
 text(Bytes) when is_binary(Bytes), byte_size(Bytes) =< 4 * ?LONGEST ->
     case unicode:characters_to_list(Bytes) of
         Text when is_list(Text) ->
-            Trimmed = string:trim(Text),
+            Trimmed = unquoted(string:trim(Text)),
             case lists:all(fun is_visible/1, Trimmed) andalso length(Trimmed) =< ?LONGEST of
                 true -> {ok, Trimmed};
                 false -> error
@@ -155,61 +175,102 @@ text(Bytes) when is_binary(Bytes), byte_size(Bytes) =< 4 * ?LONGEST ->
     end;
 text(_) -> error.
 
+-spec unquoted(string()) -> string().
+unquoted([Quote | [_ | _] = Rest] = Text) when Quote =:= $"; Quote =:= $' ->
+    case lists:last(Rest) of
+        Quote -> string:trim(lists:droplast(Rest));
+        _ -> Text
+    end;
+unquoted(Text) ->
+    Text.
+
 -spec is_visible(char()) -> boolean().
 %% A tab may be between the fields of a schedule.
 is_visible(Character) ->
     Character =:= $\t orelse (Character >= $\s andalso Character =/= $\d).
 
 -spec value(type(), string()) -> {ok, term()} | error | {error, Reason :: iodata()}.
-value(place, Text) ->
+value(Type, Text) ->
+    case {Type, string:lowercase(Text)} of
+        {{storage, _}, "none"} -> {ok, "none"};
+        {_, "none"} when Type =:= optional_place; Type =:= hook; Type =:= schedule; Type =:= period ->
+            {ok, none};
+        {_, "none"} when Type =:= age; Type =:= count; Type =:= delay -> parse(Type, "0");
+        _ -> parse(Type, Text)
+    end.
+
+-spec parse(type(), string()) -> {ok, term()} | error | {error, Reason :: iodata()}.
+parse(Type, Text) when Type =:= place; Type =:= optional_place ->
     case has_unknown_scheme(Text) of
         %% It is not repeated: it may hold a password or a signature.
         true -> {error, ["the scheme is unknown or the address malformed; it must be ", must(#{type => place})]};
         false -> fitting(is_place(Text), Text)
     end;
-value(optional_place, Text) ->
-    case string:lowercase(Text) of
-        "none" -> {ok, none};
-        _ -> value(place, Text)
-    end;
-value(pause, Text) ->
-    Milliseconds = milliseconds(Text),
-    fitting(Milliseconds >= 1 andalso Milliseconds =< 10000, Milliseconds);
-value(age, "0") ->
+parse(hook, Text) ->
+    fitting(filename:pathtype(Text) =:= absolute, Text);
+parse(pause, Text) ->
+    %% As an integer, it may have a sign.
+    duration(re:replace(Text, "^[+](?=[0-9]+$)", "", [unicode, {return, list}]), 1, 1, 10000);
+parse(hook_timeout, Text) ->
+    duration(Text, 0, 1000, ?DAY);
+parse(age, "0") ->
     {ok, 0};
-value(age, Text) ->
-    Milliseconds = period(string:lowercase(Text)),
-    case Milliseconds > 0 andalso re:run(Text, "M(?![iIoOsS])", [unicode, {capture, none}]) of
-        match -> {error, ["\"", Text, "\" is ambiguous: write min for minutes, or mo for months"]};
-        _ -> fitting(Milliseconds >= ?SHORTEST_AGE andalso Milliseconds =< ?LONGEST_AGE, Milliseconds)
+parse(age, Text) ->
+    Age = duration(Text, 0, ?MINUTE, 3650 * ?DAY),
+    case Age =/= error andalso rabbit_hot_backup_quantity:is_ambiguous(Text) of
+        true -> {error, ["\"", Text, "\" is ambiguous: write min for minutes, or mo for months"]};
+        false -> Age
     end;
-value(bytes, Text) ->
-    case re:run(Text, "^([0-9]{1,15})([kmg]b)?$", [caseless, {capture, all_but_first, list}]) of
-        {match, [Number | Unit]} ->
-            {ok, list_to_integer(Number) * bytes(string:lowercase(lists:append(Unit)))};
-        nomatch -> error
-    end;
-value(space, Text) ->
-    case re:run(Text, "^([0-9]{1,2})%$", [{capture, all_but_first, list}]) of
+parse(period, Text) ->
+    fitting(duration(Text, 0, ?MINUTE, 9999 * ?DAY) =/= error, Text);
+parse(delay, Text) ->
+    fitting(duration(Text, 1000, 0, 30 * ?DAY) =/= error, Text);
+parse(bytes, Text) ->
+    rabbit_hot_backup_quantity:size(Text);
+parse(space, Text) ->
+    case re:run(Text, "^([0-9]{1,2}) *%$", [unicode, {capture, all_but_first, list}]) of
         {match, [Percent]} -> {ok, {percent, list_to_integer(Percent)}};
-        nomatch -> value(bytes, Text)
+        nomatch -> parse(bytes, Text)
     end;
-value(schedule, Text) ->
-    case {string:lowercase(Text), rabbit_hot_backup_cron:parse(Text)} of
-        {"none", _} -> {ok, none};
-        {_, {ok, _}} -> {ok, Text};
-        {_, {error, Reason}} -> {error, Reason}
+parse(schedule, Text) ->
+    as(Text, rabbit_hot_backup_cron:parse(Text));
+parse(zone, Text) ->
+    case parse({one_of, [local, utc]}, Text) of
+        {ok, Zone} -> {ok, Zone};
+        error -> as(unicode:characters_to_binary(Text), rabbit_hot_backup_time_zone:load(Text))
     end;
-value(count, Text) ->
+parse(count, Text) ->
     case string:to_integer(Text) of
         {Count, ""} when is_integer(Count) -> fitting(Count >= 0 andalso Count =< 100000, Count);
         _ -> error
     end;
-value({one_of, Values}, Text) ->
-    case [Value || Value <- Values, atom_to_list(Value) =:= Text] of
+parse({one_of, Values}, Text) ->
+    case [Value || Value <- Values, atom_to_list(Value) =:= string:lowercase(Text)] of
         [Value] -> {ok, Value};
         [] -> error
+    end;
+parse({storage, days}, Text) ->
+    case duration(Text, 0, ?DAY, 9999 * ?DAY) of
+        {ok, Time} -> fitting(Time rem ?DAY =:= 0, integer_to_list(Time div ?DAY) ++ "d");
+        error -> error
+    end;
+parse({storage, Type}, Text) ->
+    Patterns = #{path => "^/", address => "^https?://[^/]", region => "^[A-Za-z0-9-]+$", word => "^\\S+$",
+                 sse => "^(AES256|aws:kms|aws:kms:dsse)$",
+                 storage_class => "^(?!(GLACIER|DEEP_ARCHIVE)$)[A-Z0-9_-]+$"},
+    fitting(re:run(Text, maps:get(Type, Patterns), [unicode, {capture, none}]) =:= match, Text).
+
+-spec duration(string(), DefaultUnit :: Ms, Least :: Ms, Most :: Ms) -> {ok, Ms} | error
+              when Ms :: non_neg_integer().
+duration(Text, DefaultUnit, Least, Most) ->
+    case rabbit_hot_backup_quantity:duration(Text, DefaultUnit) of
+        {ok, Time} -> fitting(Time >= Least andalso Time =< Most, Time);
+        error -> error
     end.
+
+-spec as(Value, {ok, term()} | {error, Reason}) -> {ok, Value} | {error, Reason}.
+as(Value, {ok, _}) -> {ok, Value};
+as(_, {error, Reason}) -> {error, Reason}.
 
 -spec is_place(string()) -> boolean().
 %% With any scheme. The program refuses an unknown one, so backups fail instead of going elsewhere.
@@ -230,7 +291,7 @@ has_unknown_scheme(Place) ->
 %% The query of a misplaced URL may be a shared access signature, which must not be shown. The
 %% question mark stays, so the program still refuses the value.
 without_query(#{type := Type}, Value) ->
-    IsAddress = (Type =:= address orelse Type =:= {or_none, address}) andalso is_text(Value),
+    IsAddress = Type =:= {storage, address} andalso is_text(Value),
     case IsAddress orelse (lists:member(Type, [place, optional_place]) andalso has_unknown_scheme(Value)) of
         true -> re:replace(Value, "[?].*", "?", [unicode, {return, list}]);
         false -> Value
@@ -240,101 +301,32 @@ without_query(#{type := Type}, Value) ->
 fitting(true, Value) -> {ok, Value};
 fitting(false, _) -> error.
 
--spec bytes(Unit :: string()) -> pos_integer().
-bytes("") -> 1;
-bytes("kb") -> 1024;
-bytes("mb") -> 1024 * 1024;
-bytes("gb") -> 1024 * 1024 * 1024.
-
--spec milliseconds(string()) -> integer().
-%% A number of them, or a duration as RabbitMQ's configuration has it: 250ms, 1.5s, 1m30s. 0 for
-%% everything else.
-milliseconds(Text) ->
-    case string:to_integer(Text) of
-        {Number, ""} when is_integer(Number) -> Number;
-        _ -> duration(string:lowercase(Text))
-    end.
-
--spec period(string()) -> non_neg_integer().
-%% As duration/1, with `min`, and with whole months and years. A number alone would be one of
-%% milliseconds, which nobody means.
-period(Text) ->
-    case string:to_integer(Text) of
-        {Count, Unit} when is_integer(Count), Unit =:= "mo" orelse Unit =:= "y" ->
-            max(0, Count) * milliseconds_of(Unit);
-        _ ->
-            duration(lists:append(string:replace(Text, "min", "m", all)))
-    end.
-
--spec duration(string()) -> non_neg_integer().
-duration(Text) ->
-    Part = "([0-9]{0,9}\\.[0-9]{1,9}|[1-9][0-9]{0,9})(ms|[fwdhms])",
-    case re:run(Text, ["^(", Part, ")+$"], [unicode, {capture, none}]) of
-        match ->
-            {match, Parts} = re:run(Text, Part, [global, {capture, all_but_first, list}]),
-            ceil(lists:sum([number(Number) * milliseconds_of(Unit) || [Number, Unit] <- Parts]));
-        nomatch ->
-            0
-    end.
-
--spec number(string()) -> number().
-number(Text) ->
-    case lists:member($., Text) of
-        true -> list_to_float("0" ++ Text);
-        false -> list_to_integer(Text)
-    end.
-
--spec milliseconds_of(Unit :: string()) -> pos_integer().
-milliseconds_of("ms") -> 1;
-milliseconds_of("s") -> 1000;
-milliseconds_of("m") -> 60 * 1000;
-milliseconds_of("h") -> 60 * 60 * 1000;
-milliseconds_of("d") -> 24 * 60 * 60 * 1000;
-milliseconds_of("w") -> 7 * milliseconds_of("d");
-milliseconds_of("f") -> 2 * milliseconds_of("w");
-milliseconds_of("mo") -> 30 * milliseconds_of("d");
-milliseconds_of("y") -> 365 * milliseconds_of("d").
-
 -spec spell_out(Milliseconds :: pos_integer()) -> binary().
-%% As the program does: "6 minutes", "6 months (180 days)".
+%% A retention period in words.
 spell_out(Milliseconds) ->
-    In = fun(Unit, Word) ->
-                 Count = Milliseconds div milliseconds_of(Unit),
-                 [integer_to_list(Count), " ", Word, ["s" || Count =/= 1]]
-         end,
-    [{Unit, Word} | _] =
-        [Known || {Name, _} = Known <- [{"y", "year"}, {"mo", "month"}, {"w", "week"}, {"d", "day"},
-                                        {"h", "hour"}, {"m", "minute"}, {"s", "second"},
-                                        {"ms", "millisecond"}],
-                  Milliseconds rem milliseconds_of(Name) =:= 0],
-    iolist_to_binary([In(Unit, Word),
-                      [[" (", In("d", "day"), ")"] || milliseconds_of(Unit) > milliseconds_of("d")]]).
+    rabbit_hot_backup_quantity:spell_out(Milliseconds).
 
 -spec must(#{type := type(), _ => _}) -> iodata().
-%% What it must be, in the words of priv/schema.
-must(#{type := path}) -> "an absolute path, one that begins with /";
-must(#{type := place} = Setting) ->
-    [must(Setting#{type := path}), ", or s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX"];
-must(#{type := optional_place} = Setting) -> [must(Setting#{type := place}), ", or none"];
-must(#{type := address}) -> "an address that begins with https:// or http://";
-must(#{type := region}) -> "the name of a region, as eu-central-1";
-must(#{type := days}) -> "a number of days from 1d to 9999d, as 30d";
-must(#{type := delay}) -> "a time with its unit, as 30s, 90min, 1h or 2d, or 0";
-must(#{type := word}) -> "one word";
-must(#{type := {or_none, Type}} = Setting) -> [must(Setting#{type := Type}), ", or none"];
-must(#{type := hook} = Setting) -> must(Setting#{type := path});
+%% The valid values, to follow "must be".
+must(#{type := place}) -> "an absolute path, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX";
+must(#{type := optional_place}) -> [must(#{type => place}), ", or none"];
+must(#{type := Type}) when Type =:= hook; Type =:= {storage, path} -> "an absolute path, or none";
+must(#{type := {storage, address}}) -> "a URL that starts with https:// or http://, or none";
+must(#{type := {storage, region}}) -> "a region name, such as eu-central-1, or none";
+must(#{type := {storage, days}}) -> "a whole number of days from 1d to 9999d, such as 30d, or none";
+must(#{type := {storage, word}}) -> "a name without spaces, or none";
+must(#{type := {storage, sse}}) -> "AES256, aws:kms, aws:kms:dsse or none";
+must(#{type := {storage, storage_class}}) -> "a storage class with instant retrieval, such as STANDARD_IA, or none";
+must(#{type := period}) -> "a duration from 1min to 9999d, such as 30d, or none";
+must(#{type := delay}) -> "a duration from 0 to 30d, such as 30s, 90min or 1h";
 must(#{type := pause}) -> "from 1ms to 10s";
-must(#{type := hook_timeout}) -> "from 1s to 1d";
-must(#{type := age}) ->
-    "a time with its unit, as 90min, 2h, 7d, 4w, 6mo or 1y (from 1min to 3650d), or 0";
-must(#{type := bytes}) -> "a number of bytes, as 50MB (or KB, GB)";
-must(#{type := space}) ->
-    "a number of bytes, as 20GB, or a part of the file system, as 5% (up to 99%)";
-must(#{type := count}) -> "a number of backups to keep, from 0 to 100000";
-must(#{type := schedule}) ->
-    "five fields as in crontab (minute, hour, day of the month, month, day of the week; "
-        "30 2 * * * is every night at half past two) or one of @hourly, @daily, @midnight, @weekly, "
-        "@monthly, @yearly, @annually, or an interval from 1s on, as @every 10s, or none";
+must(#{type := hook_timeout}) -> "a duration from 1s to 1d";
+must(#{type := age}) -> "a duration from 1min to 3650d, such as 90min, 2h, 7d, 4w, 6mo or 1y, or none";
+must(#{type := bytes}) -> "a number of bytes, such as 50MiB";
+must(#{type := space}) -> "a size, such as 20GiB, or a percentage of the file system from 0% to 99%";
+must(#{type := count}) -> "a number of backups to keep, from 0 to 100000, or none";
+must(#{type := zone}) -> "local, UTC or a time zone name, such as Europe/Berlin";
+must(#{type := schedule}) -> "a cron expression, such as 30 2 * * *, @daily or @every 6h, or none";
 must(#{type := {one_of, Values}}) -> lists:join(" or ", [atom_to_list(Value) || Value <- Values]).
 
 %% ------------------------------------------------------------------
@@ -345,63 +337,34 @@ must(#{type := {one_of, Values}}) -> lists:join(" or ", [atom_to_list(Value) || 
 write(#{type := {one_of, _}}, Value) when is_boolean(Value) -> Value;
 write(#{type := {one_of, _}}, Value) -> atom_to_binary(Value);
 write(_, none) -> null;
+write(#{type := zone}, Zone) when is_atom(Zone) -> atom_to_binary(Zone);
 write(#{type := count}, Count) -> Count;
 write(#{type := space}, {percent, Percent}) -> iolist_to_binary([integer_to_list(Percent), "%"]);
 write(#{type := Type}, Bytes) when Type =:= space; Type =:= bytes ->
-    with_unit(Bytes, [{string:uppercase(Unit), bytes(Unit)} || Unit <- ["gb", "mb", "kb", ""]]);
-write(#{type := Type}, Milliseconds)
-  when Type =:= pause; Type =:= hook_timeout; Type =:= age ->
-    with_unit(Milliseconds, [{Unit, milliseconds_of(Unit)} || Unit <- ["d", "h", "m", "s", "ms"]]);
+    rabbit_hot_backup_quantity:size_text(Bytes);
+write(#{type := Type}, Milliseconds) when Type =:= pause; Type =:= hook_timeout; Type =:= age ->
+    rabbit_hot_backup_quantity:duration_text(Milliseconds);
 write(_, Text) ->
     rabbit_hot_backup_compat:path(Text).
 
--spec with_unit(non_neg_integer(), [{Unit :: string(), Factor :: pos_integer()}]) -> binary().
-%% The greatest in which it is a whole number.
-with_unit(0, _) ->
-    <<"0">>;
-with_unit(Number, Units) ->
-    [{Unit, Factor} | _] = [Known || {_, Factor} = Known <- Units, Number rem Factor =:= 0],
-    iolist_to_binary([integer_to_list(Number div Factor), Unit]).
-
--spec is_valid(setting(), term()) -> boolean().
-%% From advanced.config anything may come.
-is_valid(#{type := place}, Path) -> (is_binary(Path) andalso Path =/= <<>>) orelse is_text(Path);
-is_valid(#{type := Type}, Path) when Type =:= hook; Type =:= path ->
-    Path =:= none orelse (is_text(Path) andalso filename:pathtype(Path) =:= absolute);
-is_valid(#{type := optional_place}, Place) ->
-    Place =:= none orelse (is_text(Place) andalso is_place(unicode:characters_to_list(Place)));
-is_valid(#{type := address}, Address) ->
-    Address =:= none
-        orelse (is_text(Address)
-                andalso re:run(Address, "^https?://[^/]", [unicode, {capture, none}]) =:= match);
-is_valid(#{type := days}, Days) ->
-    Days =:= none
-        orelse (is_text(Days)
-                andalso re:run(Days, "^[1-9][0-9]{0,3}d$", [unicode, {capture, none}]) =:= match);
-is_valid(#{type := delay}, Delay) ->
-    is_text(Delay)
-        andalso re:run(Delay, "^(0|[0-9]{1,7}(s|m|min|h|d))$", [unicode, {capture, none}]) =:= match;
-is_valid(#{type := word}, Word) ->
-    Word =:= none
-        orelse (is_text(Word) andalso re:run(Word, "^\\S+$", [unicode, {capture, none}]) =:= match);
-is_valid(#{type := {or_none, Type}} = Setting, Value) ->
-    Value =:= "none" orelse Value =:= <<"none">> orelse is_valid(Setting#{type := Type}, Value);
-is_valid(#{type := region}, Region) ->
-    Region =:= none
-        orelse (is_text(Region)
-                andalso re:run(Region, "^[A-Za-z0-9-]+$", [unicode, {capture, none}]) =:= match);
-is_valid(#{type := Type}, Milliseconds) when Type =:= pause; Type =:= hook_timeout ->
+-spec is_verbatim(type(), term()) -> boolean().
+%% Whether a term of the environment is a value as it stands. A place with an unknown scheme is one:
+%% the program rejects it, so that backups fail instead of going elsewhere.
+is_verbatim(place, <<"/", _/binary>>) -> true;
+is_verbatim(Type, Place) when Type =:= place; Type =:= optional_place ->
+    {Type, Place} =:= {optional_place, none}
+        orelse (is_text(Place) andalso re:run(Place, "^[\"']", [unicode]) =:= nomatch
+                andalso is_place(unicode:characters_to_list(Place)));
+is_verbatim({storage, _}, Term) -> Term =:= none;
+is_verbatim(Type, none) when is_atom(Type) -> lists:member(Type, [hook, schedule, period, age, count]);
+is_verbatim(Type, Milliseconds) when Type =:= pause; Type =:= hook_timeout ->
     is_integer(Milliseconds) andalso Milliseconds >= 1;
-is_valid(#{type := bytes}, Bytes) -> is_integer(Bytes) andalso Bytes >= 0;
-is_valid(#{type := space}, {percent, Percent}) ->
-    is_integer(Percent) andalso Percent >= 0 andalso Percent < 100;
-is_valid(#{type := space}, Bytes) -> is_integer(Bytes) andalso Bytes >= 0;
-is_valid(#{type := schedule}, none) -> true;
-is_valid(#{type := schedule}, Text) ->
-    is_text(Text) andalso element(1, rabbit_hot_backup_cron:parse(Text)) =:= ok;
-is_valid(#{type := age}, Age) -> Age =:= none orelse (is_integer(Age) andalso Age >= 0);
-is_valid(#{type := count}, Count) -> Count =:= none orelse (is_integer(Count) andalso Count >= 0);
-is_valid(#{type := {one_of, Values}}, Value) -> lists:member(Value, Values).
+is_verbatim(space, {percent, Percent}) -> is_integer(Percent) andalso Percent >= 0 andalso Percent < 100;
+is_verbatim(Type, Number) when Type =:= bytes; Type =:= space; Type =:= age; Type =:= count ->
+    is_integer(Number) andalso Number >= 0;
+is_verbatim(zone, Zone) -> Zone =:= local orelse Zone =:= utc;
+is_verbatim({one_of, Values}, Value) -> lists:member(Value, Values);
+is_verbatim(_, _) -> false.
 
 -spec is_text(term()) -> boolean().
 is_text(Text) when is_binary(Text) ->

@@ -2,11 +2,12 @@
 %% the cluster-wide ones; the rest come from this node's configuration: `hot_backup.*` in
 %% rabbitmq.conf (docs/examples/hot-backup.conf), or the application environment in advanced.config.
 %%
-%% RabbitMQ validates rabbitmq.conf at boot. An invalid value from any other source is ignored and
-%% the next lower source applies, down to the default: a typo must not make a nightly backup fail.
+%% An invalid value never stops the broker from booting. It is reported, and the next lower source
+%% applies, down to the default: a typo must not make a nightly backup fail. Where the default could
+%% lose or expose data, the operation fails instead (replacement/2, retention/1, standby/0).
 -module(rabbit_hot_backup_settings).
 
--export([warn/0, problems/0]).
+-export([warn/0, problems/0, log_problems/1]).
 
 %% All of them, and where each value comes from.
 -export([all/1, next_runs/2]).
@@ -51,26 +52,30 @@
 -spec warn() -> ok.
 %% Says in the log which values are not taken, and what is probably not meant.
 warn() ->
-    lists:foreach(fun({_, Reason}) ->
-                          rabbit_hot_backup_compat:log(warning, "~ts. It is not taken", [Reason])
-                  end, problems()),
+    ok = log_problems(problems()),
     case {schedule(backup), retention()} of
         {{ok, _, _}, []} ->
             rabbit_hot_backup_compat:log(
-              warning, "backups are made by schedule and none is ever removed. "
-              "Set hot_backup.retention.keep_last or its like", []);
+              warning, "backups are scheduled without a retention policy, so none is ever deleted. "
+              "Set hot_backup.retention.keep_last or another rule", []);
         _ ->
             ok
     end.
+
+-spec log_problems([rabbit_hot_backup_parameter:problem()]) -> ok.
+log_problems(Problems) ->
+    lists:foreach(fun({_, Reason}) ->
+                          rabbit_hot_backup_compat:log(warning, "invalid setting: ~ts", [Reason])
+                  end, Problems).
 
 -spec problems() -> [rabbit_hot_backup_parameter:problem()].
 %% The values that are not taken, wherever they are written.
 problems() ->
     rabbit_hot_backup_parameter:problems(rabbit_hot_backup_parameter:read())
         ++ rabbit_hot_backup_parameter:unconfirmed()
-        ++ [{Name, iolist_to_binary([Name, " in this node's configuration must be ", Must])}
+        ++ [{Name, unicode:characters_to_binary([Name, " in this node's configuration must be ", Must,
+                                                 consequence(Name)])}
             || {Name, Must} <- misconfigured()]
-        ++ [Problem || Key <- [retention, copy_retention], Problem <- ambiguous_period(Key)]
         ++ [Problem || Key <- [repository, copy_to], Problem <- unknown_scheme(Key)].
 
 -spec unknown_scheme(repository | copy_to) -> [rabbit_hot_backup_parameter:problem()].
@@ -80,24 +85,20 @@ unknown_scheme(Key) ->
     [{Name, iolist_to_binary([Name, " in this node's configuration has an unknown scheme or a malformed "
                               "address, so nothing is stored there: it must be ",
                               rabbit_hot_backup_setting:must(Setting)])}
-     || rabbit_hot_backup_setting:has_unknown_scheme(holds(Key))].
+     || rabbit_hot_backup_setting:has_unknown_scheme(holds(Key)),
+        element(1, rabbit_hot_backup_setting:from_configuration(Setting, term(Key))) =:= ok].
 
--spec ambiguous_period(retention | copy_retention) -> [rabbit_hot_backup_parameter:problem()].
-%% Of rabbitmq.conf, unless the parameter replaces it.
-ambiguous_period(Key) ->
-    {ok, #{name := Name} = Setting} = rabbit_hot_backup_setting:find({Key, keep_within}),
-    [{Name, unicode:characters_to_binary(
-              [Name, " = ", Text, " in this node's configuration is ambiguous, so no backup is "
-               "deleted: write min for minutes, or mo for months"])}
-     || {ambiguous, Text} <- [configured_rule(keep_within, value(Key))],
-        rabbit_hot_backup_parameter:value(Setting, rabbit_hot_backup_parameter:read()) =:= none].
+-spec consequence(Name :: binary()) -> string().
+consequence(<<"retention", _/binary>>) -> ". Retention deletes no backups while this value applies";
+consequence(<<"copy_to.retention", _/binary>>) -> ". Retention deletes no copies while this value applies";
+consequence(<<"time_zone">>) -> ". While this value applies, schedules use local time and retention deletes nothing";
+consequence(_) -> "".
 
 -spec misconfigured() -> [{Name :: binary(), Must :: iodata()}].
 misconfigured() ->
-    [{Name, rabbit_hot_backup_setting:must(Setting)}
-     || #{name := Name, key := Key} = Setting <- rabbit_hot_backup_setting:all(),
-        is_atom(Key), not rabbit_hot_backup_setting:is_valid(Setting, value(Key))]
-        ++ [{Name, "a list of rules and how many backups each of them keeps (keep_within: for how many milliseconds)"}
+    [{Name, Must} || #{name := Name, key := Key} = Setting <- rabbit_hot_backup_setting:all(),
+                     {error, Must} <- [rabbit_hot_backup_setting:from_configuration(Setting, term(Key))]]
+        ++ [{Name, "a list of retention rules with their values"}
             || {Name, Key} <- [{<<"retention">>, retention},
                                {<<"copy_to.retention">>, copy_retention}],
                not is_retention(value(Key))]
@@ -154,11 +155,9 @@ environment() ->
 %% that makes no sense does not mean that there is none: the program refuses it, and writes nothing.
 key_file() ->
     {ok, Setting} = rabbit_hot_backup_setting:find(encryption_key_file),
-    Value = application:get_env(rabbitmq_hot_backup, encryption_key_file, none),
-    case rabbit_hot_backup_setting:is_valid(Setting, Value) of
-        true when Value =:= none -> none;
-        true -> rabbit_hot_backup_compat:path(Value);
-        false -> unicode:characters_to_binary(io_lib:format("~tp", [Value]))
+    case configured(Setting, application:get_env(rabbitmq_hot_backup, encryption_key_file, none)) of
+        {_, none} -> none;
+        {_, Path} -> rabbit_hot_backup_compat:path(Path)
     end.
 
 -spec repository() -> binary().
@@ -253,7 +252,7 @@ is_drilled_together() ->
     {ok, Setting} = rabbit_hot_backup_setting:find(drill_schedule),
     element(1, look(Setting, rabbit_hot_backup_parameter:read())) =:= parameter.
 
--spec time_zone() -> local | utc.
+-spec time_zone() -> rabbit_hot_backup_cron:zone().
 %% In which schedules are meant, and days and weeks of the retention begin.
 time_zone() ->
     holds(time_zone).
@@ -317,15 +316,26 @@ retention() ->
     [{keep_within, ?RECENT} || Rules =/= [], Recent =:= [], is_frequent()] ++ Rules.
 
 -spec retention(retention | copy_retention) -> [{rule(), pos_integer()}].
-%% Without a period that cannot be read, the other rules would delete what it was meant to keep.
+%% Without a rule that cannot be read, the others would delete what it was meant to keep. So would
+%% the days of another time zone.
 retention(Key) ->
     Parameter = rabbit_hot_backup_parameter:read(),
-    {ok, #{name := Period}} = rabbit_hot_backup_setting:find({Key, keep_within}),
-    case lists:keymember(Period, 1,
-                         ambiguous_period(Key) ++ rabbit_hot_backup_parameter:problems(Parameter)) of
+    Keys = [time_zone | [{Key, Rule} || Rule <- rules()]],
+    case lists:any(fun(Each) -> is_invalid(Each, Parameter) end, Keys) of
         true -> [];
         false -> [{Rule, Count} || Rule <- rules(), Count <- [holds({Key, Rule}, Parameter)],
                                    is_integer(Count), Count > 0]
+    end.
+
+-spec is_invalid(rabbit_hot_backup_setting:key(), rabbit_hot_backup_parameter:parameter()) -> boolean().
+%% In the source that has precedence.
+is_invalid(Key, Parameter) ->
+    {ok, #{name := Name} = Setting} = rabbit_hot_backup_setting:find(Key),
+    case Parameter of
+        #{Name := Written} when Written =/= null ->
+            rabbit_hot_backup_parameter:value(Setting, Parameter) =:= none;
+        _ ->
+            element(1, rabbit_hot_backup_setting:from_configuration(Setting, term(Key))) =:= error
     end.
 
 -spec written_retention() -> #{rule() => pos_integer() | binary()}.
@@ -344,12 +354,13 @@ retention_options([]) ->
     [];
 retention_options(Rules) ->
     [["--", string:replace(atom_to_list(Rule), "_", "-"), "=", text(written(Rule, Value))]
-     || {Rule, Value} <- Rules] ++ [["--time-zone=", atom_to_list(time_zone())]].
+     || {Rule, Value} <- Rules] ++ [["--time-zone=", text(time_zone())]].
 
--spec text(pos_integer() | binary()) -> iodata().
+-spec text(pos_integer() | atom() | binary()) -> iodata().
 %% The program knows all units that are written.
 text(Count) when is_integer(Count) -> integer_to_list(Count);
-text(Time) -> Time.
+text(Zone) when is_atom(Zone) -> atom_to_list(Zone);
+text(Text) -> Text.
 
 -spec rules() -> [rule()].
 rules() ->
@@ -372,19 +383,19 @@ copy_retention() ->
 %% The options of the program's `standby`. Following deletes, so only the file counts, and no default
 %% replaces an invalid value: a delay may be what keeps an accident from the standby.
 standby() ->
-    case value(standby_repository) =/= none
+    case store(<<"standby.repository">>) =/= none
         andalso [Problem || {<<"standby.", _/binary>>, _} = Problem <- misconfigured()] of
         false ->
             none;
         [] ->
             {ok, [["--repository=", store(<<"standby.repository">>)],
-                  ["--delay=", value(standby_delay)]
-                  | ["--queue-type=quorum" || value(standby_queue_type) =:= quorum]]};
+                  ["--delay=", store(<<"standby.delay">>)]
+                  | ["--queue-type=quorum" || store(<<"standby.queue_type">>) =:= quorum]]};
         [{Name, Must} | _] ->
             {invalid, Name, Must}
     end.
 
--spec store(Name :: binary()) -> none | virtual | boolean() | string() | binary().
+-spec store(Name :: binary()) -> atom() | string() | binary().
 %% A setting that only the file has, such as <<"s3.endpoint">>.
 store(Name) ->
     %% Only the file counts, so nobody waits for the metadata store.
@@ -397,8 +408,7 @@ is_retention(Rules) ->
     is_list(Rules) andalso lists:all(fun is_rule/1, Rules).
 
 -spec is_rule(term()) -> boolean().
-is_rule({keep_within, {ambiguous, Text}}) -> io_lib:printable_list(Text);
-is_rule({Rule, Count}) -> lists:member(Rule, rules()) andalso is_integer(Count) andalso Count >= 0;
+is_rule({Rule, _}) -> lists:member(Rule, rules());
 is_rule(_) -> false.
 
 %% ------------------------------------------------------------------
@@ -423,22 +433,42 @@ look(Setting, Parameter) ->
     end.
 
 -spec configured(rabbit_hot_backup_setting:setting()) -> {configuration | default, term()}.
-configured(#{key := Key, default := Default} = Setting) ->
-    Value = case Key of
-                {Rules, Rule} -> configured_rule(Rule, value(Rules));
-                _ -> value(Key)
+configured(#{key := Key} = Setting) ->
+    configured(Setting, term(Key)).
+
+-spec configured(rabbit_hot_backup_setting:setting(), term()) -> {configuration | default, term()}.
+configured(#{default := Default} = Setting, Term) ->
+    Value = case rabbit_hot_backup_setting:from_configuration(Setting, Term) of
+                {ok, Valid} -> Valid;
+                {error, _} -> replacement(Setting, Term)
             end,
-    case Value =/= Default andalso rabbit_hot_backup_setting:is_valid(Setting, Value) of
-        true -> {configuration, rabbit_hot_backup_setting:without_query(Setting, Value)};
-        false -> {default, Default}
+    case Value of
+        Default -> {default, Default};
+        _ -> {configuration, rabbit_hot_backup_setting:without_query(Setting, Value)}
     end.
 
--spec configured_rule(rule(), Rules :: term()) -> term().
-configured_rule(Rule, Rules) ->
-    case is_retention(Rules) of
-        true -> proplists:get_value(Rule, Rules, none);
-        false -> none
+-spec replacement(rabbit_hot_backup_setting:setting(), Invalid :: term()) -> term().
+%% With their defaults, backups would go to another location, or be stored without encryption or
+%% object lock. So these get a value that the program rejects.
+replacement(#{key := Key, type := Type, default := Default}, Invalid) ->
+    IsText = rabbit_hot_backup_setting:is_text(Invalid),
+    IsCritical = lists:member(Key, [repository, copy_to, standby_repository, encryption_key_file]),
+    case Type of
+        {storage, _} when IsText -> Invalid;
+        _ when IsCritical, IsText -> "invalid:/" ++ unicode:characters_to_list(Invalid);
+        _ when IsCritical -> "invalid:/";
+        _ -> Default
     end.
+
+-spec term(rabbit_hot_backup_setting:key()) -> term().
+%% As it is in the application's environment.
+term({Key, Rule}) ->
+    case is_retention(value(Key)) of
+        true -> proplists:get_value(Rule, value(Key), none);
+        false -> none
+    end;
+term(Key) ->
+    value(Key).
 
 -spec value(Name :: atom()) -> term().
 %% Every setting has a default in the application's environment.
