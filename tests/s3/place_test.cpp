@@ -88,14 +88,29 @@ TEST_CASE("each setting that is wrong is named") {
         CHECK_THAT(refusal_with("AWS_ENDPOINT_URL_S3", endpoint), Contains("AWS_ENDPOINT_URL_S3"));
     }
     CHECK_THAT(refusal_with("AWS_REGION", "x/../y"), Contains("region"));
-    CHECK_THAT(refusal_with("HOT_BACKUP_S3_PATH_STYLE", "yes"), Contains("PATH_STYLE is yes"));
+    CHECK_THAT(refusal_with("HOT_BACKUP_S3_PATH_STYLE", "yes"),
+               Contains("PATH_STYLE has the invalid value yes"));
     CHECK_THAT(refusal_with("HTTPS_PROXY", "socks5://me:SECRET@proxy.test"),
                Contains("HTTPS_PROXY") && !Contains("SECRET"));
-    CHECK_THAT(refusal_with("HOT_BACKUP_S3_SSE", "yes"), Contains("SSE is yes"));
+    CHECK_THAT(refusal_with("HOT_BACKUP_S3_SSE", "yes"), Contains("SSE has the invalid value yes"));
     CHECK_THAT(refusal_with("HOT_BACKUP_S3_KMS_KEY_ID", "a\r\nb: c"), Contains("KMS_KEY_ID"));
     CHECK_THAT(refusal_with("HOT_BACKUP_S3_STORAGE_CLASS", "GLACIER"),
                Contains("read immediately"));
-    CHECK_THAT(refusal_with("AWS_PROFILE", "absent"), Contains("no profile absent"));
+    CHECK_THAT(refusal_with("AWS_PROFILE", "absent"), Contains("profile absent was not found"));
+}
+
+TEST_CASE("the object lock period is a duration of whole days") {
+    for (const auto& [text, days] :
+         {std::pair{"9999d", 9999}, {"2w", 14}, {"6mo", 180}, {"7 days", 7}}) {
+        const Variables set{{"HOT_BACKUP_S3_LOCK", text}};
+        CHECK(s3_place_from_environment("s3://backups").lock.count() == days);
+    }
+    for (const char* text : {"30", "0d", "36h", "6m", "10000d", "-1d"}) {
+        INFO(text);
+        const Variables set{{"HOT_BACKUP_S3_LOCK", text}};
+        CHECK_THAT(refusal_of("s3://backups"),
+                   Contains("HOT_BACKUP_S3_LOCK has the invalid value"));
+    }
 }
 
 TEST_CASE("a proxy is used for the hosts that need one") {
@@ -219,7 +234,8 @@ TEST_CASE("the copy destination has its own settings, and inherits the others") 
     ::setenv("HOT_BACKUP_COPY_S3_LOCK", "none", 1);
     CHECK(s3_place_from_environment("s3://far/p").lock.count() == 0);
     ::setenv("HOT_BACKUP_COPY_S3_LOCK", "long", 1);
-    CHECK_THAT(refusal_of("s3://far/p"), Contains("HOT_BACKUP_COPY_S3_LOCK is long"));
+    CHECK_THAT(refusal_of("s3://far/p"),
+               Contains("HOT_BACKUP_COPY_S3_LOCK has the invalid value long"));
 }
 
 TEST_CASE("the copy destination's lock counts at a provider without object lock, too") {

@@ -1,4 +1,5 @@
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/quantity.hpp"
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/http/http_url.hpp"
 #include "sidecar/storage/s3/profile.hpp"
@@ -9,7 +10,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 
 namespace hot_backup {
 namespace {
@@ -106,19 +106,18 @@ void read_storage_class(S3Place& place) {
 }
 
 void read_lock(S3Place& place) {
-    constexpr int most_days = 9999;
+    constexpr std::chrono::days longest{9999};
     const auto setting = store_setting(place.role, "HOT_BACKUP_S3_LOCK");
     if (!setting) {
         return;
     }
-    const std::string& value = setting->value;
-    int days = 0;
-    const char* unit = std::from_chars(value.data(), value.data() + value.size(), days).ptr;
-    if (days < 1 || days > most_days || std::string_view(unit) != "d") {
-        throw Error(ErrorCode::usage, setting->name + " has the invalid value " + value,
-                    "Expected a number of days from 1d to 9999d, such as 30d.");
+    const auto period = parse_duration(setting->value, {}).value_or(std::chrono::milliseconds(0));
+    const auto days = std::chrono::floor<std::chrono::days>(period);
+    if (days != period || days < std::chrono::days(1) || days > longest) {
+        throw Error(ErrorCode::usage, setting->name + " has the invalid value " + setting->value,
+                    "Expected a whole number of days from 1d to 9999d, such as 30d or 2w.");
     }
-    place.lock = std::chrono::days(days);
+    place.lock = days;
 }
 
 void read_as_of(S3Place& place) {
