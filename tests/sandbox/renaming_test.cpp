@@ -111,10 +111,10 @@ TEST_CASE("a node has all its messages under another name, and takes new ones") 
     rewrite_backup(repository, id,
                    {{paths_of(repository, id, "data/quorum", "snapshot.dat").at(0),
                      "RASN\x09 of a later Ra"}});
-    CHECK_THAT(restore_as(new_name, files, 1).output, Catch::Contains("its form is not known"));
+    CHECK_THAT(restore_as(new_name, files, 1).output, Catch::Contains("its format is unknown"));
     rewrite_backup(repository, id, {}, [](auto& summary) { summary.rabbitmq_version = "9.8.7"; });
     CHECK_THAT(restore_as(new_name, files, 1).output,
-               Catch::Contains("does not know where RabbitMQ 9.8.7"));
+               Catch::Contains("renaming a node of RabbitMQ 9.8.7 is not supported"));
 }
 
 TEST_CASE("a member of a cluster gets no other name") {
