@@ -251,7 +251,7 @@ std::string describe_stored(std::uint64_t bytes, std::uint64_t stored_bytes,
                       compression_ratio(bytes, stored_bytes));
     }
     return format_bytes(stored_bytes) + " stored" + ratio.data() + ", " + format_bytes(new_bytes) +
-           " new";
+           (new_bytes > stored_bytes ? " new (including the file index)" : " new");
 }
 
 std::string format_duration(double seconds) {
