@@ -27,6 +27,7 @@ suite_of() {
 
 tests_of() {
     case $1 in sidecar/*.[ch]pp | erlang_port/*.[ch]pp | docs/internals/architecture.md) echo 'tools[.]layers' ;; esac
+    case $1 in *.md) echo 'tools[.]manual' ;; esac
     case $1 in
         LICENSE | .gitignore | .clang-format | tests/lint.sh | docs/images/*) ;;
         tests/bench/* | tests/matrix/*) ;; # run by hand
@@ -69,10 +70,11 @@ tests_of() {
         tests/*/*_test.cpp) suite_of "$1" ;;
         tests/*/*) folder=${1#tests/}; echo "${folder%%/*}" ;;
         docs/openapi.json) echo 'management[.]openapi' ;;
+        docs/examples/kubernetes/prometheus-rule.yaml) echo 'schedule[.]alerts' ;;
         docs/examples/kubernetes/*) echo 'install[.]kubernetes' ;;
         docs/examples/*) echo 'install[.](layout|package)' ;;
-        docs/grafana/* | docs/prometheus-alerts.yml) echo 'schedule[.]metrics' ;;
-        docs/monitoring.md) echo 'schedule[.]metrics' 'install[.]documents' ;;
+        docs/grafana/* | docs/prometheus-alerts.yml) echo 'schedule[.](metrics|alerts)' ;;
+        docs/monitoring.md) echo 'schedule[.](metrics|alerts)' 'install[.]documents' ;;
         docs/restore.md) echo 'restore[.]beside_cluster' 'install[.]documents' ;;
         docs/man/*) echo 'cli[.]help' 'install[.]layout' ;;
         *.md) echo 'install[.]documents' ;;

@@ -114,6 +114,8 @@ case ${1:-} in
             clang-format cppcheck shellcheck lintian git skopeo umoci $for_release $*"
         # For the tests of the management page. Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"
+        # For the test of the alerting rules. Debian 12 has promtool only in the package of the server.
+        command -v promtool > /dev/null || packages="$packages prometheus"
         # Not under sudo: the user's tests would not find them in root's cache. tests/run.sh says what it left out without them.
         if [ "$only_print" = no ] && [ -z "${SUDO_USER:-}" ] && command -v micromamba > /dev/null; then
             from_conda_forge seaweedfs seaweedfs || echo "packages.sh: SeaweedFS was not installed" >&2
@@ -163,7 +165,8 @@ if [ "$(id -u)" -ne 0 ]; then
 fi
 
 echo "Installing:$missing"
-had_rabbitmq=yes had_erlang=yes
+had_rabbitmq=yes had_erlang=yes had_prometheus=yes
+is_installed prometheus || had_prometheus=no
 is_installed rabbitmq-server || had_rabbitmq=no
 is_installed erlang-base || had_erlang=no
 
@@ -188,6 +191,9 @@ install || { apt-get update -q && install; }
 # Ours only for their files: they shall not start at the next boot either.
 if [ "$had_rabbitmq" = no ]; then
     update-rc.d rabbitmq-server disable > /dev/null 2>&1 || true
+fi
+if [ "$had_prometheus" = no ] && is_installed prometheus; then
+    update-rc.d prometheus disable > /dev/null 2>&1 || systemctl disable prometheus.service > /dev/null 2>&1 || true
 fi
 if [ "$had_erlang" = no ] && command -v systemctl > /dev/null; then
     systemctl disable epmd.service epmd.socket > /dev/null 2>&1 || true

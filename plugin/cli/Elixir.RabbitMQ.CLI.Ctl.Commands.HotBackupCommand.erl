@@ -10,19 +10,18 @@
 -spec usage() -> binary().
 usage() ->
     <<"hot_backup [--no-wait] [--repository <directory>] [--new-repository] [--this-node] "
-      "[--allow-missing <nodes>] [--full]">>.
+      "[--allow-missing <nodes>] [--full] [--tag <tags>]">>.
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
-    [{<<"--no-wait">>, <<"return when the backup has been accepted">>},
-     {<<"--repository <directory>">>, <<"where it goes, on the node; by default where the node's "
-                                        "configuration says">>},
-     {<<"--new-repository">>, <<"begin another repository where the one that the node had is gone "
-                                "for good">>},
-     {<<"--this-node">>, <<"only the target node, not all nodes of its cluster">>},
-     {<<"--allow-missing <nodes>">>, <<"nodes, separated by commas, that do not run and may be "
-                                       "left out: what only they have is not in the backup">>},
-     {<<"--full">>, <<"read and store everything anew, whatever earlier backups have">>}].
+    [{<<"--no-wait">>, <<"return as soon as the backup has started">>},
+     {<<"--repository <directory>">>, <<"the repository to write to; default: hot_backup.repository">>},
+     {<<"--new-repository">>, <<"initialize a new repository to replace a lost one">>},
+     {<<"--this-node">>, <<"back up only the target node, not its whole cluster">>},
+     {<<"--allow-missing <nodes>">>, <<"comma-separated nodes that are down and may be skipped; "
+                                       "data that only they hold is not backed up">>},
+     {<<"--full">>, <<"read and store all data again instead of reusing earlier backups">>},
+     {<<"--tag <tags>">>, <<"comma-separated tags for the backup">>}].
 
 -spec usage_doc_guides() -> [binary()].
 usage_doc_guides() ->
@@ -30,8 +29,7 @@ usage_doc_guides() ->
 
 -spec description() -> binary().
 description() ->
-    <<"Backs up the running node, or all nodes of its cluster at one instant, messages included, "
-      "without stopping anything">>.
+    <<"Creates an online, point-in-time backup of the node or its cluster, including messages">>.
 
 -spec help_section() -> {plugin, atom()}.
 help_section() ->
@@ -44,7 +42,7 @@ scopes() ->
 -spec switches() -> [{atom(), atom()}].
 switches() ->
     [{wait, boolean}, {repository, string}, {new_repository, boolean}, {this_node, boolean},
-     {allow_missing, string}, {full, boolean}].
+     {allow_missing, string}, {full, boolean}, {tag, string}].
 
 -spec aliases() -> [{atom(), atom()}].
 aliases() ->
@@ -64,7 +62,9 @@ validate([], #{repository := <<"s3://", _/binary>>}) -> ok;
 validate([], #{repository := <<"azure://", _/binary>>}) -> ok;
 validate([], #{repository := <<"gs://", _/binary>>}) -> ok;
 validate([], #{repository := _}) ->
-    {validation_failure, {bad_argument, <<"the repository has to be an absolute path, or s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX">>}};
+    {validation_failure, {bad_argument, <<"the repository must be an absolute path, "
+                                          "s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or "
+                                          "gs://BUCKET/PREFIX">>}};
 validate([], _) -> ok;
 validate(_, _) -> {validation_failure, too_many_args}.
 
@@ -76,8 +76,9 @@ banner(_, #{node := Node}) ->
 run(_, Options) ->
     Missing = [{allow_missing, binary:split(Nodes, <<",">>, [global])}
                || #{allow_missing := Nodes} <- [Options]],
+    Tags = [{tags, binary:split(Names, <<",">>, [global])} || #{tag := Names} <- [Options]],
     Wanted = maps:merge(maps:with([repository, new_repository, this_node, full], Options),
-                        maps:from_list([{actor, rabbit_hot_backup_cli:actor()} | Missing])),
+                        maps:from_list([{actor, rabbit_hot_backup_cli:actor()} | Missing ++ Tags])),
     rabbit_hot_backup_cli:start(Options, start_backup, [Wanted]).
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().
@@ -91,6 +92,6 @@ output(Other, Options) ->
 
 -spec sentence(map()) -> binary().
 sentence(#{state := done, backup := Backup, repository := Repository}) ->
-    <<"Backup ", Backup/binary, " is done, in ", Repository/binary>>;
+    <<"Backup ", Backup/binary, " completed, stored in ", Repository/binary>>;
 sentence(#{id := Id}) ->
     <<"Job ", (integer_to_binary(Id))/binary, " was started; see `rabbitmqctl hot_backup_status`">>.

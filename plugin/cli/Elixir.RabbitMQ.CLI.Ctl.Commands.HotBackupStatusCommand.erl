@@ -13,9 +13,9 @@ usage() ->
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
-    [{<<"--seen">>, <<"you have taken note of the last failure: it is not shown again">>},
+    [{<<"--seen">>, <<"acknowledge the last failure, so that it is no longer shown">>},
      {<<"--acknowledge-identity">>,
-      <<"the node's data was replaced on purpose: the change of its identity is no longer reported">>}].
+      <<"acknowledge that the node's data was replaced on purpose">>}].
 
 -spec usage_doc_guides() -> [binary()].
 usage_doc_guides() ->
@@ -23,8 +23,7 @@ usage_doc_guides() ->
 
 -spec description() -> binary().
 description() ->
-    <<"Shows what hot backups do on the node now, when the next one is due, how old the last one is, "
-      "and what failed last">>.
+    <<"Shows running jobs, the schedule, the age of the last backup and copy, and the last failure">>.
 
 -spec help_section() -> {plugin, atom()}.
 help_section() ->
@@ -94,10 +93,10 @@ output(Other, Options) ->
 -spec lines(map()) -> [iodata()].
 lines(#{version := Version, program := Program, repository := Repository, running := Running,
         schedule := Schedule, last_success := Success, backups_left := Left,
-        sources := Sources, problems := Problems} = Status) ->
+        sources := Sources, problems := Problems, settings := #{time_zone := Zone}} = Status) ->
     #{backup := Backup, next_backup := NextBackup, drill := Drill, next_drill := NextDrill} = Schedule,
     Planned = fun(_, _) when map_get(suspended, Schedule) -> "off until the standby is promoted";
-                 (Text, Next) -> schedule(Text, Next)
+                 (Text, Next) -> schedule(Text, Next, Zone)
               end,
     [["Version: ", Version],
      ["Program: ", program(Program)],
@@ -105,6 +104,7 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
      ["Schedule: ", Planned(Backup, NextBackup)],
      ["Restore drills: ", Planned(Drill, NextDrill)],
      ["Last success: ", success(Success)]]
+        ++ last_copy(Status)
         ++ [Line || #{standby := #{} = Standby} <- [Status], Line <- standby(Standby)]
         ++ [["Identity: ", Identity] || #{identity := <<Identity/binary>>} <- [Status]]
         ++ [["WARNING: ", Message, "."] || #{identity_change := #{message := Message}} <- [Status]]
@@ -120,11 +120,12 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
                                    {configuration, "Set in the configuration: "}],
                Names <- [[Name || {Name, From} <- lists:sort(maps:to_list(Sources)), From =:= Source]],
                Names =/= []]
-        ++ [["Not taken: ", Reason] || #{reason := Reason} <- Problems].
+        ++ [["Ignored setting: ", Reason] || #{reason := Reason} <- Problems].
 
 -spec standby(map()) -> [iodata()].
 standby(#{state := promoted} = Standby) ->
-    [["Standby: promoted", [[", with the state of ", Time] || #{instant := <<Time/binary>>} <- [Standby]]]];
+    [["Standby: promoted", [[", with data as of ", rabbit_hot_backup_cli:time_text(Time)]
+                            || #{instant := <<Time/binary>>} <- [Standby]]]];
 standby(#{state := State, problems := Problems} = Standby) ->
     Age = fun(Seconds) -> rabbit_hot_backup_health:age(trunc(Seconds)) end,
     [["Standby: ", atom_to_list(State),
@@ -146,30 +147,52 @@ program(#{state := State, error := Error}) ->
 repository(#{path := Path} = Repository) ->
     [Path,
      [", encrypted" || #{encrypted := true} <- [Repository]],
+     [", unencrypted" || #{encrypted := false} <- [Repository]],
      [[", ", rabbit_hot_backup_cli:size_text(Free), " free"]
       || #{free_bytes := Free} <- [Repository], is_integer(Free)]].
 
 -spec left(non_neg_integer() | null) -> iodata().
 left(null) -> "";
 left(1) -> ", enough for one more backup";
+left(Backups) when Backups > 1000 -> ", enough for over 1000 more backups";
 left(Backups) -> [", enough for ", integer_to_list(Backups), " more backups"].
 
--spec schedule(binary() | null, Next :: binary() | null) -> iodata().
-schedule(null, _) -> "none";
-schedule(Schedule, Next) -> [Schedule, ", next at ", Next].
+-spec schedule(binary() | null, Next :: binary() | null, Zone :: atom() | binary()) -> iodata().
+schedule(null, _, _) ->
+    "none";
+schedule(Schedule, Next, Zone) ->
+    [Schedule, [[", next at ", rabbit_hot_backup_cli:time_text(Next)] || Next =/= null],
+     " (the schedule is in ", zone(Zone), ")"].
+
+-spec zone(atom() | binary()) -> iodata().
+zone(local) -> "the node's time zone";
+zone(utc) -> "UTC";
+zone(Name) -> io_lib:format("~ts", [Name]).
+
+-spec last_copy(map()) -> [iodata()].
+%% No line unless copies are configured.
+last_copy(#{last_copy := #{backup := Backup, age_seconds := Age}, settings := #{copy_to := To}}) ->
+    [["Last copy: backup ", Backup, ", ", rabbit_hot_backup_health:age(Age), " old, in ", To]];
+last_copy(#{copied_by := Node}) when Node =/= null ->
+    [["Last copy: see node ", atom_to_binary(Node), ", which makes the copies"]];
+last_copy(#{last_copy := null, settings := #{copy_to := <<To/binary>>}}) ->
+    [["Last copy: none yet in ", To]];
+last_copy(_) ->
+    [].
 
 -spec success(map() | null) -> iodata().
 success(null) ->
-    "none, there is no backup of this node";
+    "none, this node has no backup";
 success(#{backup := Backup, age_seconds := Age}) ->
     ["backup ", Backup, ", ", rabbit_hot_backup_health:age(Age), " ago"].
 
 -spec last_failure(map()) -> iodata().
 last_failure(#{unseen_failure := #{kind := Kind, 'when' := Time, message := Message, hint := Hint}}) ->
-    [atom_to_list(Kind), " at ", Time, ": ", Message, ". ", [[Hint, " "] || Hint =/= <<>>],
-     "(`rabbitmqctl hot_backup_status --seen` when you have taken note.)"];
+    [atom_to_list(Kind), " at ", rabbit_hot_backup_cli:time_text(Time), ": ", Message, ". ",
+     [[Hint, " "] || Hint =/= <<>>],
+     "(Acknowledge it with `rabbitmqctl hot_backup_status --seen`.)"];
 last_failure(_) ->
-    "none that is new".
+    "none unacknowledged".
 
 -spec job(map()) -> iodata().
 job(#{id := Id, kind := Kind, phase := Phase, bytes_done := Done}) ->

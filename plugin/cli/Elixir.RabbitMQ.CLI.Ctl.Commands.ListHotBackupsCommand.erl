@@ -21,7 +21,7 @@ usage_doc_guides() ->
 
 -spec description() -> binary().
 description() ->
-    <<"Lists the hot backups in the node's repository, the newest first">>.
+    <<"Lists the backups in the node's repository, newest first">>.
 
 -spec help_section() -> {plugin, atom()}.
 help_section() ->
@@ -78,11 +78,12 @@ output(Other, Options) ->
 -spec row(map()) -> [{atom(), term()}].
 row(#{<<"backup">> := Id, <<"unreadable">> := Reason}) ->
     [{backup, Id}, {instant, <<"unreadable">>}, {bytes, <<>>}, {queues, <<>>},
-     {protected, <<>>}, {verified, Reason}];
+     {protected, <<>>}, {verified, Reason}, {tags, <<>>}];
 row(#{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes,
       <<"counts">> := #{<<"queues">> := Queues}} = Backup) ->
     [{backup, Id}, {instant, Instant}, {bytes, Bytes}, {queues, Queues},
-     {protected, maps:get(<<"protected">>, Backup, false)}, {verified, verified(Backup)}].
+     {protected, maps:get(<<"protected">>, Backup, false)}, {verified, verified(Backup)},
+     {tags, iolist_to_binary(lists:join(",", maps:get(<<"tags">>, Backup, [])))}].
 
 -spec verified(map()) -> binary().
 verified(#{<<"booted">> := #{<<"outcome">> := Outcome, <<"when">> := When}}) ->

@@ -14,14 +14,14 @@ usage() ->
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
-    [{<<"<queue>">>, <<"its name in the backup, or a shell pattern">>},
-     {<<"--backup <id>">>, <<"by default the latest one">>},
-     {<<"--at <time>">>, <<"use the last backup up to this time">>},
-     {<<"--missing">>, <<"restore only the messages that the queue does not have now">>},
-     {<<"--append">>, <<"restore all messages although the queue is not empty">>},
-     {<<"--as <name>">>, <<"restore into a queue of another name, without bindings">>},
+    [{<<"<queue>">>, <<"the queue's name in the backup, or a shell pattern">>},
+     {<<"--backup <id>">>, <<"the backup to restore from; default: the latest">>},
+     {<<"--at <time>">>, <<"use the newest backup at or before this time">>},
+     {<<"--missing">>, <<"restore only the messages that are missing from the queue">>},
+     {<<"--append">>, <<"restore all messages even if the queue is not empty">>},
+     {<<"--as <name>">>, <<"restore into a queue with another name, without bindings">>},
      {<<"--source <node>">>, <<"use a backup of another broker">>},
-     {<<"--no-wait">>, <<"return when the restore has begun">>}].
+     {<<"--no-wait">>, <<"return as soon as the restore has started">>}].
 
 -spec usage_doc_guides() -> [binary()].
 usage_doc_guides() ->
@@ -60,7 +60,7 @@ merge_defaults(Arguments, Options) ->
 -spec validate([binary()], map()) -> ok | {validation_failure, term()}.
 validate([], _) -> {validation_failure, not_enough_args};
 validate([_], #{missing := true, append := true}) ->
-    {validation_failure, {bad_argument, <<"--missing and --append do not go together">>}};
+    {validation_failure, {bad_argument, <<"--missing and --append cannot be combined">>}};
 validate([_], _) -> ok;
 validate(_, _) -> {validation_failure, too_many_args}.
 

@@ -13,9 +13,10 @@ usage() ->
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
-    [{<<"<backup>">>, <<"its ID; by default the latest one">>},
-     {<<"--boot">>, <<"also boot a broker from it, beside the node, and compare what it serves">>},
-     {<<"--no-wait">>, <<"return when the verification has begun">>}].
+    [{<<"<backup>">>, <<"the backup's ID; default: the latest">>},
+     {<<"--boot">>, <<"run a test restore: boot a temporary broker from the backup and compare "
+                      "its contents">>},
+     {<<"--no-wait">>, <<"return as soon as the verification has started">>}].
 
 -spec usage_doc_guides() -> [binary()].
 usage_doc_guides() ->
@@ -23,7 +24,7 @@ usage_doc_guides() ->
 
 -spec description() -> binary().
 description() ->
-    <<"Compares every byte of a hot backup with its checksum, or boots it">>.
+    <<"Verifies the checksums of a backup, or runs a test restore">>.
 
 -spec help_section() -> {plugin, atom()}.
 help_section() ->
@@ -80,6 +81,6 @@ output(Other, Options) ->
 sentence(#{state := done, kind := verify, backup := Backup}) ->
     <<"Backup ", Backup/binary, " is intact">>;
 sentence(#{state := done, kind := drill, backup := Backup}) ->
-    <<"Backup ", Backup/binary, " boots and serves what it should">>;
+    <<"Backup ", Backup/binary, " passed the test restore">>;
 sentence(#{id := Id}) ->
     <<"Job ", (integer_to_binary(Id))/binary, " was started; see `rabbitmqctl hot_backup_status`">>.

@@ -6,7 +6,7 @@
 
 -export([call/4, actor/0, start/3, wait/2]).
 -export([change_setting/3, setting_output/2]).
--export([is_json/1, json/1, failure/1, size_text/1]).
+-export([is_json/1, json/1, failure/1, size_text/1, time_text/1]).
 
 -export_type([options/0, failure/0]).
 
@@ -27,6 +27,8 @@
 %% How often a job is looked at, in milliseconds, and how often its progress is a line.
 -define(GLANCE, 250).
 -define(REPORT, 5000).
+%% How long the node may take to describe a crash.
+-define(DESCRIBE, 15000).
 
 -spec call(options(), module(), atom(), [term()]) ->
           {answer, term()} | {badrpc, term()} | failure().
@@ -35,8 +37,18 @@ call(#{node := Node, timeout := Timeout}, Module, Function, Arguments) ->
     case rpc:call(Node, Module, Function, Arguments, Timeout) of
         {badrpc, {'EXIT', {undef, _}}} -> not_enabled(Node);
         {badrpc, {'EXIT', {noproc, _}}} -> not_enabled(Node);
+        {badrpc, {'EXIT', Reason}} -> crashed(Node, Reason);
         {badrpc, Reason} -> {badrpc, Reason};
         Answer -> {answer, Answer}
+    end.
+
+-spec crashed(node(), Reason :: term()) -> failure() | {badrpc, term()}.
+%% The node describes the reason, so that the term ends up in its log and not on the terminal.
+crashed(Node, Reason) ->
+    case rpc:call(Node, rabbit_hot_backup_reason, describe, [Reason], ?DESCRIBE) of
+        {badrpc, {'EXIT', _}} -> not_enabled(Node);
+        {badrpc, Unreachable} -> {badrpc, Unreachable};
+        Words -> {error, ?SOFTWARE, text("the command failed on node ~ts: ~ts.", [Node, Words])}
     end.
 
 -spec not_enabled(node()) -> failure().
@@ -105,7 +117,7 @@ wait(Options, Id, Deadline, Shown) ->
 job(Options, Id) ->
     case call(Options, rabbit_hot_backup, job, [Id]) of
         {answer, {ok, Job}} -> {ok, rabbit_hot_backup_json:job(Job)};
-        {answer, error} -> {error, ?SOFTWARE, text("node ~ts does not know job ~b any more",
+        {answer, error} -> {error, ?SOFTWARE, text("node ~ts no longer has a record of job ~b",
                                                    [maps:get(node, Options), Id])};
         Other -> Other
     end.
@@ -159,7 +171,7 @@ setting_output({setting, #{name := Name, value := Value, next_runs := Runs} = Se
     case is_json(Options) of
         true -> {ok, json(Setting)};
         false ->
-            NextRun = [[", next at ", Next] || [Next | _] <- [Runs]],
+            NextRun = [[", next at ", time_text(Next)] || [Next | _] <- [Runs]],
             Period = [[": ", Words] || #{period := Words} <- [Setting]],
             {ok, text("~ts is ~ts on this node~ts", [Name, value_text(Value), Period ++ NextRun])}
     end;
@@ -213,6 +225,14 @@ size_text(Bytes) -> size_text(Bytes / 1000, ["kB", "MB", "GB", "TB", "PB"]).
 -spec size_text(float(), [string()]) -> iodata().
 size_text(Size, [_ | Larger]) when Size >= 999.95, Larger =/= [] -> size_text(Size / 1000, Larger);
 size_text(Size, [Unit | _]) -> [float_to_binary(Size, [{decimals, 1}]), " ", Unit].
+
+-spec time_text(Rfc3339 :: binary()) -> binary().
+%% Such as `2026-12-28 02:30:00 UTC`: rabbitmqctl may run in another time zone than the node.
+time_text(Time) ->
+    Seconds = calendar:rfc3339_to_system_time(binary_to_list(Time)),
+    {{Year, Month, Day}, {Hour, Minute, Second}} =
+        calendar:system_time_to_universal_time(Seconds, second),
+    text("~4..0b-~2..0b-~2..0b ~2..0b:~2..0b:~2..0b UTC", [Year, Month, Day, Hour, Minute, Second]).
 
 -spec text(io:format(), [term()]) -> binary().
 text(Format, Arguments) ->

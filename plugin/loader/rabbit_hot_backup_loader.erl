@@ -62,7 +62,7 @@ describe_less() ->
     described_less(
       application:load(
         {application, rabbitmq_hot_backup,
-         [{description, "RabbitMQ Hot Backup, without modules for this release of Erlang"},
+         [{description, "RabbitMQ Hot Backup (no modules for this Erlang release)"},
           {vsn, "0"},
           {modules, [rabbit_hot_backup_loader, 'Elixir.RabbitMQ.CLI.HotBackup.Commands']},
           {applications, [kernel, stdlib, rabbit_common, rabbit]},
@@ -103,8 +103,8 @@ started(Started) -> Started.
 %% An application that does not start would end the boot of the whole broker.
 idle() ->
     idle(error_logger:error_msg(
-           "The node runs without hot backups, for rabbitmq_hot_backup has no modules that load on "
-           "Erlang/OTP ~ts. Install the plugin in a version that is for this release.",
+           "Backups are disabled: rabbitmq_hot_backup has no modules for Erlang/OTP ~ts. Install "
+           "a version of the plugin that supports this release.",
            [erlang:system_info(otp_release)])).
 
 -spec idle(ok) -> {ok, pid(), idle}.

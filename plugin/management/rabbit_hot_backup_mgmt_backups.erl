@@ -30,7 +30,8 @@ answer(get, timeline, #{query := Query}) ->
     end;
 answer(post, backups, #{actor := Actor, body := Body}) ->
     case rabbit_hot_backup_mgmt_body:fields(Body, #{this_node => boolean, new_repository => boolean,
-                                                    full => boolean, allow_missing => texts}) of
+                                                    full => boolean, allow_missing => texts,
+                                                    tags => texts}) of
         {ok, Options} ->
             rabbit_hot_backup_mgmt_reply:started(
               rabbit_hot_backup:start_backup(Options#{actor => Actor}));
@@ -63,7 +64,7 @@ of_one(post, messages, Backup, #{body := Body, actor := Actor}) ->
                 Answer -> Answer
             end;
         {ok, _} ->
-            {error, rabbit_hot_backup_protocol:error(usage, "the request names no queue")};
+            {error, rabbit_hot_backup_protocol:error(usage, "the field \"queue\" is required")};
         {error, Error} ->
             {error, Error}
     end;
@@ -201,8 +202,8 @@ moment(Text) ->
     try {ok, calendar:rfc3339_to_system_time(Zoned, [{unit, millisecond}]) / 1000}
     catch
         error:_ -> {error, rabbit_hot_backup_protocol:error(
-                             usage, "at is no moment: \"~ts\"", [Text],
-                             "Write it as 2026-12-18T14:05:00Z or 2026-12-18T14:05:00+01:00.")}
+                             usage, "invalid time \"~ts\" in the parameter \"at\"", [Text],
+                             "Use RFC 3339, such as 2026-12-18T14:05:00Z or 2026-12-18T14:05:00+01:00.")}
     end.
 
 -spec newest(rabbit_hot_backup_catalogue:listing()) ->
@@ -222,7 +223,7 @@ newest(Listing, Moment) ->
             Dated = [{rabbit_hot_backup_listing:instant(Object), Id}
                      || #{<<"backup">> := Id, <<"instant">> := _} = Object <- Objects],
             case [Before || {Instant, _} = Before <- Dated, Instant =< Moment] of
-                [] -> {error, no_backup("of that moment or before")};
+                [] -> {error, no_backup("at or before that time")};
                 Earlier -> {ok, element(2, lists:max(Earlier))}
             end;
         {error, Error} ->
@@ -237,7 +238,7 @@ latest([#{<<"backup">> := Newest} | _] = Backups) ->
     case Readable of
         [#{<<"backup">> := Id} | _] ->
             _ = [rabbit_hot_backup_compat:log(
-                   warning, "the latest backup is taken to be ~ts: ~ts is newer and cannot be read",
+                   warning, "using ~ts as the latest backup: ~ts is newer but cannot be read",
                    [Id, Newer]) || #{<<"backup">> := Newer} <- Unreadable],
             Id;
         [] ->

@@ -4,7 +4,7 @@
 
 -export([decode/1, fields/2]).
 
--type type() :: text | texts | boolean | positive.
+-type type() :: text | texts | boolean | positive | size.
 
 -spec decode(binary()) -> {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
 decode(Body) ->
@@ -17,7 +17,7 @@ decode(Body) ->
 
 -spec not_an_object() -> rabbit_hot_backup_protocol:error().
 not_an_object() ->
-    rabbit_hot_backup_protocol:error(usage, "the body of the request is no JSON object").
+    rabbit_hot_backup_protocol:error(usage, "the request body is not a JSON object").
 
 -spec fields(#{binary() => term()}, #{atom() => type()}) ->
           {ok, #{atom() => term()}} | {error, rabbit_hot_backup_protocol:error()}.
@@ -37,22 +37,24 @@ field(Key, Value, Names, Types, Fields) ->
             case is_of(Type, Value) of
                 true -> {ok, Fields#{Name => Value}};
                 false -> {error, rabbit_hot_backup_protocol:error(
-                                   usage, "~ts has to be ~ts", [Key, describe(Type)])}
+                                   usage, "\"~ts\" must be ~ts", [Key, describe(Type)])}
             end;
         #{} ->
             {error, rabbit_hot_backup_protocol:error(
-                      usage, "the request has a field that is not known here: ~ts", [Key])}
+                      usage, "unknown field \"~ts\"", [Key])}
     end.
 
 -spec is_of(type(), term()) -> boolean().
 %% A text becomes an argument of a program, and such a one ends at a zero byte.
 is_of(text, Value) -> is_binary(Value) andalso binary:match(Value, <<0>>) =:= nomatch;
 is_of(texts, Value) -> is_list(Value) andalso lists:all(fun(Text) -> is_of(text, Text) end, Value);
+is_of(size, Value) -> is_of(positive, Value) orelse is_of(text, Value);
 is_of(boolean, Value) -> is_boolean(Value);
 is_of(positive, Value) -> is_integer(Value) andalso Value > 0.
 
 -spec describe(type()) -> string().
-describe(text) -> "a string without zero bytes";
-describe(texts) -> "an array of strings without zero bytes";
+describe(text) -> "a string without NUL characters";
+describe(texts) -> "an array of strings without NUL characters";
+describe(size) -> "a positive number of bytes, or a size such as \"50MB\"";
 describe(boolean) -> "true or false";
-describe(positive) -> "a whole number above 0".
+describe(positive) -> "a positive integer".

@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_mgmt_compat).
 
 -export([context/1, resource/1, actor/2]).
--export([with_common_headers/2, is_authorized_admin/2, api_path/1]).
+-export([with_common_headers/2, is_authorized_admin/2, is_authorized_monitor/2, api_path/1]).
 -export([allow_silence/1, send_part/2]).
 
 -export_type([context/0]).
@@ -42,6 +42,12 @@ with_common_headers(Request, Handler) ->
 %% An answer of cowboy_rest's is_authorized/2.
 is_authorized_admin(Request, Context) ->
     rabbit_mgmt_util:is_authorized_admin(Request, Context).
+
+-spec is_authorized_monitor(request(), context()) ->
+          {true | {false, iodata()} | stop, request(), context()}.
+%% Likewise, for the tags `monitoring` and `administrator`.
+is_authorized_monitor(Request, Context) ->
+    rabbit_mgmt_util:is_authorized_monitor(Request, Context).
 
 -spec api_path(iodata()) -> binary().
 %% The whole path of one below /api.

@@ -57,8 +57,8 @@ authorized(Refused) ->
 refuse(Req) ->
     rabbit_hot_backup_mgmt_reply:send(
       {unauthorized, rabbit_hot_backup_protocol:error(
-                       usage, "the ticket is not, or not any more, good for this download", [],
-                       "Ask for another one.")}, Req).
+                       usage, "the download ticket is invalid, expired or already used", [],
+                       "Request a new ticket.")}, Req).
 
 -spec content_types_provided(map(), context()) -> {[{term(), download}], map(), context()}.
 content_types_provided(Req, Context) ->
@@ -123,7 +123,7 @@ stream(Archive, Req) ->
             Req;
         {error, Error} ->
             %% The connection is closed before the announced length: nobody takes it for whole.
-            rabbit_hot_backup_compat:log(error, "a download ended early: ~ts",
+            rabbit_hot_backup_compat:log(error, "a download was interrupted: ~ts",
                                          [rabbit_hot_backup_protocol:format_error(Error)]),
             Req
     end.

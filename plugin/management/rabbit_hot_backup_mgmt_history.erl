@@ -20,8 +20,8 @@ answer(get, history, #{query := Query}) ->
     case is_name(VHost) andalso is_name(Name) of
         true -> history(VHost, Name);
         false -> {error, rabbit_hot_backup_protocol:error(
-                           usage, "the request names no queue", [],
-                           "Give queue, and vhost unless it is /, as UTF-8 text.")}
+                           usage, "the parameter \"queue\" is missing or invalid", [],
+                           "Pass queue, and vhost unless it is /, as UTF-8.")}
     end;
 answer(get, deleted, #{query := Query}) ->
     case rabbit_hot_backup_history:all_queues() of

@@ -45,7 +45,7 @@ of_backup(verification, Backup, #{actor := Actor}) ->
 of_backup(drill, Backup, #{actor := Actor}) ->
     rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_drill(Backup, Actor));
 of_backup(plan, Backup, #{body := Body}) ->
-    case selection(Body, #{}) of
+    case selection(Body) of
         {ok, Selection} ->
             case rabbit_hot_backup:plan_restore(Backup, Selection) of
                 {ok, Objects} -> {ok, rabbit_hot_backup_json:report(Objects)};
@@ -55,31 +55,44 @@ of_backup(plan, Backup, #{body := Body}) ->
             {error, Error}
     end;
 of_backup(restore, Backup, #{body := Body, actor := Actor}) ->
-    case selection(Body, #{rate_limit => positive}) of
+    case selection(Body) of
         {ok, Selection} -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_restore(Backup, Selection, Actor));
         {error, Error} -> {error, Error}
     end.
 
--spec selection(map(), #{atom() => positive}) ->
+-spec selection(map()) ->
           {ok, rabbit_hot_backup:selection()} | {error, rabbit_hot_backup_protocol:error()}.
-selection(Body, More) ->
-    Types = More#{queues => texts, vhosts => texts, all => boolean, as => text,
+selection(Body) ->
+    Types = #{queues => texts, vhosts => texts, all => boolean, as => text,
                   definitions_only => boolean, if_empty => boolean, to_vhost => text,
                   queue_type => text, users => boolean, permissions => boolean,
                   parameters => boolean, everything => boolean, messages => text, grep => text,
-                  source => text, missing => boolean},
+                  source => text, missing => boolean, rate_limit => size},
     case rabbit_hot_backup_mgmt_body:fields(Body, Types) of
         {ok, Selection} ->
             case is_something(Selection) of
-                true -> {ok, Selection};
+                true -> with_rate_limit(Selection);
                 false -> {error, rabbit_hot_backup_protocol:error(
-                                   usage, "the request names no queues: queues, vhosts, all or everything")}
+                                   usage, "no queues selected: set queues, vhosts, all or everything")}
             end;
         {error, Error} ->
             {error, Error}
     end.
 
--spec is_something(rabbit_hot_backup:selection()) -> boolean().
+-spec with_rate_limit(#{atom() => term()}) ->
+          {ok, rabbit_hot_backup:selection()} | {error, rabbit_hot_backup_protocol:error()}.
+%% A size is parsed like the setting of the same name: 0 is unlimited.
+with_rate_limit(#{rate_limit := Text} = Selection) when is_binary(Text) ->
+    {ok, Setting} = rabbit_hot_backup_setting:find(rate_limit),
+    case rabbit_hot_backup_setting:read(Setting, Text) of
+        {ok, 0} -> {ok, maps:remove(rate_limit, Selection)};
+        {ok, Bytes} -> {ok, Selection#{rate_limit := Bytes}};
+        {error, Reason} -> {error, rabbit_hot_backup_protocol:error(usage, "~ts", [Reason])}
+    end;
+with_rate_limit(Selection) ->
+    {ok, Selection}.
+
+-spec is_something(#{atom() => term()}) -> boolean().
 is_something(Selection) ->
     maps:get(queues, Selection, []) =/= [] orelse maps:get(vhosts, Selection, []) =/= []
         orelse maps:get(all, Selection, false) orelse maps:get(everything, Selection, false).
@@ -93,5 +106,5 @@ find(Text) ->
     case Known of
         {ok, Job} -> {ok, Job};
         error -> {error, rabbit_hot_backup_protocol:error(
-                           not_found, "there is no job ~ts, or not any more", [Text])}
+                           not_found, "there is no job ~ts", [Text])}
     end.

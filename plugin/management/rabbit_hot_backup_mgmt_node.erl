@@ -49,8 +49,8 @@ seen(#{'when' := Text}, Actor) ->
         Time -> seen_until(Time, Actor)
     catch
         error:_ -> {error, rabbit_hot_backup_protocol:error(
-                             usage, "\"~ts\" is no time as the failure has it", [Text],
-                             "Give `when` of unseen_failure as it is, or leave it out.")}
+                             usage, "invalid time \"~ts\" in the field \"when\"", [Text],
+                             "Pass the value of unseen_failure.when unchanged, or omit the field.")}
     end;
 seen(#{}, Actor) ->
     seen_until(infinity, Actor).
@@ -67,11 +67,12 @@ health({failed, Reason}) -> {unhealthy, #{status => failed, reason => Reason}}.
 
 -spec seconds(binary(), binary()) ->
           {ok, pos_integer()} | {error, rabbit_hot_backup_protocol:error()}.
-%% The units are those of the management plugin's check of certificates, and hours.
+%% The units are those of the management plugin's check of certificates, plus minutes and hours.
 seconds(Within, Unit) ->
     Hour = 3600,
-    Units = #{<<"hours">> => Hour, <<"days">> => 24 * Hour, <<"weeks">> => 7 * 24 * Hour,
-              <<"months">> => 365 * 24 * Hour div 12, <<"years">> => 365 * 24 * Hour},
+    Units = #{<<"minutes">> => 60, <<"hours">> => Hour, <<"days">> => 24 * Hour,
+              <<"weeks">> => 7 * 24 * Hour, <<"months">> => 365 * 24 * Hour div 12,
+              <<"years">> => 365 * 24 * Hour},
     try {binary_to_integer(Within), maps:find(string:lowercase(Unit), Units)} of
         {Number, {ok, Seconds}} when Number > 0 -> {ok, Number * Seconds};
         _ -> {error, no_time(Within, Unit)}
@@ -82,8 +83,8 @@ seconds(Within, Unit) ->
 -spec no_time(binary(), binary()) -> rabbit_hot_backup_protocol:error().
 no_time(Within, Unit) ->
     rabbit_hot_backup_protocol:error(
-      usage, "\"~ts ~ts\" is no time", [Within, Unit],
-      "Give a whole number above 0 and a unit: hours, days, weeks, months, years.").
+      usage, "invalid duration \"~ts ~ts\"", [Within, Unit],
+      "Use a positive integer and one of minutes, hours, days, weeks, months, years.").
 
 -spec prune_asked(#{rabbit_hot_backup_settings:rule() => pos_integer() | binary()},
                   rabbit_hot_backup_catalogue:pruning(), rabbit_hot_backup_jobs:actor()) -> reply().
@@ -92,7 +93,7 @@ prune_asked(#{keep_within := Text} = Rules, How, Actor) when is_binary(Text) ->
     case rabbit_hot_backup_setting:read(Setting, Text) of
         {ok, Time} when Time > 0 -> prune_asked(Rules#{keep_within := Time}, How, Actor);
         {ok, 0} -> {error, rabbit_hot_backup_protocol:error(
-                             usage, "keep_within has to be a time above 0, as 90min, 2h or 7d")};
+                             usage, "keep_within must be a positive duration, such as 90min, 2h or 7d")};
         {error, Reason} -> {error, rabbit_hot_backup_protocol:error(usage, "~ts", [Reason])}
     end;
 prune_asked(Rules, How, Actor) ->
@@ -110,8 +111,8 @@ prune(Asked, How, Actor) ->
     case rabbit_hot_backup_settings:retention_options(Rules) of
         [] ->
             {conflict, rabbit_hot_backup_protocol:error(
-                         failed, "no retention is configured, so nothing is removed", [],
-                         "Say what to keep, or set hot_backup.retention.* in rabbitmq.conf.")};
+                         failed, "no retention policy is configured, so nothing was deleted", [],
+                         "Specify what to keep, or set hot_backup.retention.* in rabbitmq.conf.")};
         Options ->
             case rabbit_hot_backup:prune(Options, How, Actor) of
                 {ok, Objects} -> {ok, rabbit_hot_backup_json:report(Objects)};

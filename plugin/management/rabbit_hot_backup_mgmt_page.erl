@@ -53,7 +53,7 @@ options(Query) ->
                      ++ filter_options(Filter, value(<<"use_regex">>, Query, <<>>))
                      ++ sort_options(Sort, value(<<"sort_reverse">>, Query, <<>>))};
                 _ ->
-                    {error, rabbit_hot_backup_protocol:error(usage, "name is no UTF-8 text")}
+                    {error, rabbit_hot_backup_protocol:error(usage, "\"name\" is not valid UTF-8")}
             end;
         {error, Error} ->
             {error, Error}
@@ -98,7 +98,7 @@ matcher(Query) ->
             Part = string:lowercase(Name),
             {ok, fun(Text) -> string:find(string:lowercase(Text), Part) =/= nomatch end};
         _ ->
-            {error, rabbit_hot_backup_protocol:error(usage, "name is no UTF-8 text")}
+            {error, rabbit_hot_backup_protocol:error(usage, "\"name\" is not valid UTF-8")}
     end.
 
 -spec pattern(binary()) ->
@@ -109,7 +109,7 @@ pattern(Name) ->
             {ok, fun(Text) -> re:run(Text, Pattern, [{capture, none}]) =:= match end};
         {error, {Reason, Position}} ->
             {error, rabbit_hot_backup_protocol:error(
-                      usage, "name is no regular expression: ~ts (at character ~b)",
+                      usage, "\"name\" is not a valid regular expression: ~ts (at character ~b)",
                       [Reason, Position])}
     end.
 
@@ -169,7 +169,7 @@ number(Text) ->
 -spec invalid_page() -> rabbit_hot_backup_protocol:error().
 invalid_page() ->
     rabbit_hot_backup_protocol:error(
-      usage, "page and page_size have to be whole numbers from 1, page_size at most ~b",
+      usage, "page and page_size must be positive integers, and page_size at most ~b",
       [?LARGEST_PAGE]).
 
 -spec cut(range(), [item()], Total :: non_neg_integer()) ->
@@ -195,7 +195,7 @@ page(Page, Size, Shown, Filtered, Total) ->
                    page => Page, page_size => Size, page_count => Pages, items => Shown}};
         false ->
             {error, rabbit_hot_backup_protocol:error(
-                      usage, "there is no page ~b: there are ~b", [Page, Pages])}
+                      usage, "page ~b does not exist: the page count is ~b", [Page, Pages])}
     end.
 
 -spec value(binary(), [{binary(), binary() | true}], Default) -> binary() | Default.

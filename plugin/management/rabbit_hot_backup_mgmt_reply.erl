@@ -41,7 +41,7 @@ allow(Methods, Req, Context) ->
         false ->
             Refused = cowboy_req:set_resp_header(<<"allow">>, lists:join(<<", ">>, All), Req),
             Error = rabbit_hot_backup_protocol:error(
-                      usage, "the method ~ts is not allowed here", [Method]),
+                      usage, "the method ~ts is not allowed for this resource", [Method]),
             {stop, send_error(405, <<"method_not_allowed">>, Error, Refused), Context}
     end.
 

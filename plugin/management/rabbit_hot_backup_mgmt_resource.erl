@@ -4,6 +4,7 @@
 %%   methods(Name): the methods that the resource has, as `<<"GET">>`, ...;
 %%   answer(Method, Name, Request): what it has to say, a rabbit_hot_backup_mgmt_reply:answer().
 %% Whoever gets as far as answer/3 is an administrator: a backup has all vhosts and password hashes.
+%% The only exception is the health check, which the tag `monitoring` may call.
 -module(rabbit_hot_backup_mgmt_resource).
 
 -export([init/2, known_methods/2, allowed_methods/2, is_authorized/2, content_types_provided/2,
@@ -46,7 +47,12 @@ allowed_methods(Req, Context) ->
 -spec is_authorized(map(), rabbit_hot_backup_mgmt_compat:context()) ->
           result(true | {false, iodata()} | stop).
 is_authorized(Req, Context) ->
-    rabbit_hot_backup_mgmt_compat:is_authorized_admin(Req, Context).
+    case rabbit_hot_backup_mgmt_compat:resource(Context) of
+        {rabbit_hot_backup_mgmt_node, last_verified} ->
+            rabbit_hot_backup_mgmt_compat:is_authorized_monitor(Req, Context);
+        _ ->
+            rabbit_hot_backup_mgmt_compat:is_authorized_admin(Req, Context)
+    end.
 
 -spec content_types_provided(map(), rabbit_hot_backup_mgmt_compat:context()) ->
           result([{binary(), answer}]).
@@ -71,15 +77,28 @@ answer(Req0, Context) ->
     {Body, Req} = read_body(Req0),
     Answer = case Body of
                  {ok, Object} ->
-                     Family:answer(method(Req), Name,
-                                   #{bindings => cowboy_req:bindings(Req),
-                                     query => cowboy_req:parse_qs(Req),
-                                     body => Object,
-                                     actor => rabbit_hot_backup_mgmt_compat:actor(Req, Context)});
+                     ask(Family, method(Req), Name,
+                         #{bindings => cowboy_req:bindings(Req),
+                           query => cowboy_req:parse_qs(Req),
+                           body => Object,
+                           actor => rabbit_hot_backup_mgmt_compat:actor(Req, Context)});
                  {error, Error} ->
                      {error, Error}
              end,
     {stop, rabbit_hot_backup_mgmt_reply:send(Answer, Req), Context}.
+
+-spec ask(module(), get | post | put | delete, atom(), request()) ->
+          rabbit_hot_backup_mgmt_reply:answer().
+%% A crash is an error like any other: cowboy would answer it without a body.
+ask(Family, Method, Name, Request) ->
+    try
+        Family:answer(Method, Name, Request)
+    catch
+        _:Reason:Stack ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "the request failed: ~ts",
+                      [rabbit_hot_backup_reason:describe({Reason, Stack})])}
+    end.
 
 -spec method(map()) -> get | post | put | delete.
 method(Req) ->
@@ -101,6 +120,6 @@ read_body(Req0) ->
             {rabbit_hot_backup_mgmt_body:decode(Body), Req};
         {more, _, Req} ->
             {{error, rabbit_hot_backup_protocol:error(
-                       usage, "the body of the request is longer than ~b bytes",
+                       usage, "the request body is larger than ~b bytes",
                        [?LONGEST_BODY])}, Req}
     end.

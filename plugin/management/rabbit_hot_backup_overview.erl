@@ -17,6 +17,7 @@ status() ->
                    rabbit_hot_backup_health:backups_left(Backups, Space),
                    rabbit_hot_backup_identity_change:candidates(Backups)}
           end),
+    Copy = rabbit_hot_backup_last_copy:read(),
     #{node => node(),
       version => rabbit_hot_backup_compat:plugin_version(),
       identity => text(rabbit_hot_backup_identity:id()),
@@ -35,6 +36,11 @@ status() ->
       settings => settings(),
       unseen_failure => unseen_failure(rabbit_hot_backup_unseen:last()),
       last_success => last_success(LastSuccess),
+      last_copy => last_copy(Copy),
+      copied_by => case Copy of
+                       {left_to, Node} -> Node;
+                       _ -> null
+                   end,
       backups_left => case Left of
                           {ok, Number} -> Number;
                           unknown -> null
@@ -100,6 +106,13 @@ unseen_failure(#{job := Job, time := Time, error := #{message := Message, hint :
 last_success({ok, Backup, Instant, Age}) ->
     #{backup => Backup, instant => Instant, age_seconds => Age};
 last_success(none) ->
+    null.
+
+-spec last_copy(rabbit_hot_backup_last_copy:state()) -> part() | null.
+last_copy({copied, Backup, Time}) ->
+    #{backup => Backup, timestamp => rabbit_hot_backup_json:time(Time),
+      age_seconds => max(0, os:system_time(millisecond) - Time) div 1000};
+last_copy(_) ->
     null.
 
 -spec schedule(rabbit_hot_backup_schedule:status()) -> part().

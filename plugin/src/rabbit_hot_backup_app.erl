@@ -39,8 +39,7 @@ load_nap() ->
         ok -> ok;
         {error, Reason} ->
             rabbit_hot_backup_compat:log(
-              info, "the node will be awake while it stands still, for there is no library to rest "
-              "with: ~ts", [Reason])
+              info, "pauses will use busy waiting, because the native library could not be loaded: ~ts", [Reason])
     end.
 
 -spec prep_stop(State) -> State.

@@ -66,7 +66,7 @@ start(State) ->
         {ok, Supervisor} ->
             Failures = rabbit_hot_backup_uptime:up(),
             _ = [rabbit_hot_backup_compat:log(
-                   info, "the plugin's processes run again (failures before: ~b)", [Failures])
+                   info, "the plugin's processes are running again (earlier failures: ~b)", [Failures])
                  || Failures > 0],
             State#state{monitor = erlang:monitor(process, Supervisor),
                         up_since = erlang:monotonic_time(millisecond)};
@@ -80,7 +80,7 @@ ended(#state{up_since = Since} = State) ->
                 true -> ?FIRST_PAUSE;
                 false -> State#state.pause
             end,
-    failed("failed again and again, and have ended",
+    failed("failed repeatedly and were stopped",
            State#state{monitor = undefined, pause = Pause}).
 
 -spec failed(How :: string(), #state{}) -> #state{}.
@@ -89,8 +89,8 @@ failed(How, #state{pause = Pause} = State) ->
     %% Usually the monitor does it, which may never have run.
     ok = rabbit_hot_backup_prometheus:register(),
     rabbit_hot_backup_compat:log(
-      error, "the plugin's processes ~ts: the lines before this one say why. There are no backups "
-      "until they run; they are started again in ~b s, and so on until they do.",
+      error, "the plugin's processes ~ts; see the preceding log lines. No backups are created "
+             "until they are running. Retrying in ~b s.",
       [How, Pause div 1000]),
     _ = erlang:send_after(Pause, self(), start),
     State#state{pause = min(2 * Pause, ?LONGEST_PAUSE)}.

@@ -109,7 +109,7 @@ std::string verify(const std::filesystem::path& repository, const std::string& i
 TEST_CASE("a node without a cluster has no backup of one") {
     const Broker& broker = shared_broker();
     CHECK_THAT(check_one_error(back_up(broker, {"--cluster"}), 2),
-               Catch::Contains("is a member of no cluster"));
+               Catch::Contains("is not a member of a cluster"));
     CHECK(summary_of(back_up(broker)).at("kind") == "full");
 }
 

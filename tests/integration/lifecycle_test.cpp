@@ -41,7 +41,7 @@ TEST_CASE("the plugin comes and goes on a running node") {
     check_leftovers(broker);
     CHECK_FALSE(has_library(broker));
     CHECK_THAT(check_one_error(create_backup(broker, repository), 12),
-               Catch::Contains("not enabled") || Catch::Contains("does not run"));
+               Catch::Contains("not enabled") || Catch::Contains("is not running"));
 
     if (store == "mnesia") {
         // As a node leaves it whose plugin was killed before it could release its checkpoint.

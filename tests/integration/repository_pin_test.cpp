@@ -22,10 +22,10 @@ TEST_CASE("a repository whose disk is not mounted is missed, whoever asks for th
     std::filesystem::create_directory(files / "mount");
     const auto check_refused = [&] {
         const auto said = check_one_error(create_backup(broker, repository), 10);
-        CHECK_THAT(said, Catch::Contains(broker.node()) && Catch::Contains("is gone"));
+        CHECK_THAT(said, Catch::Contains(broker.node()) && Catch::Contains("is missing"));
         const auto job = wait_until_finished(broker, start_backup(broker, repository));
         CHECK(job.state == "failed");
-        CHECK_THAT(job.error_message, Catch::Contains("is gone"));
+        CHECK_THAT(job.error_message, Catch::Contains("is missing"));
         CHECK(std::filesystem::is_empty(files / "mount"));
     };
     check_refused();

@@ -101,7 +101,7 @@ TEST_CASE("an engine that disappears leaves nothing, whatever it was doing") {
         } else {
             REQUIRE(jobs.size() == before + 1);
             CHECK(jobs.front().state == "failed");
-            CHECK_THAT(jobs.front().error_message, Catch::Contains("went down"));
+            CHECK_THAT(jobs.front().error_message, Catch::Contains("was lost"));
         }
         check_next_backup(broker, files / "repository");
     }

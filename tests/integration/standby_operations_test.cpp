@@ -193,8 +193,8 @@ TEST_CASE("one session in the cluster has the standby's lock") {
     const auto first = follow(cluster().at(0));
     Session second(cluster().at(1));
     CHECK_THROWS_WITH(second.lock(), Contains("another follower"));
-    CHECK_THROWS_WITH(second.purge("any"), Contains("does not have the lock"));
-    CHECK_THROWS_WITH(second.write(following, true), Contains("does not have the lock"));
+    CHECK_THROWS_WITH(second.purge("any"), Contains("does not hold the standby's lock"));
+    CHECK_THROWS_WITH(second.write(following, true), Contains("does not hold the standby's lock"));
     first->write(R"({"state":"stopped"})", false);
     second.lock(true);
     CHECK(second.look("state") == R"({"state":"stopped"})");

@@ -39,7 +39,7 @@ TEST_CASE("a node that cannot be reached") {
     SECTION("because of the cookie") {
         write_file(files / "cookie", "SOMETHINGELSE");
         target.cookie_file = files / "cookie";
-        CHECK_THAT(refusal(target), Catch::Contains("cookie is not its own"));
+        CHECK_THAT(refusal(target), Catch::Contains("cookie is probably wrong"));
     }
     SECTION("because there is no cookie") {
         target.cookie_file = files / "nowhere";

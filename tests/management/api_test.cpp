@@ -170,7 +170,14 @@ TEST_CASE("only administrators get in") {
         {"GET", "/jobs/1"},
         {"DELETE", "/jobs/1"},
         {"POST", "/prune"},
-        {"GET", "/health/checks/last-verified/within/1/days"}};
+        {"GET", "/timeline"},
+        {"GET", "/history?queue=orders"},
+        {"GET", "/deleted-queues"},
+        {"GET", "/settings"},
+        {"PUT", "/settings"},
+        {"POST", "/settings/check"},
+        {"POST", "/failure/seen"},
+        {"POST", "/identity/acknowledge"}};
 
     const std::vector<harness::HttpClient> strangers{
         make_user(broker, "watcher", {"monitoring"}),
@@ -185,6 +192,12 @@ TEST_CASE("only administrators get in") {
             INFO(method << " " << path << ": " << response.body);
             CHECK(response.status == 401);
         }
+    }
+    // The one exception: the first of them, with the tag monitoring, may call the health check.
+    for (const auto& stranger : strangers) {
+        CHECK(
+            stranger.request("GET", api + "/health/checks/last-verified/within/5/minutes").status ==
+            (&stranger == &strangers.front() ? 200 : 401));
     }
     CHECK(call(client, "GET", "/jobs", 200).size() == jobs_before);
     CHECK(call(client, "GET", "/backups/" + id, 200)["protected"] == false);
@@ -261,6 +274,44 @@ TEST_CASE("what makes no sense is refused in the form of the management API") {
     for (const std::string time : {"0/days", "x/days", "1/fortnights", "-1/weeks"}) {
         call(client, "GET", "/health/checks/last-verified/within/" + time, 400);
     }
+}
+
+TEST_CASE("a backup gets the tags of its request") {
+    const auto client = administrator(managed_broker());
+    const Json tags{"before-upgrade", "v4.2"};
+    const std::string id = run_job(client, "/backups", {{"tags", tags}})["backup"];
+    wait_until_idle(client);
+    CHECK(call(client, "GET", "/backups/" + id, 200)["tags"] == tags);
+    CHECK(call(client, "GET", "/backups", 200)[0]["tags"] == tags);
+    for (const std::string tag : {"", "a b", "a,b", "a\n"}) {
+        const auto refused = call(client, "POST", "/backups", 400, {{"tags", Json::array({tag})}});
+        CHECK_THAT(refused["reason"].get<std::string>(), Catch::Contains("invalid tag \"" + tag));
+    }
+}
+
+TEST_CASE("a restore's rate limit may be a size, and next runs have the schedule's offset") {
+    const auto client = administrator(managed_broker());
+    const auto plan = "/backups/" + make_backup(client) + "/restore/plan";
+    call(client, "POST", plan, 200, {{"everything", true}, {"rate_limit", "50MB"}});
+    const auto refused =
+        call(client, "POST", plan, 400, {{"everything", true}, {"rate_limit", "fast"}});
+    CHECK_THAT(refused["reason"].get<std::string>(), Catch::Contains("fast"));
+
+    const auto runs = call(client, "POST", "/settings/check", 200,
+                           {{"schedule", "30 2 * * *"}, {"time_zone", "Asia/Tokyo"}});
+    CHECK_THAT(runs["next_runs"]["schedule"][0].get<std::string>(), Catch::EndsWith("T17:30:00Z"));
+    CHECK_THAT(runs["next_runs_local"]["schedule"][0].get<std::string>(),
+               Catch::EndsWith("T02:30:00+09:00"));
+}
+
+TEST_CASE("a crash in the plugin is a sentence in the response and a term in the log") {
+    const harness::Broker broker({.plugins = {"rabbitmq_management"}});
+    const auto client = administrator(broker);
+    broker.eval("ok = supervisor:terminate_child(rabbit_hot_backup_sup, rabbit_hot_backup_jobs).");
+    const auto response = client.request("GET", api + "/jobs");
+    CHECK(response.status == 500);
+    CHECK(response.json()["reason"] == "the request failed: a required process is not running.");
+    CHECK_THAT(settled_log(broker), Catch::Contains("details of an error: {{noproc,"));
 }
 
 TEST_CASE("one backup and one check at a time, and each can be cancelled") {

@@ -145,7 +145,7 @@ TEST_CASE("rabbitmqctl backs up the cluster") {
     const Json newest = call(administrator(cluster.at(1)), "GET", "/backups", 200).at(0);
     CHECK(newest.at("kind") == "cluster");
     CHECK(said.find(newest.at("backup").get<std::string>()) != std::string::npos);
-    CHECK(back_up({"--this-node"}).find(" is done") != std::string::npos);
+    CHECK(back_up({"--this-node"}).find(" completed") != std::string::npos);
     const auto list = cluster.at(0).tool("rabbitmqctl", {"list_hot_backups"},
                                          {{"ERL_LIBS", harness::built_path("plugins")}});
     CHECK(list.exit_code == 0);

@@ -37,11 +37,12 @@ TEST_CASE("a backup is made, listed and verified with rabbitmqctl") {
     CHECK(none.exit_code == 66);
     CHECK(ctl_json({"list_hot_backups"}).empty());
 
-    const auto made = ctl({"hot_backup"});
+    const auto made = ctl({"hot_backup", "--tag", "manual,weekly"});
     INFO(made.output << made.error_output);
     REQUIRE(made.exit_code == 0);
     CHECK(made.output.find("Backing up " + broker().node()) != std::string::npos);
-    CHECK(made.output.find(" is done, in " + broker().repository().string()) != std::string::npos);
+    CHECK(made.output.find(" completed, stored in " + broker().repository().string()) !=
+          std::string::npos);
 
     const auto list = ctl_json({"list_hot_backups"});
     REQUIRE(list.size() == 1);
@@ -50,6 +51,7 @@ TEST_CASE("a backup is made, listed and verified with rabbitmqctl") {
     INFO(table.output << table.error_output);
     CHECK(table.output.find(id) != std::string::npos);
     CHECK(table.output.find("instant") != std::string::npos);
+    CHECK_THAT(table.output, Catch::Contains("manual,weekly"));
 
     const auto verified = ctl({"verify_hot_backup", id});
     INFO(verified.output << verified.error_output);
@@ -68,6 +70,7 @@ TEST_CASE("a backup is made, listed and verified with rabbitmqctl") {
     CHECK(status.output.find("Schedule: none") != std::string::npos);
     CHECK(status.output.find("Last success: backup " + id) != std::string::npos);
     CHECK(status.output.find(" free, enough for ") != std::string::npos);
+    CHECK_THAT(status.output, Catch::Contains(", unencrypted") && !Catch::Contains("Last copy"));
     CHECK(ctl_json({"hot_backup_status"})["node"] == broker().node());
 }
 
@@ -105,6 +108,7 @@ TEST_CASE("a setting is changed and cleared with rabbitmqctl") {
     CHECK(set.output.find("schedule is @daily on this node, next at 2") != std::string::npos);
     CHECK(ctl({"hot_backup_status"}).output.find("Schedule: @daily, next at 2") !=
           std::string::npos);
+    CHECK_THAT(set.output, Catch::Contains(":00 UTC"));
     CHECK(ctl_json({"set_hot_backup", "max_pause", "100"})["value"] == "100ms");
     CHECK(ctl_json({"clear_hot_backup", "schedule"})["value"].is_null());
     CHECK(ctl({"clear_hot_backup", "max_pause"}).exit_code == 0);
@@ -127,9 +131,9 @@ TEST_CASE("what fails has an exit code") {
     const auto seen = ctl({"hot_backup_status", "--seen"});
     INFO(seen.output << seen.error_output);
     CHECK(seen.output.find("Last failure: verify at ") != std::string::npos);
-    CHECK(seen.output.find("when you have taken note") != std::string::npos);
+    CHECK(seen.output.find("Acknowledge it with") != std::string::npos);
     CHECK(ctl_json({"hot_backup_status"})["unseen_failure"].is_null());
-    CHECK(ctl({"hot_backup_status"}).output.find("Last failure: none that is new") !=
+    CHECK(ctl({"hot_backup_status"}).output.find("Last failure: none unacknowledged") !=
           std::string::npos);
     CHECK(ctl({"hot_backup_status"}).output.find("Set in the configuration: ") !=
           std::string::npos);
@@ -147,6 +151,14 @@ TEST_CASE("what fails has an exit code") {
     broker().eval(
         "application:set_env(rabbitmq_hot_backup, rate_limit, 0), "
         "rabbit_hot_backup:cancel().");
+
+    // A crash on the node is a sentence here, and a term in its log.
+    broker().eval("rabbit_hot_backup_unseen:failed(surprise).");
+    const auto crashed = ctl({"hot_backup_status"});
+    broker().eval("rabbit_hot_backup_unseen:failed(none).");
+    CHECK(crashed.exit_code == 70);
+    CHECK_THAT(crashed.error_output, Catch::Contains("internal error (see the broker's log)") &&
+                                         !Catch::Contains("surprise"));
 
     broker().eval("application:stop(rabbitmq_hot_backup).");
     const auto disabled = ctl({"hot_backup_status"});

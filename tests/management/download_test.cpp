@@ -179,7 +179,7 @@ TEST_CASE("damage ends a download before its announced length") {
     flip();
     CHECK(received > 0);
     CHECK(received < length);
-    CHECK(settled_log(scene.broker).find("a download ended early") != std::string::npos);
+    CHECK(settled_log(scene.broker).find("a download was interrupted") != std::string::npos);
     CHECK(scene.programs().empty());
 }
 

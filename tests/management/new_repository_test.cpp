@@ -24,7 +24,7 @@ TEST_CASE("a repository that is gone is begun anew only when the request says so
         INFO(refused.dump(2));
         CHECK(refused["state"] == "failed");
         CHECK_THAT(refused["error"]["message"].get<std::string>(),
-                   Catch::Contains(repository.string()) && Catch::Contains("is gone"));
+                   Catch::Contains(repository.string()) && Catch::Contains("is missing"));
         CHECK_THAT(refused["error"]["hint"].get<std::string>(),
                    Catch::Contains("mounted") && Catch::Contains("--new-repository"));
         CHECK(std::filesystem::is_empty(repository));

@@ -317,13 +317,13 @@ a_participant_that_dies_fails_it([First, #node{vm = Vm} = Second | _] = Nodes) -
     _ = done(First, start_backup(First, #{})).
 
 a_changed_cluster_is_an_error(_) ->
-    ?assertMatch(#{message := <<"the cluster changed while it was backed up: c joined">>},
+    ?assertMatch(#{message := <<"the cluster changed during the backup: c joined">>},
                  rabbit_hot_backup_members:differ([a, b], [a, b, c])),
-    ?assertMatch(#{message := <<"the cluster changed while it was backed up: a left">>},
+    ?assertMatch(#{message := <<"the cluster changed during the backup: a left">>},
                  rabbit_hot_backup_members:differ([a, b], [b])).
 
 only_members_may_be_missing([First | _]) ->
-    ?assertMatch({error, #{message := <<"vm9@127.0.0.1 is no member", _/binary>>}},
+    ?assertMatch({error, #{message := <<"vm9@127.0.0.1 is not a member", _/binary>>}},
                  start_backup(First, #{allow_missing => [<<"vm9@127.0.0.1">>]})),
     ?assertMatch({error, #{message := <<"job 12345 is no backup of a cluster", _/binary>>}},
                  call(First#node.vm, fun() -> rabbit_hot_backup_cluster:status(12345) end)).
@@ -369,7 +369,7 @@ a_node_that_is_gone_is_an_error_or_allowed([First, Second, Third]) ->
                  ended(First, Job)),
     behave(Second, #{}),
     idle([First, Second]),
-    ?assertMatch({error, #{message := <<Gone:(byte_size(Gone))/binary, " does not run",
+    ?assertMatch({error, #{message := <<Gone:(byte_size(Gone))/binary, " is down or unreachable",
                                         _/binary>>}},
                  start_backup(First, #{})),
     forget_words([First, Second]),

@@ -238,7 +238,7 @@ a_killed_holder_holds_nothing(Directory) ->
     in_the_hold(fun() -> exit(Holder, kill) end),
     {Taken, {error, #{message := Message}}} =
         timer:tc(fun() -> try_to_hold(Holder, fun() -> true end) end),
-    ?assertEqual(<<"the process that holds the node still ended: killed">>, Message),
+    ?assertEqual(<<"the process that pauses the node exited: the process was killed">>, Message),
     ?assert(Taken < ?LONG),
     ?assertEqual([], [Port || Port <- erlang:ports(),
                               erlang:port_info(Port, connected) =:= {connected, Holder}]).

@@ -38,11 +38,11 @@ told(Directory) ->
 fails(Directory) ->
     Hook = hook(Directory, "echo no; exit 3"),
     {error, #{code := failed, message := Message, hint := <<_, _/binary>>}} = run_hook(Hook, 10000),
-    ?assertEqual(<<"the hook ", Hook/binary, " ended with exit code 3">>, Message).
+    ?assertEqual(<<"the hook ", Hook/binary, " exited with status 3">>, Message).
 
 killed(Directory) ->
     {error, #{message := Message}} = run_hook(hook(Directory, "kill -9 $$"), 10000),
-    ?assertMatch({match, _}, re:run(Message, "was ended by signal 9$")).
+    ?assertMatch({match, _}, re:run(Message, "was killed by signal 9$")).
 
 missing(Directory) ->
     {error, #{message := Message}} =

@@ -64,7 +64,7 @@ switched_off(Directory) ->
 
 dies_at_once(Directory) ->
     with_program(Directory, "exit 3", fun(_) ->
-        failed_with("program ended with exit code 3$")
+        failed_with("program exited with status 3$")
     end).
 
 %% The port's process gets no turn from its call for a session until that session has ended.
@@ -81,22 +81,22 @@ dies_before_it_is_watched(Directory) ->
         eventually(fun() -> supervisor:which_children(Sessions) =:= [] end),
         true = erlang:resume_process(Port),
         eventually(fun() -> maps:get(failures, rabbit_hot_backup_port:status()) > Before end),
-        failed_with("program ended with exit code 3$")
+        failed_with("program exited with status 3$")
     end).
 
 dies_by_a_signal(Directory) ->
     with_program(Directory, "kill -SEGV $$", fun(_) ->
-        failed_with("program was ended by signal 11$")
+        failed_with("program was killed by signal 11$")
     end).
 
 prints_text(Directory) ->
     with_program(Directory, "echo Hello, world; exec sleep 1000", fun(_) ->
-        failed_with("^the program sent bytes that are not a message")
+        failed_with("^the backup process sent an invalid message")
     end).
 
 sends_garbage(Directory) ->
     with_program(Directory, "printf '\\000\\000\\000\\004\\203h\\001j'; exec sleep 1000", fun(_) ->
-        failed_with("that the protocol does not have")
+        failed_with("an unknown type of message")
     end).
 
 other_version(Directory) ->
@@ -105,8 +105,8 @@ other_version(Directory) ->
     with_program(Directory, "cat " ++ filename:join(Directory, "other") ++ "; exec sleep 1000",
                  fun(_) ->
         ?assertEqual(#{code => mismatch,
-                       message => <<"the program speaks the protocol versions [99], "
-                                    "the plugin [1]">>,
+                       message => <<"protocol version mismatch: the backup process supports 99, "
+                                    "the plugin 1">>,
                        hint => <<"Upgrade the plugin rabbitmq_hot_backup.">>},
                      failure())
     end).
@@ -136,13 +136,13 @@ does_not_read(Directory) ->
     ok = file:write_file(filename:join(Directory, "requests"), Requests),
     Script = ["hello; while cat ", filename:join(Directory, "requests"), "; do :; done"],
     with_program(Directory, Script, fun(_) ->
-        failed_with("^the program asks and does not read the answers$")
+        failed_with("^the backup process sends requests but does not read the replies$")
     end).
 
 silent(Directory) ->
     with_program(Directory, "exec sleep 1000", fun(_) ->
         eventually(fun() -> state() =:= waiting end, 15000),
-        failed_with("^the program did not say hello within 10 s$")
+        failed_with("^the backup process did not complete the handshake within 10 s$")
     end).
 
 %% It says hello and stops: nothing it is sent is ever read, and SIGTERM would not end it.

@@ -103,7 +103,8 @@ versions_test() ->
     ?assertEqual({ok, 1}, rabbit_hot_backup_protocol:agree([3, 2, 1])),
     {error, Newer} = rabbit_hot_backup_protocol:agree([3, 2]),
     ?assertMatch(#{code := mismatch,
-                   message := <<"the program speaks the protocol versions [3,2], the plugin [1]">>,
+                   message := <<"protocol version mismatch: the backup process supports 3, 2, "
+                                "the plugin 1">>,
                    hint := <<"Upgrade the plugin rabbitmq_hot_backup.">>}, Newer),
     {error, Older} = rabbit_hot_backup_protocol:agree([0]),
     ?assertMatch(#{hint := <<"Upgrade the program rabbitmq-hot-backup.">>}, Older).

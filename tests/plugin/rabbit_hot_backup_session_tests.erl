@@ -70,7 +70,7 @@ hello_comes_once() ->
 unknown_operations_are_refused() ->
     Session = attach(),
     ?assertMatch({error, #{code := unsupported,
-                           message := <<"the operation defragment is not known">>}},
+                           message := <<"unknown operation defragment">>}},
                  ask(Session, defragment)),
     Session ! {request, 5, 1000, {unknown, <<"of the future">>}, #{}},
     ?assertMatch({reply, 5, error, #{code := unsupported}}, expect(reply)).
@@ -181,7 +181,7 @@ only_the_engine_can_flood() ->
     [Holder ! {notice, weather, #{}} || _ <- lists:seq(1, 1500)],
     eventually(fun() -> process_info(Holder, message_queue_len) =:= {message_queue_len, 0} end),
     ok = sys:resume(Session),
-    ?assertMatch(#{message := <<"the program sends more than can be read">>}, ended(Monitor)).
+    ?assertMatch(#{message := <<"the backup process sends data faster than the plugin can read it">>}, ended(Monitor)).
 
 %% Without it the engine is not heard, and the carrier is gone with it.
 a_session_ends_with_its_holder() ->
@@ -189,7 +189,7 @@ a_session_ends_with_its_holder() ->
     Monitor = monitor(process, session(Holder)),
     exit(Holder, kill),
     ?assertMatch(#{code := failed,
-                   message := <<"the process that holds the program's connection ended: killed">>},
+                   message := <<"the connection to the backup process was lost: the process was killed">>},
                  ended(Monitor)).
 
 a_session_that_cannot_start_is_an_error() ->
@@ -203,7 +203,7 @@ request_numbers_are_unique() ->
     ok = sys:suspend(rabbit_hot_backup_checkpoints),
     Session ! {request, 1, 10000, checkpoint_end, #{}},
     Session ! {request, 1, 10000, describe, #{}},
-    ?assertMatch(#{message := <<"the program used the request number 1 twice">>}, ended(Monitor)),
+    ?assertMatch(#{message := <<"the backup process used the request number 1 twice">>}, ended(Monitor)),
     ok = sys:resume(rabbit_hot_backup_checkpoints).
 
 open_requests_are_bounded() ->
@@ -211,7 +211,7 @@ open_requests_are_bounded() ->
     Monitor = monitor(process, Session),
     ok = sys:suspend(rabbit_hot_backup_checkpoints),
     [Session ! {request, Id, 10000, checkpoint_end, #{}} || Id <- lists:seq(1, 65)],
-    ?assertMatch(#{message := <<"the program has more than 64 requests open">>}, ended(Monitor)),
+    ?assertMatch(#{message := <<"the backup process has more than 64 open requests">>}, ended(Monitor)),
     ok = sys:resume(rabbit_hot_backup_checkpoints).
 
 what_is_no_message_ends_the_session() ->
@@ -307,7 +307,7 @@ files_are_described() ->
                    content := <<"listeners.tcp.default = 5672\n">>},
                  rabbit_hot_backup_describe:file(<<"rabbitmq.conf">>, Path)),
     ok = file:write_file(Path, binary:copy(<<" ">>, 4 * 1024 * 1024 + 1)),
-    ?assertMatch(#{error := <<"it is longer than 4 MiB">>},
+    ?assertMatch(#{error := <<"it is larger than 4 MiB">>},
                  rabbit_hot_backup_describe:file(<<"rabbitmq.conf">>, Path)),
     ?assertMatch(#{error := <<"it is not a regular file">>},
                  rabbit_hot_backup_describe:file(<<"rabbitmq.conf">>, Directory)),

@@ -92,7 +92,7 @@ an_engine_that_dies_leaves_nothing(Directory) ->
     {ok, Held} = rabbit_hot_backup_holder:hold(Holder, #{max_pause => ?PAUSE}, fun() -> true end),
     ?assertMatch(#{outcome := refused}, Held),
     receive {'DOWN', Monitor, _, _, {shutdown, #{message := Message}}} ->
-            ?assertMatch({match, _}, re:run(Message, "ended by signal 9"))
+            ?assertMatch({match, _}, re:run(Message, "killed by signal 9"))
     after 10000 -> error(the_session_goes_on) end,
     eventually(fun hot_backup_harness:drained/0).
 

@@ -96,7 +96,7 @@ an_error_that_is_printed_is_returned(Directory) ->
 an_end_without_a_word_is_an_error(Directory) ->
     use(Directory, "exit 7"),
     {error, #{code := failed, message := Message}} = rabbit_hot_backup_program:run(["list"], 10000),
-    ?assertMatch({match, _}, re:run(Message, "ended with exit code 7$")).
+    ?assertMatch({match, _}, re:run(Message, "exited with status 7$")).
 
 what_is_no_json_is_an_error(Directory) ->
     use(Directory, "echo 'Segmentation fault'; exec sleep 100"),
@@ -374,7 +374,7 @@ a_program_that_is_killed_has_failed(Directory) ->
     {ok, Job} = rabbit_hot_backup:start_drill(<<"B">>, ?ACTOR),
     ended(Job),
     {ok, #{state := failed, error := #{message := Message}}} = rabbit_hot_backup_jobs:find(Job),
-    ?assertMatch({match, _}, re:run(Message, "ended by signal 9")).
+    ?assertMatch({match, _}, re:run(Message, "killed by signal 9")).
 
 tasks_end_with_the_plugin(Directory) ->
     use(Directory, ["echo $$ > ", Directory, "/pid.new; mv ", Directory, "/pid.new ", Directory,

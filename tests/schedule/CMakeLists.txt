@@ -17,6 +17,7 @@ add_schedule_test(identity identity_test.cpp)
 add_schedule_test(standby standby_test.cpp)
 add_schedule_test(cluster cluster_test.cpp)
 add_schedule_test(metrics metrics_test.cpp exposition.cpp)
+add_watched_test(schedule.alerts integration 120 sh ${CMAKE_CURRENT_SOURCE_DIR}/alerts.sh)
 # They wait for the clock, up to four minutes.
 set_tests_properties(schedule.cluster PROPERTIES COST ${cost_of_waiting})
 set_tests_properties(schedule.runs schedule.metrics PROPERTIES COST ${cost_of_minutes})

@@ -88,7 +88,7 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     expect_backups(cluster, 1);
     CHECK(backups(follows.repository())[0]["coordinator"] == conducts.node());
     wait_for("the other node to leave it to the first", 20s,
-             [&] { return count(follows.log(), "is due: " + conducts.node() + " makes it") == 1; });
+             [&] { return count(follows.log(), "is due: " + conducts.node() + " runs it") == 1; });
 
     // Down when the next is due, and all started together.
     cluster.kill9();
@@ -126,7 +126,7 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     const auto listed = ids(conducts);
     follows.kill9();
     CHECK(run_now(conducts) == "failed");
-    expect_last_failure(conducts, follows.node() + " does not run");
+    expect_last_failure(conducts, follows.node() + " is down or unreachable");
     CHECK(ids(conducts) == listed);
     set(conducts, "schedule_allow_missing", "true");
     CHECK(run_now(conducts) == "done");

@@ -94,6 +94,11 @@ TEST_CASE("a copy is verified, and one that is damaged is reported and removes n
     CHECK(
         broker.eval("{ok, #{copy_check := {_, Good}}} = rabbit_hot_backup_monitor:metrics(), Good.")
             .is_atom("false"));
+    // The corrupt copy is not reported as the newest one.
+    CHECK(broker
+              .eval("{copied, Id, _} = rabbit_hot_backup_last_copy:read(), Id =:= <<\"" +
+                    id_of(backups(files / "copies").front()) + "\">>.")
+              .is_atom("true"));
 }
 
 TEST_CASE("no backup waits for a copy that hangs, and the copies are made up for") {
@@ -137,7 +142,7 @@ TEST_CASE("a directory that does not answer is a failure soon") {
     set(broker, "copy_to", "\"" + copies + "\"");
     REQUIRE(run_now(broker) == "done");
     wait_for("the failure", 30s,
-             [&] { return last_failure(broker).find("does not answer") != std::string::npos; });
+             [&] { return last_failure(broker).find("is not responding") != std::string::npos; });
     wait_for("the log", 20s, [&] {
         return broker.log().find("the scheduled copy failed: " + copies) != std::string::npos;
     });

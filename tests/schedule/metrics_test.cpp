@@ -6,6 +6,7 @@
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/schedule/exposition.hpp"
+#include "tests/schedule/runs.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -24,7 +25,7 @@ const std::string prefix = "rabbitmq_hot_backup_";
 
 class Monitored {
 public:
-    Monitored() : broker(options(port_)) {
+    explicit Monitored(const std::string& settings = {}) : broker(options(port_, settings)) {
         wait_for("the metrics", 60s, [this] { return !scrape().empty(); });
     }
 
@@ -51,19 +52,20 @@ public:
     }
 
 private:
-    static BrokerOptions options(const Port& port) {
+    static BrokerOptions options(const Port& port, const std::string& settings) {
         BrokerOptions options;
         options.plugins = {"rabbitmq_prometheus"};
         options.configuration = "prometheus.tcp.ip = 127.0.0.1\nprometheus.tcp.port = " +
                                 std::to_string(port.number()) +
-                                "\nhot_backup.schedule = @yearly\nhot_backup.time_zone = utc\n";
+                                "\nhot_backup.schedule = @yearly\nhot_backup.time_zone = utc\n" +
+                                settings;
         return options;
     }
 
     Port port_;
 
 public:
-    const Broker broker;
+    Broker broker;
 };
 
 double value(exposition::Families& families, const std::string& family,
@@ -84,6 +86,7 @@ TEST_CASE("metrics tell of backups, good ones and failed ones") {
         CHECK(value(before, "failures_total", R"({kind="backup",reason="failed"})") == 0);
         // What is not known is not zero.
         CHECK_FALSE(before.contains(prefix + "last_success_timestamp_seconds"));
+        monitored.expect("copy_configured", "", 0);
         const auto next = static_cast<std::time_t>(
             value(before, "next_run_timestamp_seconds", R"({kind="backup"})"));
         CHECK(next > std::time(nullptr));
@@ -172,12 +175,49 @@ TEST_CASE("metrics tell of backups, good ones and failed ones") {
     }
 }
 
+TEST_CASE("the age of the newest copy survives a restart without the destination") {
+    const TempDir files;
+    Monitored monitored("hot_backup.copy_to = " + (files / "copies").string() + "\n");
+    const std::string metric = "last_copy_timestamp_seconds";
+    monitored.expect("copy_configured", "", 1);
+    CHECK_FALSE(monitored.scrape().contains(prefix + metric));
+
+    REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
+    wait_for("the copy", 60s, [&] { return monitored.scrape().contains(prefix + metric); });
+    auto copied = monitored.scrape();
+    const double time = value(copied, metric);
+    CHECK(time <= value(copied, "last_success_timestamp_seconds"));
+    CHECK(value(copied, "last_copy_age_seconds") ==
+          Approx(static_cast<double>(std::time(nullptr)) - time).margin(30));
+    const std::string id = schedule_tests::backups(files / "copies").at(0)["backup"];
+
+    monitored.broker.stop();
+    std::filesystem::rename(files / "copies", files / "unmounted");
+    monitored.broker.start();
+    monitored.expect(metric, "", time);
+
+    // A copy that fails does not count.
+    REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
+    schedule_tests::expect_last_failure(monitored.broker, "job => copy");
+    monitored.expect(metric, "", time);
+    const auto status = monitored.broker.tool("rabbitmqctl", {"hot_backup_status"},
+                                              {{"ERL_LIBS", built_path("plugins")}}, 3min);
+    CHECK_THAT(status.output, Catch::Contains("Last copy: backup " + id + ", "));
+
+    // A node whose copies another member makes reports no age, and neither does a new destination.
+    monitored.broker.eval("rabbit_hot_backup_copies:leave_to('rabbit@other').");
+    monitored.expect("copy_configured", "", 0);
+    CHECK_FALSE(monitored.scrape().contains(prefix + metric));
+    schedule_tests::set(monitored.broker, "copy_to", "\"" + (files / "other").string() + "\"");
+    CHECK(monitored.broker.eval("rabbit_hot_backup_last_copy:read().").is_atom("none"));
+}
+
 TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
-    const Monitored monitored;
-    run_cli(create_arguments(monitored.broker, monitored.broker.repository()));
-    monitored.broker.eval(
-        "rabbit_hot_backup:start_verification(<<\"latest\">>, "
-        "#{user => <<\"u\">>}).");
+    const TempDir files;
+    const Monitored monitored("hot_backup.copy_to = " + (files / "copies").string() + "\n");
+    REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
+    wait_for("the copy", 60s,
+             [&] { return monitored.scrape().contains(prefix + "last_copy_age_seconds"); });
     monitored.expect("last_check_ok", R"({kind="verify"})", 1);
     auto families = monitored.scrape();
     CHECK_FALSE(families.contains(prefix + "standby_state"));

@@ -51,11 +51,11 @@ TEST_CASE("a scheduled backup is verified, older ones go, and hooks are told") {
         write_hook(files / "before", "exit 7");
         CHECK(run_now(broker) == "failed");
         CHECK(backups(broker.repository()) == listed);
-        expect_last_failure(broker, "before ended with exit code 7");
+        expect_last_failure(broker, "before exited with status 7");
         CHECK_THAT(read_file(files / "told"),
                    Catch::EndsWith("after failed the hook " + (files / "before").string() +
-                                   " ended with exit code 7. What it printed is in the broker's "
-                                   "log. Run it by hand as the user that RabbitMQ runs as.\n"));
+                                   " exited with status 7. Its output is in the broker's "
+                                   "log. Run it manually as the user that RabbitMQ runs as.\n"));
         // What is well later resolves it.
         write_hook(files / "before", "");
         CHECK(run_now(broker) == "done");
@@ -65,7 +65,7 @@ TEST_CASE("a scheduled backup is verified, older ones go, and hooks are told") {
         write_hook(files / "before",
                    "sleep 1000 & echo $! > " + (files / "child").string() + "; wait");
         CHECK(run_now(broker) == "failed");
-        expect_last_failure(broker, "did not end within 1 s");
+        expect_last_failure(broker, "timed out after 1 s");
         const auto child = std::stoi(read_file(files / "child"));
         wait_for("the end of the hook's child", 5s, [&] { return program_name(child) != "sleep"; });
     }
@@ -75,7 +75,7 @@ TEST_CASE("a scheduled backup is verified, older ones go, and hooks are told") {
         CHECK(backups(broker.repository()) == listed);
         expect_last_failure(broker, "min_free_space");
         wait_for("the failure in the log", 30s,
-                 [&] { return broker.log().find("min_free_space wants") != std::string::npos; });
+                 [&] { return broker.log().find("min_free_space requires") != std::string::npos; });
     }
     SECTION("too little free space lets the retention go first, which keeps the last good one") {
         set(broker, "min_free_space", "1 bsl 60");
@@ -127,9 +127,9 @@ TEST_CASE("a repository that another node writes to is waited for, quietly") {
     // One job, one line when it begins to wait and one when it goes on.
     CHECK(broker.eval("length([J || #{kind := backup} = J <- rabbit_hot_backup:history()]) =:= 1.")
               .is_atom("true"));
-    wait_for("the log", 20s, [&] { return lines_with("goes on") > 0; });
+    wait_for("the log", 20s, [&] { return lines_with(" resumed") > 0; });
     CHECK(lines_with("waiting for the repository") == 1);
-    CHECK(lines_with("goes on") == 1);
+    CHECK(lines_with(" resumed") == 1);
     expect_last_failure(broker, "none");
     // The backup's own log has all of it, the hook first.
     const auto log = run_cli({"show", "-r", broker.repository(), "--list", "log", "--json"}).lines;
@@ -224,7 +224,7 @@ TEST_CASE("a schedule below a minute waits for slow backups, and not for other c
         return !listed.empty() && listed.front()["backup"] != waiting.front()["backup"];
     });
     expect_last_failure(broker, "none");
-    CHECK_THAT(broker.log(), !Catch::Contains("was left out"));
+    CHECK_THAT(broker.log(), !Catch::Contains("was skipped"));
 }
 
 TEST_CASE("a backup that was missed while the node was down is made at its next start") {

@@ -24,6 +24,7 @@
                      lock_patience => non_neg_integer(),
                      new_repository => boolean(),
                      full => boolean(),
+                     tags => [binary()],
                      this_node => boolean(),
                      allow_missing => rabbit_hot_backup_members:allowed(),
                      max_pause => pos_integer(),
@@ -77,19 +78,41 @@
 -define(NODE_ITSELF, #{user => <<"rmq-internal">>}).
 %% How long it may take to compare a backup's definitions with the node's.
 -define(PLAN, 60000).
+-define(MOST_TAGS, 32).
 
 -spec start_backup(options()) -> {ok, job_id()} | {error, error()}.
 %% Asks the program for a backup and returns as soon as it has accepted. Of a member of a cluster all
 %% nodes are backed up, unless told otherwise.
 start_backup(Options) ->
+    Tags = lists:usort(maps:get(tags, Options, [])),
+    case lists:dropwhile(fun is_tag/1, Tags) of
+        [] when length(Tags) =< ?MOST_TAGS ->
+            start_checked_backup(Options);
+        [] ->
+            {error, rabbit_hot_backup_protocol:error(
+                      usage, "too many tags: a backup can have at most ~b", [?MOST_TAGS])};
+        [Invalid | _] ->
+            {error, rabbit_hot_backup_protocol:error(
+                      usage, "invalid tag \"~ts\": expected 1 to 64 characters, without spaces or "
+                      "commas", [Invalid])}
+    end.
+
+-spec is_tag(binary()) -> boolean().
+%% The rule of sidecar/repository/tags.cpp, checked here so that the request fails, not the job.
+is_tag(Tag) ->
+    unicode:characters_to_binary(Tag) =:= Tag
+        andalso re:run(Tag, "^[^\\x00-\\x20\\x7f-\\xa0,]{1,64}\\z", [unicode, {capture, none}]) =:= match.
+
+-spec start_checked_backup(options()) -> {ok, job_id()} | {error, error()}.
+start_checked_backup(Options) ->
     IsClustered = length(rabbit_hot_backup_compat:members()) > 1,
     case {IsClustered andalso not maps:get(this_node, Options, false), Options} of
         {true, _} ->
             start_cluster_backup(maps:remove(this_node, Options));
         {false, #{allow_missing := [_ | _]}} ->
             {error, rabbit_hot_backup_protocol:error(
-                      usage, "no node can be missing in a backup of ~ts alone", [node()],
-                      "Leave out allow_missing.")};
+                      usage, "allow_missing does not apply to a backup of the single node ~ts", [node()],
+                      "Omit allow_missing.")};
         {false, _} ->
             start_own_backup(Options)
     end.
@@ -107,7 +130,8 @@ request_backup(Repository, Actor, Options) ->
     case rabbit_hot_backup_order:request(
            #{kind => backup, repository => Repository, actor => Actor,
              wishes => maps:with([max_pause, rate_limit, compression, secrets], Options)},
-           #{repository => Repository, lock_patience => maps:get(lock_patience, Options, 0),
+           (maps:with([tags], Options))#{
+             repository => Repository, lock_patience => maps:get(lock_patience, Options, 0),
              new_repository => maps:get(new_repository, Options, false),
              full => maps:get(full, Options, false)}) of
         {ok, _, Id} -> {ok, Id};
@@ -225,7 +249,7 @@ ask_for_end(Id) ->
         [#{session := Task}] ->
             rabbit_hot_backup_task:cancel(Task);
         [] ->
-            {error, rabbit_hot_backup_protocol:error(failed, "job ~tp is not running", [Id])}
+            {error, rabbit_hot_backup_protocol:error(failed, "job ~b is not running", [Id])}
     end.
 
 -spec protect(Backup :: binary(), Reason :: binary(), rabbit_hot_backup_jobs:actor()) ->

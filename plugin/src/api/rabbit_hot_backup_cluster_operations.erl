@@ -12,7 +12,7 @@
 plan(Operation, _, undefined)
   when Operation =:= part_ready; Operation =:= part_prepared; Operation =:= cluster_published ->
     {now, {error, rabbit_hot_backup_protocol:error(
-                    failed, "~ts: the backup is no part of a cluster's", [Operation])}};
+                    failed, "~ts: the backup is not part of a cluster backup", [Operation])}};
 plan(part_ready, Arguments, Part) ->
     {later, fun() ->
                     ready(rabbit_hot_backup_part:at(
@@ -86,9 +86,10 @@ options([], Options) ->
     {ok, Options};
 options([{repository, Repository} | Others], Options) when is_binary(Repository) ->
     options(Others, Options#{repository => Repository});
-options([{allow_missing, Nodes} | Others], Options) when is_list(Nodes) ->
-    case lists:all(fun is_binary/1, Nodes) of
-        true -> options(Others, Options#{allow_missing => Nodes});
+options([{Key, Texts} | Others], Options)
+  when Key =:= allow_missing, is_list(Texts); Key =:= tags, is_list(Texts) ->
+    case lists:all(fun is_binary/1, Texts) of
+        true -> options(Others, Options#{Key => Texts});
         false -> error
     end;
 options([{max_pause, Time} | Others], Options) when is_integer(Time), Time > 0 ->
@@ -108,7 +109,7 @@ options([{secrets, true} | Others], Options) ->
     options(Others, Options#{secrets => true});
 options([{Known, _} | _], _)
   when Known =:= repository; Known =:= allow_missing; Known =:= max_pause; Known =:= rate_limit;
-       Known =:= lock_patience; Known =:= new_repository;
+       Known =:= lock_patience; Known =:= new_repository; Known =:= tags;
        Known =:= full; Known =:= compression; Known =:= secrets ->
     error;
 options([_ | Others], Options) ->

@@ -6,19 +6,23 @@
 
 -type json() :: #{atom() => term()}.
 
+-type runs() :: #{Setting :: atom() => [rabbit_hot_backup_cron:seconds()]}.
+
 -spec look() -> json().
 look() ->
     look(rabbit_hot_backup_parameter:read()).
 
 -spec look(rabbit_hot_backup_parameter:parameter()) -> json().
 look(Parameter) ->
+    Runs = next_runs(Parameter),
     #{settings => [(period(Setting, Value))#{
                      name => Name, source => Source, settable => Settable,
                      value => written(Setting, Source, Value),
                      default => rabbit_hot_backup_setting:write(Setting, Without)}
                    || {#{name := Name, settable := Settable} = Setting, Source, Value, Without}
                           <- rabbit_hot_backup_settings:all(Parameter)],
-      next_runs => next_runs(Parameter),
+      next_runs => times(Runs, utc),
+      next_runs_local => times(Runs, time_zone(Parameter)),
       problems => problems()}.
 
 -spec period(rabbit_hot_backup_setting:setting(), Value :: term()) -> json().
@@ -34,16 +38,28 @@ period(_, _) ->
 written(_, parameter, none) -> <<"none">>;
 written(Setting, _, Value) -> rabbit_hot_backup_setting:write(Setting, Value).
 
--spec next_runs(rabbit_hot_backup_parameter:parameter()) -> json().
+-spec next_runs(rabbit_hot_backup_parameter:parameter()) -> runs().
 next_runs(Parameter) ->
-    Runs = fun(Job) ->
-                   [time(Run) || Run <- rabbit_hot_backup_settings:next_runs(Job, Parameter)]
-           end,
-    #{schedule => Runs(backup), 'drill.schedule' => Runs(drill)}.
+    #{schedule => rabbit_hot_backup_settings:next_runs(backup, Parameter),
+      'drill.schedule' => rabbit_hot_backup_settings:next_runs(drill, Parameter)}.
 
--spec time(rabbit_hot_backup_cron:seconds()) -> binary().
-time(Seconds) ->
-    list_to_binary(calendar:system_time_to_rfc3339(Seconds, [{unit, second}, {offset, "Z"}])).
+-spec time_zone(rabbit_hot_backup_parameter:parameter()) -> rabbit_hot_backup_cron:zone().
+time_zone(Parameter) ->
+    hd([Zone || {#{name := <<"time_zone">>}, _, Zone, _} <- rabbit_hot_backup_settings:all(Parameter)]).
+
+-spec times(runs(), rabbit_hot_backup_cron:zone()) -> json().
+%% In RFC 3339, with the UTC offset that the zone has at each time.
+times(Runs, Zone) ->
+    Offset = rabbit_hot_backup_cron:offset(Zone),
+    maps:map(fun(_, Times) -> [time(Time, Offset(Time)) || Time <- Times] end, Runs).
+
+-spec time(rabbit_hot_backup_cron:seconds(), SecondsAheadOfUtc :: integer()) -> binary().
+time(Seconds, Ahead) ->
+    Offset = case Ahead of
+                 0 -> "Z";
+                 _ -> Ahead
+             end,
+    list_to_binary(calendar:system_time_to_rfc3339(Seconds, [{unit, second}, {offset, Offset}])).
 
 -spec sources() -> #{Name :: binary() => rabbit_hot_backup_settings:source()}.
 %% Where the value of each setting comes from.
@@ -73,7 +89,8 @@ check(Changes) ->
                                 false -> Times
                             end
                     end, next_runs(Changed)),
-    #{next_runs => Runs, problems => sentences(Problems)}.
+    #{next_runs => times(Runs, utc), next_runs_local => times(Runs, time_zone(Changed)),
+      problems => sentences(Problems)}.
 
 -spec change(rabbit_hot_backup_parameter:changes(), User :: binary()) ->
           {ok, json()} | {error, rabbit_hot_backup_protocol:error()}.
@@ -98,5 +115,5 @@ write(Changes, User) ->
 -spec not_written() -> rabbit_hot_backup_protocol:error().
 not_written() ->
     rabbit_hot_backup_protocol:error(
-      failed, "nothing is changed: the cluster's metadata cannot be written", [],
-      "See whether the majority of its nodes run, and try again.").
+      failed, "no settings were changed: cannot write to the cluster's metadata store", [],
+      "Check that a majority of the nodes is running, and try again.").

@@ -50,9 +50,10 @@ progressed(_, _) ->
 -spec unreadable(term()) -> rabbit_hot_backup_protocol:error().
 unreadable(Reason) ->
     rabbit_hot_backup_protocol:error(
-      failed, "reading what is streamed failed: ~tp", [Reason],
-      "Try it again: Mnesia's checkpoint cannot be read while a node joins or leaves the cluster, or "
-      "a table is made or removed. If none was, look into the log of the broker.").
+      failed, "cannot read the data to stream: ~ts",
+      [rabbit_hot_backup_reason:describe(Reason)],
+      "Try again: a Mnesia checkpoint cannot be read while a node joins or leaves the cluster, or "
+      "while a table is created or deleted. If the error persists, see the broker's log.").
 
 -spec wishes(rabbit_hot_backup_jobs:id(), rabbit_hot_backup_jobs:part() | #{}) ->
           rabbit_hot_backup_jobs:wishes().
@@ -124,10 +125,10 @@ plan(checkpoint_begin, Arguments, #{session := Session, checkpoint := undefined}
     {later, fun() -> holding(rabbit_hot_backup_instant:start(at(Context), Session, Lock)) end};
 plan(checkpoint_begin, _, _) ->
     {now, {error, rabbit_hot_backup_protocol:error(
-                    busy, "this session has a checkpoint already", [],
-                    "End it before another one is begun.")}};
+                    busy, "this session already has a checkpoint", [],
+                    "End it before starting another.")}};
 plan(stop, _, #{checkpoint := undefined}) ->
-    failed("there is no checkpoint to stop for");
+    failed("cannot pause without a checkpoint");
 plan(stop, #{max_pause := MaxPause}, #{checkpoint := Checkpoint} = Context)
   when is_integer(MaxPause), MaxPause > 0 ->
     Longest = min(MaxPause, ?LONGEST_PAUSE),
@@ -144,7 +145,7 @@ plan(checkpoint_stream, #{stream := Stream}, #{checkpoint := Checkpoint})
             {stream, Stream,
              fun(HandOver) -> rabbit_hot_backup_instant:read(Checkpoint, HandOver) end};
         false ->
-            failed("the metadata is in the part of another node")
+            failed("another node backs up the metadata")
     end;
 plan(statistics_stream, #{stream := Stream}, _) when is_integer(Stream), Stream >= 0 ->
     {stream, Stream, fun rabbit_hot_backup_statistics:run/1};
@@ -289,7 +290,7 @@ known_repository(_) ->
 -spec bad_arguments(atom()) -> plan().
 bad_arguments(Operation) ->
     {now, {error, rabbit_hot_backup_protocol:error(
-                    failed, "the arguments of ~ts are not those of the protocol", [Operation])}}.
+                    failed, "invalid arguments for the operation ~ts", [Operation])}}.
 
 -spec failed(string()) -> plan().
 failed(Message) ->
@@ -298,7 +299,7 @@ failed(Message) ->
 -spec unsupported(binary()) -> plan().
 unsupported(Operation) ->
     {now, {error, rabbit_hot_backup_protocol:error(
-                    unsupported, "the operation ~ts is not known", [Operation],
+                    unsupported, "unknown operation ~ts", [Operation],
                     "Upgrade the plugin rabbitmq_hot_backup.")}}.
 
 -spec outcome(rabbit_hot_backup_protocol:details()) ->

@@ -117,8 +117,8 @@ revert(Written, Approved) ->
     {error, rabbit_hot_backup_protocol:error(
               usage, "only an administrator may change the global parameter hot_backup, so the "
               "change is reverted", [],
-              "An administrator whom RabbitMQ cannot look up by name, as with OAuth 2, can use "
-              "PUT /api/hot-backup/settings.")}.
+              "Administrators who are not in RabbitMQ's user database, such as OAuth 2 users, can "
+              "use PUT /api/hot-backup/settings.")}.
 
 -spec store(parameter(), User :: binary()) -> ok | error.
 %% Discards the event of this write.

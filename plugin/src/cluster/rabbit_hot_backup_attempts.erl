@@ -220,25 +220,23 @@ better(_, _, Attempts) ->
           rabbit_hot_backup_protocol:error().
 given_up(committed, _, Count) ->
     rabbit_hot_backup_protocol:error(
-      failed, "metadata was changed around each of ~b stops of the cluster", [Count],
-      "Look for what changes metadata all the time (a plugin that writes to a durable table of "
-      "Mnesia, for one), and make the backup when it does less of that.");
+      failed, "metadata changed during each of ~b attempts to pause the cluster", [Count],
+      "Find what changes metadata continuously, such as a plugin that writes to a durable Mnesia "
+      "table, and back up when it is less active.");
 given_up(refused, _, Count) ->
     rabbit_hot_backup_protocol:error(
-      failed, "the files of a node could not be taken in ~b stops of the cluster", [Count],
-      "Make the backup when fewer messages are published and consumed; the broker's output and "
-      "log say what was in the way.");
+      failed, "a node's files could not be captured in ~b attempts to pause the cluster", [Count],
+      "Back up when message rates are lower. The broker's output and log have the details.");
 given_up(leaderless, _, _) ->
     rabbit_hot_backup_protocol:error(
-      failed, "no node that takes part leads the metadata store", [],
-      "See rabbitmqctl cluster_status, and start the nodes that do not run.");
+      failed, "no participating node is the leader of the metadata store", [],
+      "Run `rabbitmqctl cluster_status`, and start the nodes that are down.");
 given_up(silent, {Node, _}, Count) ->
     rabbit_hot_backup_protocol:error(
-      failed, "~ts was not ready in time for ~b stops of the cluster", [Node, Count],
-      "Look at the load of that node and at its network.");
+      failed, "~ts was not ready in time in ~b attempts to pause the cluster", [Node, Count],
+      "Check that node's load and network.");
 given_up(_, {Node, Time}, Count) ->
     rabbit_hot_backup_protocol:error(
-      failed, "the nodes of the cluster could not be held still together in ~b attempts: ~ts took "
-      "~b ms to stop", [Count, Node, Time div 1000],
-      lists:concat(["Allow a longer pause (max_pause), or make the backup when the disk of ", Node,
-                    " has less to do."])).
+      failed, "the cluster's nodes could not be paused together in ~b attempts: ~ts took ~b ms to pause", [Count, Node, Time div 1000],
+      lists:concat(["Allow a longer pause (max_pause), or back up when the disk of ", Node,
+                    " is less busy."])).

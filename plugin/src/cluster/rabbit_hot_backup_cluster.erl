@@ -17,6 +17,7 @@
                      lock_patience => non_neg_integer(),
                      new_repository => boolean(),
                      full => boolean(),
+                     tags => [binary()],
                      actor => rabbit_hot_backup_jobs:actor()}.
 %% `repository`: a directory on each node, in place of the nodes' own settings. `allow_missing`:
 %% nodes that may be left out. `max_pause` and `lock_patience` are milliseconds.
@@ -93,7 +94,7 @@ former(Job) ->
                    error => maps:get(error, Known, gone())}};
         _ ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "job ~tp is no backup of a cluster that this node conducts", [Job])}
+                      failed, "job ~b is not a cluster backup that this node coordinates", [Job])}
     end.
 
 -spec cancel(rabbit_hot_backup_jobs:id()) -> ok.
@@ -117,5 +118,5 @@ ask(Conductor, Question) ->
 -spec gone() -> rabbit_hot_backup_protocol:error().
 gone() ->
     rabbit_hot_backup_protocol:error(
-      failed, "the process that conducted the backup of the cluster has ended", [],
-      "Look into the log of the broker, and start the backup again.").
+      failed, "the process that coordinated the cluster backup has exited", [],
+      "See the broker's log, and start the backup again.").

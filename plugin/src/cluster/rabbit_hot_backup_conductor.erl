@@ -205,7 +205,7 @@ node_report(Node, {Phase, Done, Total}) ->
 checked({checked, {ok, #{nodes := Nodes, missing := Missing} = Plan}},
         #cluster{id = Id, options = #{actor := Actor}} = Data) ->
     rabbit_hot_backup_compat:log(rabbit_hot_backup_jobs:level(Actor),
-                                 "cluster backup ~ts of ~ts begins~ts",
+                                 "cluster backup ~ts of ~ts started~ts",
                                  [Id, names(Nodes), [[" without ", names(Missing)]
                                                      || Missing =/= []]]),
     Monitors = maps:from_list([{erlang:monitor(process, {rabbit_hot_backup_part, Node}), Node}
@@ -217,8 +217,9 @@ checked({checked, {error, Error}}, Data) ->
     {next_state, ended, failed(Error, Data)};
 checked(Reason, Data) ->
     Error = rabbit_hot_backup_protocol:error(
-              failed, "the nodes of the cluster could not be asked: ~tp", [Reason],
-              "Check that the metadata store of RabbitMQ answers on this node."),
+              failed, "cannot query the cluster's nodes: ~ts",
+              [rabbit_hot_backup_reason:describe(Reason)],
+              "Check that RabbitMQ's metadata store is responding on this node."),
     {next_state, ended, failed(Error, Data)}.
 
 -spec names([node()]) -> iodata().
@@ -228,7 +229,7 @@ names(Nodes) ->
 -spec spec(#cluster{}) -> rabbit_hot_backup_part:spec().
 spec(#cluster{id = Id, options = #{actor := Actor} = Options, plan = #{missing := Missing}}) ->
     Part = maps:with([max_pause, rate_limit, compression, secrets], Options),
-    Spec = maps:with([repository, new_repository, full], Options),
+    Spec = maps:with([repository, new_repository, full, tags], Options),
     Spec#{conductor => self(),
           part => Part#{cluster_backup => Id, coordinator => node()},
           missing => [atom_to_binary(Node) || Node <- Missing],
@@ -428,8 +429,8 @@ judge(Reports, #cluster{armed = Armed, attempts = Attempts} = Data) ->
     case rabbit_hot_backup_attempts:judge(node(), Armed, Reports, Attempts) of
         {held, #{pause_us := Pause, overlap_us := Overlap, proof := Proof} = Stop} ->
             rabbit_hot_backup_compat:log(
-              info, "the nodes of the cluster stood still together in attempt ~b: none paused for "
-              "longer than ~.1f ms, ~.1f ms together, proven by ~ts",
+              info, "the cluster's nodes paused together in attempt ~b: longest pause ~.1f ms, "
+                    "overlap ~.1f ms, proven by ~ts",
               [number(Data), Pause / 1000, Overlap / 1000, Proof]),
             ok = tell_all({verdict, number(Data), held}, Data),
             {next_state, storing, Data#cluster{stop = Stop}};
@@ -447,8 +448,7 @@ missed(Miss, {Node, _} = Slowest, #cluster{attempts = Attempts} = Data) ->
     ok = tell_all({verdict, Number, rabbit_hot_backup_attempts:verdict(Miss)}, Data),
     case rabbit_hot_backup_attempts:missed(Miss, Slowest, Attempts) of
         {again, Pause, Next} ->
-            rabbit_hot_backup_compat:log(info, "attempt ~b to stop the cluster was of no use: ~ts "
-                                         "(~ts)", [Number, Miss, Node]),
+            rabbit_hot_backup_compat:log(info, "attempt ~b to pause the cluster failed: ~ts (~ts)", [Number, Miss, Node]),
             {next_state, copying,
              Data#cluster{attempts = Next, armed = #{},
                           pause_until = erlang:monotonic_time(millisecond) + Pause}};
@@ -468,7 +468,7 @@ waited(copying, #cluster{answers = Answers, plan = #{nodes := Nodes}} = Data) ->
 waited(committing, Data) ->
     done(Data);
 waited(checking, Data) ->
-    {next_state, ended, failed(silent("a node of the cluster", "asked who takes part"), Data)};
+    {next_state, ended, failed(silent("a cluster node", "checking the membership"), Data)};
 waited(State, #cluster{answers = Answers, metadata = Metadata,
                        plan = #{nodes := Nodes}} = Data) ->
     Node = case State of
@@ -477,7 +477,7 @@ waited(State, #cluster{answers = Answers, metadata = Metadata,
                _ -> hd(Nodes -- maps:keys(Answers))
            end,
     if
-        State =:= joining -> {next_state, ended, failed(silent(Node, "told to begin"), Data)};
+        State =:= joining -> {next_state, ended, failed(silent(Node, "starting its part"), Data)};
         State =:= storing -> {next_state, ended, failed(silent(Node, "writing its part"), Data)};
         State =:= publishing -> doubt(silent(Node, "publishing the backup"), Data);
         true -> missed(silent, {Node, 0}, Data)
@@ -486,8 +486,8 @@ waited(State, #cluster{answers = Answers, metadata = Metadata,
 -spec silent(node() | string(), string()) -> rabbit_hot_backup_protocol:error().
 silent(Node, While) ->
     rabbit_hot_backup_protocol:error(
-      stalled, "~ts did not answer in time when it was ~ts", [Node, While],
-      "Look at the load of that node, and at the disk that its repository is on.").
+      stalled, "~ts timed out while ~ts", [Node, While],
+      "Check that node's load and the disk of its repository.").
 
 %% ------------------------------------------------------------------
 %% The end
@@ -534,12 +534,12 @@ lost(Node, Reason, State, Data) ->
     Error = case Reason of
                 noconnection ->
                     rabbit_hot_backup_protocol:error(
-                      failed, "~ts cannot be reached any more", [Node],
-                      "Look whether the node runs, and at the network.");
+                      failed, "~ts is no longer reachable", [Node],
+                      "Check that the node is running, and check the network.");
                 _ ->
                     rabbit_hot_backup_protocol:error(
-                      failed, "the plugin rabbitmq_hot_backup does not run on ~ts any more", [Node],
-                      "Look into the log of that node.")
+                      failed, "the plugin rabbitmq_hot_backup is no longer running on ~ts", [Node],
+                      "See that node's log.")
             end,
     case State of
         publishing when Node =:= node() -> doubt(Error, Data);
@@ -552,7 +552,7 @@ lost(Node, Reason, State, Data) ->
 %% The part is there and belongs to a backup, or will; only its repository does not know yet.
 uncommitted(Error, Node, State, Data) ->
     rabbit_hot_backup_compat:log(
-      warning, "~ts may not have got the manifest of the cluster backup: ~ts",
+      warning, "~ts may not have received the manifest of the cluster backup: ~ts",
       [Node, rabbit_hot_backup_protocol:format_error(Error)]),
     committed(Node, State, Data).
 
@@ -565,12 +565,12 @@ committed(Node, State, #cluster{uncommitted = Uncommitted} = Data) ->
 
 -spec done(#cluster{}) -> result().
 done(#cluster{id = Id, options = #{actor := Actor}} = Data) ->
-    rabbit_hot_backup_compat:log(rabbit_hot_backup_jobs:level(Actor), "cluster backup ~ts is done", [Id]),
+    rabbit_hot_backup_compat:log(rabbit_hot_backup_jobs:level(Actor), "cluster backup ~ts completed", [Id]),
     {next_state, ended, Data}.
 
 -spec cancelled(#cluster{}) -> #cluster{}.
 cancelled(Data) ->
-    failed(rabbit_hot_backup_protocol:error(cancelled, "the backup of the cluster was cancelled"),
+    failed(rabbit_hot_backup_protocol:error(cancelled, "the cluster backup was cancelled"),
            Data).
 
 -spec doubt(rabbit_hot_backup_protocol:error(), #cluster{}) -> result().
@@ -590,6 +590,6 @@ failed(Error, #cluster{id = Id, callers = Callers} = Data) ->
 -spec of_node(node(), rabbit_hot_backup_protocol:error() | none) ->
           rabbit_hot_backup_protocol:error().
 of_node(Node, none) ->
-    rabbit_hot_backup_protocol:error(failed, "~ts: its part was ended early", [Node]);
+    rabbit_hot_backup_protocol:error(failed, "~ts: its part was interrupted", [Node]);
 of_node(Node, #{message := Message} = Error) ->
     Error#{message := <<(atom_to_binary(Node))/binary, ": ", Message/binary>>}.

@@ -25,8 +25,8 @@ plan(Options) ->
     case Allowed =/= any andalso Allowed -- [atom_to_binary(Member) || Member <- Members] of
         [Stranger | _] ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "~ts is no member of the cluster", [Stranger],
-                      "See rabbitmqctl cluster_status for the names of its nodes.")};
+                      failed, "~ts is not a member of the cluster", [Stranger],
+                      "Run `rabbitmqctl cluster_status` to list the nodes.")};
         _ ->
             plan(Members, Allowed)
     end.
@@ -69,16 +69,16 @@ problem(Node, Running, About) ->
             case lists:member(Node, Running) andalso lists:member(Node, [node() | nodes()]) of
                 true ->
                     [{Node, rabbit_hot_backup_protocol:error(
-                              failed, "~ts does not answer, or has no plugin rabbitmq_hot_backup "
-                              "of this version", [Node],
-                              "Look at the load of that node, or enable the plugin there: "
-                              "rabbitmq-plugins enable rabbitmq_hot_backup.")}];
+                              failed, "~ts is not responding, or does not have this version of "
+                                      "the plugin rabbitmq_hot_backup", [Node],
+                              "Check that node's load, or run `rabbitmq-plugins enable "
+                              "rabbitmq_hot_backup` on it.")}];
                 false ->
                     [{Node, rabbit_hot_backup_protocol:error(
-                              failed, "~ts does not run, or cannot be reached, so the cluster "
-                              "cannot be backed up as a whole", [Node],
-                              lists:concat(["Start it, or say --allow-missing ", Node,
-                                            " and lose what only it has."]))}]
+                              failed, "~ts is down or unreachable, so the cluster cannot be "
+                                      "backed up completely", [Node],
+                              lists:concat(["Start it, or pass --allow-missing ", Node,
+                                            " to back up without the data that only it holds."]))}]
             end
     end.
 
@@ -86,7 +86,8 @@ problem(Node, Running, About) ->
 needless(any, _) ->
     ok;
 needless(Allowed, Missing) ->
-    _ = [rabbit_hot_backup_compat:log(warning, "~ts may be missing, and runs: it is backed up",
+    _ = [rabbit_hot_backup_compat:log(warning, "~ts is allowed to be missing but is running, so "
+                                               "it is included in the backup",
                                       [Node])
          || Node <- Allowed -- [atom_to_binary(Node) || Node <- Missing]],
     ok.
@@ -102,8 +103,7 @@ agreed(Members, Missing, About) ->
         {[{Here, There} | _], _} ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "~ts cannot be reached from ~ts", [There, Here],
-                      "Check the network between them: rabbitmqctl cluster_status tells of "
-                      "partitions.")};
+                      "Check the network between them. `rabbitmqctl cluster_status` lists partitions.")};
         {[], [Theirs | _]} ->
             {error, differ(Members, Theirs)};
         {[], []} ->
@@ -123,17 +123,17 @@ metadata(mnesia, _, About) ->
         {false, [Lowest | _]} -> {ok, Lowest};
         {false, []} ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "no node of the cluster that runs keeps metadata on disc", [],
-                      "Start one that does: rabbitmqctl cluster_status names the disc nodes.")}
+                      failed, "no running node of the cluster is a disc node", [],
+                      "Start a disc node. `rabbitmqctl cluster_status` lists them.")}
     end;
 metadata(khepri, Members, About) ->
     case 2 * length(About) > length(Members) of
         true -> {ok, leader};
         false ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "only ~b of the ~b members of the cluster can take part, and the "
-                      "metadata needs a majority", [length(About), length(Members)],
-                      "Start more of them.")}
+                      failed, "only ~b of the cluster's ~b members can participate, and the "
+                              "metadata store needs a majority", [length(About), length(Members)],
+                      "Start more nodes.")}
     end.
 
 -spec differ([node()], [node()]) -> rabbit_hot_backup_protocol:error().
@@ -144,5 +144,5 @@ differ(Before, Now) ->
                  {[], [Node | _]} -> [atom_to_list(Node), " left"]
              end,
     rabbit_hot_backup_protocol:error(
-      failed, "the cluster changed while it was backed up: ~ts", [Change],
+      failed, "the cluster changed during the backup: ~ts", [Change],
       "Start the backup again.").

@@ -31,6 +31,7 @@
 
 -type spec() :: #{conductor := pid(), part := rabbit_hot_backup_jobs:part(), missing := [binary()],
                   repository => binary(), new_repository => boolean(), full => boolean(),
+                  tags => [binary()],
                   lock_patience := non_neg_integer(), actor := rabbit_hot_backup_jobs:actor()}.
 
 -type about() :: #{node := node(), version := binary(), members := [node()], sees := [node()],
@@ -224,7 +225,7 @@ join(Id, #{conductor := Conductor, part := #{coordinator := Coordinator}} = Spec
           coordinator = Coordinator, worker = Worker};
 join(_, #{conductor := Conductor}, #part{id = Other} = Part) ->
     Error = rabbit_hot_backup_protocol:error(
-              busy, "the node takes part in the cluster backup ~ts", [Other],
+              busy, "the node is already participating in cluster backup ~ts", [Other],
               "Wait until it has finished, or cancel it."),
     ok = send(Conductor, {refused, Error}),
     Part.
@@ -247,7 +248,8 @@ request(#{part := #{cluster_backup := Id, coordinator := Coordinator} = Part, ac
                  end,
     rabbit_hot_backup_order:request(
       #{kind => backup, repository => Repository, actor => Actor, part => Part},
-      #{repository => Repository, lock_patience => LockPatience,
+      (maps:with([tags], Spec))#{
+        repository => Repository, lock_patience => LockPatience,
         new_repository => maps:get(new_repository, Spec, false),
         full => maps:get(full, Spec, false),
         part => #{cluster_backup => Id, coordinator => atom_to_binary(Coordinator),
@@ -264,7 +266,8 @@ began({ordered, {error, Error}}, Part) ->
     over({refused, Error}, Part);
 began(Reason, Part) ->
     over({refused, rabbit_hot_backup_protocol:error(
-                     failed, "the program could not be asked for a backup: ~tp", [Reason])}, Part).
+                     failed, "cannot request a backup from the backup process: ~ts",
+                     [rabbit_hot_backup_reason:describe(Reason)])}, Part).
 
 -spec ended(rabbit_hot_backup_jobs:job(), #part{}) -> none.
 ended(#{state := State, session := Session} = Job, Part) ->
@@ -301,7 +304,7 @@ cancelled(#part{session = Session, is_decided = IsDecided} = Part)
   when Session =:= undefined; IsDecided ->
     Part;
 cancelled(#part{id = Id, session = Session, job = Job, failed = Error} = Part) ->
-    rabbit_hot_backup_compat:log(info, "job ~b, a part of ~ts, is cancelled: ~ts",
+    rabbit_hot_backup_compat:log(info, "job ~b, part of ~ts, was cancelled: ~ts",
                                  [Job, Id, rabbit_hot_backup_protocol:format_error(Error)]),
     ok = rabbit_hot_backup_jobs:cancelled_for(Job, Error),
     ok = rabbit_hot_backup_session:cancel(Session, Job),
@@ -310,12 +313,12 @@ cancelled(#part{id = Id, session = Session, job = Job, failed = Error} = Part) -
 -spec lost(node()) -> rabbit_hot_backup_protocol:error().
 lost(Coordinator) ->
     rabbit_hot_backup_protocol:error(
-      failed, "~ts, which conducted the backup of the cluster, is gone or cannot be reached",
-      [Coordinator], "Start the backup again when it is there, or on another node.").
+      failed, "~ts, the coordinator of the cluster backup, is down or unreachable",
+      [Coordinator], "Start the backup again when it is back, or on another node.").
 
 -spec over() -> rabbit_hot_backup_protocol:error().
 over() ->
-    rabbit_hot_backup_protocol:error(failed, "the backup of the cluster is over").
+    rabbit_hot_backup_protocol:error(failed, "the cluster backup has already ended").
 
 %% ------------------------------------------------------------------
 %% Where the engine is
@@ -392,9 +395,9 @@ waited(#part{waiting = #waiting{step = {ready, _}}} = Part) ->
     report(unready, answer(again, Part));
 waited(#part{coordinator = Coordinator} = Part) ->
     fail(rabbit_hot_backup_protocol:error(
-           failed, "~ts, which conducts the backup of the cluster, was silent for ~b s",
+           failed, "~ts, the coordinator of the cluster backup, has not responded for ~b s",
            [Coordinator, ?SILENCE div 1000],
-           "Look at the load of that node, and start the backup again."), Part).
+           "Check that node's load, and start the backup again."), Part).
 
 -spec waited_no_more(#part{}) -> #part{}.
 %% Forgets the worker that waited before: the session has given it up, or it has its answer.

@@ -90,7 +90,7 @@ declare_one(Definition) ->
     try
         case added(add(Definition)) andalso is_there(Definition) of
             true -> declared;
-            false -> {refused, <<"something else has its name there">>}
+            false -> {refused, <<"the name is already used by a different object">>}
         end
     catch
         _:Reason -> refusal(Reason, Definition)
@@ -211,7 +211,7 @@ reason({binding_invalid, Format, Arguments}, _) ->
 reason({error_string, Text}, _) ->
     Text;
 reason({resources_missing, _}, _) ->
-    "its exchange or its destination is not there";
+    "its exchange or its destination does not exist";
 reason({no_such_vhost, VHost}, _) ->
     ["there is no vhost ", VHost];
 reason({no_such_user, User}, _) ->
@@ -219,9 +219,9 @@ reason({no_such_user, User}, _) ->
 reason({absent, _, _}, _) ->
     "it is on a node that is down";
 reason(Reason, Definition) ->
-    rabbit_hot_backup_compat:log(warning, "~ts was refused: ~tp",
+    rabbit_hot_backup_compat:log(warning, "~ts was rejected: ~tp",
                                  [named(Definition), Reason]),
-    "RabbitMQ refused it, the log of its node says why".
+    "RabbitMQ rejected it; see the node's log".
 
 -spec named(Definition :: tuple()) -> iodata().
 %% Without its values: a parameter may hold a password.

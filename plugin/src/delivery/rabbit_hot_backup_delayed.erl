@@ -80,7 +80,7 @@ confirmed(Most, #copying{target = Target} = Copying) ->
         Event ->
             confirmed(Most, heard(rabbit_hot_backup_delivery_compat:event(Event, Target), Copying))
     after ?PATIENCE ->
-        throw({error_string, "its queue does not take them"})
+        throw({error_string, "its queue does not accept them"})
     end.
 
 -spec heard(term(), #copying{}) -> #copying{}.
@@ -90,4 +90,4 @@ heard({ok, Target, Outcomes}, #copying{confirmed = Confirmed} = Copying) ->
     Settled = length(lists:append([Sequences || {settled, Sequences} <- Outcomes])),
     Copying#copying{target = Target, confirmed = Confirmed + Settled};
 heard(_, _) ->
-    throw({error_string, "its queue does not take them"}).
+    throw({error_string, "its queue does not accept them"}).

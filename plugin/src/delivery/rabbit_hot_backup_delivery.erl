@@ -182,13 +182,14 @@ call(Pid, Request) when is_pid(Pid) ->
     catch
         exit:{Reason, _} ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "the delivery ended: ~tp", [Reason])}
+                      failed, "the delivery was interrupted: ~ts",
+                      [rabbit_hot_backup_reason:describe(Reason)])}
     end;
 call(Key, Request) ->
     case find(Key) of
         {ok, Pid} -> call(Pid, Request);
         error -> {error, rabbit_hot_backup_protocol:error(
-                           failed, "this delivery was not begun, or has ended")}
+                           failed, "this delivery was not started, or has already ended")}
     end.
 
 %% ------------------------------------------------------------------
@@ -229,8 +230,7 @@ handle_call({close, Session}, _, #state{session = {Session, _}} = State) ->
     {stop, normal, ok, State};
 handle_call(_, _, #state{key = {_, VHost, Queue}} = State) ->
     {reply, {error, rabbit_hot_backup_protocol:error(
-                      busy, "queue ~ts in vhost ~ts gets messages of this transfer by another "
-                      "session", [Queue, VHost], "Wait until that one has ended.")}, State}.
+                      busy, "another session is delivering this transfer to queue ~ts in vhost ~ts", [Queue, VHost], "Wait until it has finished.")}, State}.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast(Event, State) ->
@@ -326,7 +326,7 @@ part(Position, Bytes, #state{expected = Position, part = Part} = State) ->
     case iolist_size(Whole) > ?LONGEST_BODY of
         true ->
             {{error, rabbit_hot_backup_protocol:error(
-                       failed, "a message is longer than ~b bytes", [?LONGEST_BODY])},
+                       failed, "a message is larger than ~b bytes", [?LONGEST_BODY])},
              State#state{part = []}};
         false ->
             {ok, State#state{part = Whole}}
@@ -394,24 +394,24 @@ said(ignored, State) ->
 said(deleted, #state{key = {_, VHost, Queue}, target = Target} = State) ->
     Deleted = rabbit_hot_backup_delivery_compat:is_deleted(Target),
     fail(rabbit_hot_backup_protocol:error(
-           failed, "queue ~ts in vhost ~ts was deleted while messages were delivered to it",
+           failed, "queue ~ts in vhost ~ts was deleted during the delivery",
            [Queue, VHost], "Run the command again: it declares the queue."),
          State#state{deleted = Deleted});
 said({error, no_leader}, #state{key = {_, VHost, Queue}} = State) ->
     %% No confirm will come: a later engine need not wait for any.
     #{confirmed := Confirmed, uncertain := Uncertain} = memory(State),
     fail(rabbit_hot_backup_protocol:error(
-           failed, "stream ~ts in vhost ~ts was deleted, or its leader stopped, while messages were "
-           "delivered to it", [Queue, VHost], "Run the command again: it goes on where it can."),
+           failed, "stream ~ts in vhost ~ts was deleted, or its leader stopped, during the delivery", [Queue, VHost], "Run the command again to resume."),
          State#state{unconfirmed = #{}, uncertain_end = Confirmed + Uncertain});
 said({error, Reason}, #state{key = {_, _, <<>>}} = State) ->
     fail(rabbit_hot_backup_protocol:error(
-           failed, "a delayed message was not taken: ~ts", [Reason],
-           "See to that, then run the command again."), State);
+           failed, "a delayed message was rejected: ~ts", [Reason],
+           "Fix the cause, then run the command again."), State);
 said({error, Reason}, #state{key = {_, VHost, Queue}} = State) ->
     fail(rabbit_hot_backup_protocol:error(
-           failed, "queue ~ts in vhost ~ts does not take messages: ~tp", [Queue, VHost, Reason],
-           "See the log of its node, then run the command again."), State).
+           failed, "queue ~ts in vhost ~ts does not accept messages: ~ts",
+           [Queue, VHost, rabbit_hot_backup_reason:describe(Reason)],
+           "See its node's log, then run the command again."), State).
 
 -spec outcome(rabbit_hot_backup_delivery_compat:outcome(), #state{}) -> #state{}.
 outcome({marked, Marks}, State) ->
@@ -425,8 +425,8 @@ outcome({rejected, Sequences}, #state{key = {_, VHost, Queue}} = State) ->
         Dropped ->
             fail(rabbit_hot_backup_protocol:error(
                    failed, "queue ~ts in vhost ~ts rejected a message", [Queue, VHost],
-                   "It is at its maximum length (overflow reject-publish), or has no leader: make "
-                   "room, then run the command again."), Dropped)
+                   "It is at its maximum length (overflow reject-publish), or has no leader. Fix "
+                   "that, then run the command again."), Dropped)
     end.
 
 -spec settled(position(), #state{}) -> #state{}.
@@ -467,13 +467,13 @@ fail(_, State) -> State.
 out_of_step(Position, #state{expected = Expected}) ->
     rabbit_hot_backup_protocol:error(
       mismatch, "message ~b was sent where message ~b was expected", [Position, Expected],
-      "Run the command again: it goes on where it can.").
+      "Run the command again to resume.").
 
 -spec no_queue(key()) -> rabbit_hot_backup_protocol:error().
 no_queue({_, _, <<>>}) ->
     rabbit_hot_backup_protocol:error(
-      failed, "the node does not run the plugin rabbitmq_delayed_message_exchange", [],
-      "Enable it there, and run the command again.");
+      failed, "the plugin rabbitmq_delayed_message_exchange is not enabled on the node", [],
+      "Enable it, and run the command again.");
 no_queue({_, VHost, Queue}) ->
     rabbit_hot_backup_protocol:error(
       failed, "there is no queue ~ts in vhost ~ts", [Queue, VHost],

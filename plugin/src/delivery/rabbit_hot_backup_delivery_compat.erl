@@ -178,7 +178,7 @@ deliver(Message, Sequence, Target) ->
           {ok, target(), [outcome()]} | {error, term()}.
 deliver({_, _, {_, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes}, _, _, _)
   when FormSize + PropertiesSize > byte_size(Bytes); BodyAt + BodySize > byte_size(Bytes) ->
-    {error, <<"a message is shorter than its layout says">>};
+    {error, <<"a message is shorter than its declared size">>};
 deliver({Exchange, RoutingKey, {Encoding, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes},
         Received, Sequence, #target{queue = Queue, state = State, release = Release} = Target) ->
     <<Form:FormSize/binary, Properties:PropertiesSize/binary, _/binary>> = Bytes,
@@ -355,7 +355,7 @@ delay({Exchange, RoutingKey, _, Kept}, #target{name = {resource, VHost, queue, _
                                 infinity) of
                 {ok, _} -> ok
             catch
-                exit:_ -> {error, <<"the plugin rabbitmq_delayed_message_exchange has ended">>}
+                exit:_ -> {error, <<"the plugin rabbitmq_delayed_message_exchange has stopped">>}
             end;
         {error, not_found} ->
             {error, <<"there is no exchange ", Exchange/binary, " in vhost ", VHost/binary>>}

@@ -42,7 +42,8 @@ relay({Worker, Monitor} = Step, HandOver) ->
             fail(Error, HandOver);
         {'DOWN', Monitor, process, Worker, Reason} ->
             fail(rabbit_hot_backup_protocol:error(
-                   failed, "reading it on ~ts failed: ~tp", [node(Worker), Reason],
+                   failed, "reading it on ~ts failed: ~ts",
+                   [node(Worker), rabbit_hot_backup_reason:describe(Reason)],
                    "Check that the node runs this version of the plugin, and try again."),
                  HandOver)
     after ?HEARTBEAT ->
@@ -77,7 +78,7 @@ find(#{vhost := VHost, queue := Name} = Request) ->
             done;
         transient ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "it is transient or exclusive, so its messages are on no disk", [],
+                      failed, "it is transient or exclusive, so its messages are not stored on disk", [],
                       "Restore into a durable queue.")};
         {Node, Files} ->
             describe(Node, Files, Request)
@@ -97,7 +98,7 @@ describe(Node, Files, #{source_version := Version} = Request) ->
             {read, Node, maps:merge(Files, Names#{source_version => Version})};
         false ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "its leader is on ~ts, which does not run the plugin", [Node],
+                      failed, "its leader is on ~ts, where the plugin is not running", [Node],
                       "Enable rabbitmq_hot_backup on that node, and run the command again.")}
     end.
 

@@ -108,8 +108,8 @@ with_writer(VHost, Name, Fun) ->
     catch
         _:Reason ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "stream ~ts in vhost ~ts is gone or has no leader: ~0tP",
-                      [Name, VHost, Reason, 8],
+                      failed, "stream ~ts in vhost ~ts was deleted or has no leader: ~ts",
+                      [Name, VHost, rabbit_hot_backup_reason:describe(Reason)],
                       "See `rabbitmq-streams stream_status`, then run the command again.")}
     end.
 

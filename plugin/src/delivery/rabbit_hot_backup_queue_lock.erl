@@ -16,8 +16,8 @@ acquire({VHost, Name} = Queue, Session) ->
     case lock(Queue, Session) andalso is_settled(Queue) of
         true -> ok;
         false -> {error, rabbit_hot_backup_protocol:error(
-                           locked, "another restore is at work on queue ~ts in vhost ~ts",
-                           [Name, VHost], "Wait until it has ended, and run the command again.")}
+                           locked, "another restore is in progress for queue ~ts in vhost ~ts",
+                           [Name, VHost], "Wait until it has finished, and run the command again.")}
     end.
 
 -spec lock(rabbit_hot_backup_compat:queue(), Session :: pid()) -> boolean().

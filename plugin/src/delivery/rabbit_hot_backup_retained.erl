@@ -26,7 +26,7 @@ retain(VHost, Messages) ->
                       "Add it, and run the command again.")};
         {true, []} ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "no node runs the plugin rabbitmq_mqtt", [],
+                      failed, "the plugin rabbitmq_mqtt is not enabled on any node", [],
                       "Enable it, and run the command again.")};
         {true, _} ->
             Retainers = [retainer(Node, VHost) || Node <- Nodes],

@@ -242,7 +242,7 @@ handle_call({fail, Id, Error}, _, Jobs) ->
 handle_call({end_job, Session, Id, State, Details}, _, Jobs) ->
     case current(Id, Jobs) of
         {ok, #{session := Session}} -> {reply, ok, finish(Id, State, Details, Jobs)};
-        _ -> {reply, {error, not_yours(Id)}, Jobs}
+        _ -> {reply, {error, not_yours()}, Jobs}
     end;
 handle_call(published, _, #jobs{published = Published} = Jobs) ->
     {reply, Published, Jobs};
@@ -296,9 +296,9 @@ handle_info({timeout, _, {begins, Id}}, Jobs) ->
     case current(Id, Jobs) of
         {ok, #{state := requested}} ->
             Error = rabbit_hot_backup_protocol:error(
-                      stalled, "the program did not begin the backup that it was asked for", [],
-                      "Look at the program's process, and for its last words in the output of the "
-                      "broker's service."),
+                      stalled, "the backup process did not start the requested backup", [],
+                      "Check the process, and see the output of the broker's service for its last "
+                      "messages."),
             {noreply, finish(Id, failed, #{error => Error}, Jobs)};
         _ ->
             {noreply, Jobs}
@@ -354,7 +354,7 @@ take(Session, #{kind := Kind} = Order, #jobs{next = Id, current = Current} = Job
 started(Id, Jobs) ->
     {ok, #{kind := Kind} = Job} = current(Id, Jobs),
     _ = [rabbit_hot_backup_compat:set_backup_level(level_of(Job)) || Kind =:= backup],
-    rabbit_hot_backup_compat:log(level_of(Job), "job ~b: ~ts begins", [Id, describe(Job)]),
+    rabbit_hot_backup_compat:log(level_of(Job), "job ~b: ~ts started", [Id, describe(Job)]),
     Running = Job#{state := running, started => os:system_time(millisecond)},
     ok = tell({job_began, Running}, Jobs),
     put_job(Running, Jobs).
@@ -364,7 +364,7 @@ started(Id, Jobs) ->
 tell_waiting(#{id := Id} = Job, #{phase := Phase}) ->
     case {is_waiting(maps:get(phase, Job, <<>>)), is_waiting(Phase)} of
         {false, true} -> rabbit_hot_backup_compat:log(info, "job ~b: ~ts", [Id, Phase]);
-        {true, false} -> rabbit_hot_backup_compat:log(info, "job ~b goes on", [Id]);
+        {true, false} -> rabbit_hot_backup_compat:log(info, "job ~b resumed", [Id]);
         _ -> ok
     end.
 
@@ -377,7 +377,7 @@ tell(Message, #jobs{subscribers = Subscribers}) ->
     lists:foreach(fun(Pid) -> Pid ! Message end, maps:keys(Subscribers)).
 
 -spec describe(job()) -> iodata().
-describe(#{kind := backup, repository := Repository}) -> ["backup into ", Repository];
+describe(#{kind := backup, repository := Repository}) -> ["backup to ", Repository];
 describe(#{kind := verify, backup := Backup}) -> ["verification of ", Backup];
 describe(#{kind := drill, backup := Backup}) -> ["restore drill of ", Backup];
 describe(#{kind := restore, backup := Backup}) -> ["restore of ", Backup];
@@ -388,7 +388,7 @@ describe(#{kind := copy, repository := Repository}) -> ["copy to ", Repository].
 begin_requested(Session, Id, Jobs) ->
     case current(Id, Jobs) of
         {ok, #{session := Session, state := requested}} -> {reply, {ok, Id}, started(Id, Jobs)};
-        _ -> {reply, {error, not_yours(Id)}, Jobs}
+        _ -> {reply, {error, not_yours()}, Jobs}
     end.
 
 -spec finish(id(), state(), map(), #jobs{}) -> #jobs{}.
@@ -434,12 +434,12 @@ is_routine(_) -> false.
 %% What the schedule did, in one line an hour. After a failure it is told at once that all is well.
 digested(#{kind := backup, state := done} = Job, Jobs) ->
     case is_routine(Job) of
-        true -> tell_repeated(backup, ["scheduled backup ", whole(Job), " is done"], Jobs);
+        true -> tell_repeated(backup, ["scheduled backup ", whole(Job), " completed"], Jobs);
         false -> Jobs
     end;
 digested(#{kind := drill, state := done} = Job, Jobs) ->
     case is_routine(Job) of
-        true -> tell_repeated(drill, ["scheduled ", describe(Job), " is done"], Jobs);
+        true -> tell_repeated(drill, ["scheduled ", describe(Job), " completed"], Jobs);
         false -> Jobs
     end;
 digested(#{state := failed}, #jobs{digest = Digest} = Jobs) ->
@@ -459,7 +459,7 @@ tell_repeated(Event, Text, #jobs{digest = Digest} = Jobs) ->
             rabbit_hot_backup_compat:log(info, "~ts", [Text]),
             Jobs#jobs{digest = Next};
         {tell, Others, Next} ->
-            rabbit_hot_backup_compat:log(info, "~ts, and so it was ~b times since this was last said",
+            rabbit_hot_backup_compat:log(info, "~ts (repeated ~b times since the last such message)",
                                          [Text, Others]),
             Jobs#jobs{digest = Next};
         {quiet, Next} ->
@@ -476,9 +476,9 @@ told(State, Details, _) -> {State, Details}.
 
 -spec report(job()) -> ok.
 report(#{id := Id, kind := backup, state := done, backup := Backup} = Job) ->
-    rabbit_hot_backup_compat:log(level_of(Job), "job ~b: backup ~ts is done", [Id, Backup]);
+    rabbit_hot_backup_compat:log(level_of(Job), "job ~b: backup ~ts completed", [Id, Backup]);
 report(#{id := Id, state := done} = Job) ->
-    rabbit_hot_backup_compat:log(level_of(Job), "job ~b: ~ts is done", [Id, describe(Job)]);
+    rabbit_hot_backup_compat:log(level_of(Job), "job ~b: ~ts completed", [Id, describe(Job)]);
 report(#{id := Id, state := State} = Job) ->
     Reason = case Job of
                  #{error := Error} -> rabbit_hot_backup_protocol:format_error(Error);
@@ -494,7 +494,7 @@ report(#{id := Id, state := State} = Job) ->
 busy(#{id := Id, kind := Kind, requested := Requested}) ->
     Since = calendar:system_time_to_rfc3339(Requested, [{unit, millisecond}, {offset, "Z"}]),
     rabbit_hot_backup_protocol:error(
-      busy, "another ~ts is running since ~ts (job ~b)", [name(Kind), Since, Id],
+      busy, "another ~ts is running (started at ~ts, job ~b)", [name(Kind), Since, Id],
       "Wait until it has finished, or cancel it.").
 
 -spec name(kind()) -> iodata().
@@ -504,10 +504,9 @@ name(drill) -> "restore drill";
 name(restore) -> "restore";
 name(copy) -> "copy".
 
--spec not_yours(term()) -> rabbit_hot_backup_protocol:error().
-not_yours(Id) ->
-    rabbit_hot_backup_protocol:error(
-      mismatch, "job ~tp is not, or not any more, a job of this session", [Id]).
+-spec not_yours() -> rabbit_hot_backup_protocol:error().
+not_yours() ->
+    rabbit_hot_backup_protocol:error(mismatch, "the job does not belong to this session").
 
 -spec session_error(term()) -> rabbit_hot_backup_protocol:error().
 session_error({shutdown, #{code := _} = Error}) ->
@@ -515,4 +514,5 @@ session_error({shutdown, #{code := _} = Error}) ->
 session_error(Reason) when Reason =:= shutdown; Reason =:= normal ->
     rabbit_hot_backup_protocol:error(failed, "the plugin was stopped");
 session_error(Reason) ->
-    rabbit_hot_backup_protocol:error(failed, "the session ended: ~tp", [Reason]).
+    rabbit_hot_backup_protocol:error(failed, "the session ended: ~ts",
+                                     [rabbit_hot_backup_reason:describe(Reason)]).

@@ -159,8 +159,8 @@ now_ms() ->
 -spec silent() -> rabbit_hot_backup_protocol:error().
 silent() ->
     rabbit_hot_backup_protocol:error(
-      stalled, "the program said nothing for half an hour", [],
-      "See whether the disks of the repository and of the scratch directory work.").
+      stalled, "the backup process reported no progress for 30 minutes", [],
+      "Check the disks of the repository and the scratch directory.").
 
 -spec exited(Code :: non_neg_integer(), #state{}) -> #state{}.
 exited(Code, #state{error = undefined} = State) ->

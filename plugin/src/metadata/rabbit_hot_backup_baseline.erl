@@ -140,5 +140,6 @@ sync_log() ->
 -spec not_flushed(term()) -> {error, rabbit_hot_backup_protocol:error()}.
 not_flushed(Reason) ->
     {error, rabbit_hot_backup_protocol:error(
-              failed, "Mnesia could not write its log: ~tp", [Reason],
-              "Look at the disk that the node's data directory is on.")}.
+              failed, "Mnesia could not write its log: ~ts",
+              [rabbit_hot_backup_reason:describe(Reason)],
+              "Check the disk of the node's data directory.")}.

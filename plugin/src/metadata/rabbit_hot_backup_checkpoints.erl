@@ -122,8 +122,8 @@ handle_continue(reap, State) ->
 -spec handle_call(term(), gen_server:from(), state()) -> {reply, term(), state()}.
 handle_call({activate, Owner, _}, _, State) when is_map_key(Owner, State) ->
     Error = rabbit_hot_backup_protocol:error(
-              busy, "this session has a checkpoint already", [],
-              "End it before another one is begun."),
+              busy, "this session already has a checkpoint", [],
+              "End it before starting another."),
     {reply, {error, Error}, State};
 handle_call({activate, Owner, Tables}, _, State) ->
     case activate_now(Tables) of
@@ -194,7 +194,7 @@ not_activated(Name, Reason) ->
     rabbit_hot_backup_compat:log(warning, "Mnesia refused a checkpoint: ~tp", [Reason]),
     {error, rabbit_hot_backup_protocol:error(
               failed, "Mnesia could not activate a checkpoint", [],
-              "Check that the node is running and that all nodes of its cluster answer. The "
+              "Check that the node is running and that all nodes of its cluster respond. The "
               "node's log has Mnesia's reason.")}.
 
 %% ------------------------------------------------------------------
@@ -234,7 +234,7 @@ settled({Participants, Coordinators}) ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "~b transactions have been committing for longer than ~b s",
                       [Count, ?SETTLING div 1000],
-                      "Start the backup again when the node has less to do.")}
+                      "Start the backup again when the node is less busy.")}
     end.
 
 -spec open_transactions() -> open().
@@ -312,7 +312,7 @@ deactivate_stale() ->
     lists:foreach(
       fun(Name) ->
               rabbit_hot_backup_compat:log(
-                warning, "deactivating the checkpoint ~tp that was left behind", [Name]),
+                warning, "deactivating the stale checkpoint ~tp", [Name]),
               deactivate_everywhere(Name)
       end, stale(running_nodes())).
 

@@ -69,7 +69,7 @@ file(Role, Path) ->
     Entry = #{role => Role, path => rabbit_hot_backup_compat:path(filename:absname(Path))},
     case file:read_file_info(Path, [{time, posix}]) of
         {ok, #file_info{type = regular, size = Size}} when Size > ?LONGEST_FILE ->
-            Entry#{error => <<"it is longer than 4 MiB">>};
+            Entry#{error => <<"it is larger than 4 MiB">>};
         {ok, #file_info{type = regular, mode = Mode, mtime = Time}} ->
             case file:read_file(Path) of
                 {ok, Content} ->

@@ -180,9 +180,9 @@ store(Identity) ->
     case read() =:= Identity orelse write(Identity) of
         {error, Reason} ->
             Error = rabbit_hot_backup_protocol:error(
-                      failed, "~ts cannot be written, so the identity of this node's data may be "
-                      "forgotten at a restart: ~ts", [file(), file:format_error(Reason)],
-                      "RabbitMQ's user has to be able to write there."),
+                      failed, "cannot write ~ts, so the identity of this node's data may be lost "
+                              "at a restart: ~ts", [file(), file:format_error(Reason)],
+                      "Make the directory writable for the user that RabbitMQ runs as."),
             rabbit_hot_backup_compat:log(warning, "~ts", [rabbit_hot_backup_protocol:format_error(Error)]),
             {error, Error};
         _ ->

@@ -184,6 +184,6 @@ export(Held, #checkpoint{names = Names} = Checkpoint, Lock) ->
              Checkpoint#checkpoint{export = Export}};
         {error, Reason} ->
             rabbit_hot_backup_compat:log(
-              info, "the metadata store moved on before it could be exported: ~tp", [Reason]),
+              info, "the metadata store changed before it could be exported: ~tp", [Reason]),
             {ok, Held#{outcome := committed}, Checkpoint}
     end.

@@ -22,11 +22,12 @@ flush() ->
 sync(Table) ->
     case dets:info(Table, file_size) of
         Size when is_integer(Size), Size > ?LARGEST ->
-            warn("they take more than ~b MiB", [?LARGEST div (1024 * 1024)]);
+            warn("they are larger than ~b MiB", [?LARGEST div (1024 * 1024)]);
         _ ->
             try dets:sync(Table) of
                 ok -> ok;
-                {error, Reason} -> warn("they cannot be written: ~tp", [Reason])
+                {error, Reason} -> warn("they cannot be written: ~ts",
+                                        [rabbit_hot_backup_reason:describe(Reason)])
             catch
                 %% Its virtual host is gone.
                 error:badarg -> ok
@@ -36,5 +37,5 @@ sync(Table) ->
 -spec warn(io:format(), [term()]) -> ok.
 warn(Why, Arguments) ->
     rabbit_hot_backup_compat:log(
-      warning, "the backup has a virtual host's retained MQTT messages as RabbitMQ has written "
-      "them last, which may be long ago: " ++ Why, Arguments).
+      warning, "a virtual host's retained MQTT messages are backed up as RabbitMQ last wrote them "
+               "to disk, and may be out of date: " ++ Why, Arguments).

@@ -75,8 +75,8 @@ await_tables() ->
         {timeout, [Table | _]} ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "Mnesia has not loaded the table ~ts yet", [Table],
-                      "Try it again when the node has been up for a while. If another node has a "
-                      "replica of the table and is down, Mnesia waits for that node: start it.")};
+                      "Try again when the node has finished starting. If a node with a replica of "
+                      "the table is down, start it: Mnesia is waiting for it.")};
         _ ->
             ok
     end.
@@ -89,7 +89,7 @@ own_tables() ->
 
 -spec judge(table(), [node()]) -> include | memory_only | {skip, Reason :: string()}.
 judge(rabbit_node_maintenance_states, _) ->
-    {skip, "bookkeeping of running nodes, worthless after a restore"};
+    {skip, "runtime state, not needed after a restore"};
 judge(rabbit_exchange_type_consistent_hash_ring_state = Table, _) ->
     %% A backup must not wait for it.
     case mnesia:table_info(Table, where_to_read) =:= node() of
@@ -106,7 +106,7 @@ judge(Table, Nodes) ->
         unknown when not IsElsewhere -> {skip, "this node has no replica of it"};
         _ ->
             case mnesia:table_info(Table, local_content) of
-                true -> {skip, "each node has a content of its own in it"};
+                true -> {skip, "its content is local to each node"};
                 false -> include
             end
     end.

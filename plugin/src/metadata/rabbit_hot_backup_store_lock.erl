@@ -126,9 +126,10 @@ export(#lock{gate = Gate, waiting = Waiting, since = Since, owner = Owner,
 -spec not_locked(term()) -> {error, rabbit_hot_backup_protocol:error()}.
 not_locked(Reason) ->
     {error, rabbit_hot_backup_protocol:error(
-              failed, "the metadata store did not answer: ~tp", [Reason],
-              "Check that the node is running, and a member of its cluster: "
-              "rabbitmqctl cluster_status.")}.
+              failed, "the metadata store did not respond: ~ts",
+              [rabbit_hot_backup_reason:describe(Reason)],
+              "Check with `rabbitmqctl cluster_status` that the node is running and a member of "
+              "its cluster.")}.
 
 -spec locked(rabbit_hot_backup_export:export(), reference()) ->
           {ok, Since :: integer()} | {error, term()}.

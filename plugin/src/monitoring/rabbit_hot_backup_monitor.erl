@@ -11,7 +11,7 @@
 -export([start_link/1]).
 
 %% Telling.
--export([failed/2, failed/3, done/1, planned/1, copy_checked/1, round_ended/0]).
+-export([failed/2, failed/3, done/1, planned/1, copy_checked/1, copy_recorded/0, round_ended/0]).
 
 %% Asking.
 -export([metrics/0, last_failure/0]).
@@ -62,6 +62,7 @@
                      earlier := [rabbit_hot_backup_identity_change:earlier()],
                      logged := rabbit_hot_backup_log_throttle:digest(),
                      copy_check => {Time :: float(), IsGood :: boolean()},
+                     last_copy => rabbit_hot_backup_last_copy:state(),
                      repository => repository()}.
 %% `unresolved`: the last failures of jobs that nothing of their sort has followed that went well.
 %% `readable`: whether the repository could be looked at; if not, `repository` is as it was last.
@@ -118,6 +119,11 @@ planned(Planned) ->
 -spec copy_checked(IsGood :: boolean()) -> ok.
 copy_checked(IsGood) ->
     gen_server:cast(?MODULE, {copy_checked, IsGood}).
+
+-spec copy_recorded() -> ok.
+%% rabbit_hot_backup_last_copy has changed.
+copy_recorded() ->
+    gen_server:cast(?MODULE, copy_recorded).
 
 -spec round_ended() -> ok.
 round_ended() ->
@@ -176,6 +182,8 @@ handle_cast({done, Job}, Metrics) ->
     {noreply, publish(with_done(Job, Metrics))};
 handle_cast({copy_checked, IsGood}, Metrics) ->
     {noreply, publish(Metrics#{copy_check => {os:system_time(millisecond) / 1000, IsGood}})};
+handle_cast(copy_recorded, Metrics) ->
+    {noreply, publish(with_last_copy(Metrics))};
 handle_cast(round_ended, Metrics) ->
     {noreply, publish(with_repository(Metrics))};
 handle_cast({planned, Planned}, Metrics) ->
@@ -209,7 +217,7 @@ handle_info(look, Metrics) ->
     _ = erlang:send_after(Pause, self(), look),
     ok = rabbit_hot_backup_identity:refresh(),
     ok = rabbit_hot_backup_catalogue:expire(?RECENT),
-    {noreply, publish(with_repository(Metrics))};
+    {noreply, publish(with_repository(publish(with_last_copy(Metrics))))};
 handle_info(_, Metrics) ->
     {noreply, Metrics}.
 
@@ -302,6 +310,13 @@ with_pause(Microseconds, {Buckets, Count, Sum}) ->
 
 %% ------------------------------------------------------------------
 %% The repository
+
+-spec with_last_copy(metrics()) -> metrics().
+with_last_copy(Metrics) ->
+    case rabbit_hot_backup_compat:is_booted() of
+        true -> Metrics#{last_copy => rabbit_hot_backup_last_copy:read()};
+        false -> Metrics
+    end.
 
 -spec with_repository(metrics()) -> metrics().
 with_repository(Metrics) ->

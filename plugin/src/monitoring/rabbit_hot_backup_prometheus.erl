@@ -62,10 +62,10 @@ collect_mf(_Registry, Callback) ->
 uptime() ->
     case rabbit_hot_backup_uptime:read() of
         {ok, #{up := Up, failures := Failures}} ->
-            [{"up", gauge, "Whether the plugin's processes run",
+            [{"up", gauge, "Whether the plugin's processes are running",
               [case Up of true -> 1; false -> 0 end]},
              {"restarts_total", counter,
-              "How often the plugin's processes have failed and were started again", [Failures]}];
+              "Restarts of the plugin's processes after a failure", [Failures]}];
         none ->
             []
     end.
@@ -73,19 +73,32 @@ uptime() ->
 -spec families(rabbit_hot_backup_monitor:metrics()) -> [family()].
 %% A family without samples is left out: what is not known is not zero.
 families(Metrics) ->
-    [Family || {_, _, _, [_ | _]} = Family <- jobs(Metrics) ++ repository(Metrics)
+    [Family || {_, _, _, [_ | _]} = Family <- jobs(Metrics) ++ repository(Metrics) ++ copies(Metrics)
                    ++ standby(rabbit_hot_backup_standby_state:summary())].
+
+-spec copies(rabbit_hot_backup_monitor:metrics()) -> [family()].
+copies(#{last_copy := State}) ->
+    Now = os:system_time(millisecond) / 1000,
+    Times = [Time / 1000 || {copied, _, Time} <- [State]],
+    [{"copy_configured", gauge, "Whether this node is expected to make off-site copies",
+      [case State =:= none orelse Times =/= [] of true -> 1; false -> 0 end]},
+     {"last_copy_timestamp_seconds", gauge, "Start time of the newest backup that was copied off-site",
+      Times},
+     {"last_copy_age_seconds", gauge, "Age of the newest backup that was copied off-site",
+      [Now - Time || Time <- Times]}];
+copies(#{}) ->
+    [].
 
 -spec standby(rabbit_hot_backup_standby_state:summary() | none) -> [family()].
 standby(#{state := Phase, lag_seconds := Lag, delay_seconds := Delay, problems := Problems}) ->
     [{"standby_state", gauge, "The state of this standby",
       [{[{state, Name}], length([Name || Name =:= Phase])}
        || Name <- [waiting, following, stopped, promoted]]},
-     {"standby_lag_seconds", gauge, "The age of the backup that this standby has applied last",
+     {"standby_lag_seconds", gauge, "Age of the last backup that this standby applied",
       [Lag || Lag =/= null]},
-     {"standby_delay_seconds", gauge, "How far this standby stays behind on purpose",
+     {"standby_delay_seconds", gauge, "Configured delay of this standby",
       [Delay || Phase =/= promoted]},
-     {"standby_problems", gauge, "Known differences between this standby and that backup",
+     {"standby_problems", gauge, "Known differences between this standby and the last backup it applied",
       [length(Problems) || Phase =/= promoted]}];
 standby(none) ->
     [].
@@ -94,20 +107,20 @@ standby(none) ->
 jobs(#{done := Done, failures := Failures, pauses := Pauses, running := Running,
        planned := Planned, readable := Readable, earlier := Earlier}) ->
     Jobs = [backup, verify, drill, restore, copy],
-    [{"completed_total", counter, "Jobs that went well since the plugin was started",
+    [{"completed_total", counter, "Jobs that succeeded since the plugin started",
       [{[{kind, Job}], maps:get(Job, Done, 0)} || Job <- [prune | Jobs]]},
-     {"failures_total", counter, "What went wrong since the plugin was started",
+     {"failures_total", counter, "Jobs that failed since the plugin started",
       [{[{kind, Job}, {reason, Reason}], Count}
        || {{Job, Reason}, Count} <- maps:to_list(maps:merge(no_failures(), Failures))]},
-     {"running", gauge, "Jobs that are being done",
+     {"running", gauge, "Jobs that are running",
       [{[{kind, Job}], maps:get(Job, Running, 0)} || Job <- Jobs]},
-     {"pause_seconds", histogram, "How long the node was held still for a backup", [Pauses]},
-     {"next_run_timestamp_seconds", gauge, "When a job is due by schedule",
+     {"pause_seconds", histogram, "How long backups paused the node", [Pauses]},
+     {"next_run_timestamp_seconds", gauge, "Time of the next scheduled run",
       [{[{kind, Job}], Time} || {Job, Time} <- maps:to_list(Planned)]},
-     {"repository_readable", gauge, "Whether the repository could be looked at",
+     {"repository_readable", gauge, "Whether the repository is readable",
       [case Readable of true -> 1; false -> 0 end]},
      {"identity_changed", gauge,
-      "Whether the node's data was replaced since an earlier backup, and nobody has acknowledged it",
+      "Whether the node's data was replaced since an earlier backup and the change is unacknowledged",
       [min(1, length(rabbit_hot_backup_identity_change:unacknowledged(Earlier)))]}].
 
 -spec no_failures() -> map().
@@ -129,17 +142,17 @@ repository(#{repository := #{backups := Backups, protected := Protected, unreada
     Now = os:system_time(millisecond) / 1000,
     Space = maps:get(space, Repository, #{}),
     [{"backups", gauge, "Backups in the repository", [Backups]},
-     {"backups_protected", gauge, "Backups that are protected", [Protected]},
+     {"backups_protected", gauge, "Protected backups in the repository", [Protected]},
      {"backups_unreadable", gauge, "Backups whose manifest cannot be read", [Unreadable]},
-     {"repository_size_bytes", gauge, "What the backups take",
+     {"repository_size_bytes", gauge, "Storage used by all backups",
       [Used || #{used_bytes := Used} <- [Space]]},
-     {"repository_free_bytes", gauge, "What is free on the repository's file system",
+     {"repository_free_bytes", gauge, "Free space on the repository's file system",
       [Free || #{free_bytes := Free} <- [Space]]},
-     {"repository_capacity_bytes", gauge, "The size of the repository's file system",
+     {"repository_capacity_bytes", gauge, "Size of the repository's file system",
       [Total || #{total_bytes := Total} <- [Space]]},
-     {"last_check_timestamp_seconds", gauge, "When a backup of this node was checked last",
+     {"last_check_timestamp_seconds", gauge, "Time of the last check of a backup of this node",
       [{[{kind, Job}], Time} || {Job, {Time, _}} <- Checks]},
-     {"last_check_ok", gauge, "Whether that check found nothing",
+     {"last_check_ok", gauge, "Whether the last check passed",
       [{[{kind, Job}], case IsGood of true -> 1; false -> 0 end}
        || {Job, {_, IsGood}} <- Checks]}]
         ++ newest(Repository, Now);
@@ -151,22 +164,22 @@ newest(Repository, Now) ->
     Newest = [Known || #{newest := Known} <- [Repository]],
     Instants = [Instant || #{instant := Instant} <- Newest],
     Verified = [Instant || #{newest_verified := Instant} <- [Repository]],
-    [{"last_success_timestamp_seconds", gauge, "The instant of this node's newest backup",
+    [{"last_success_timestamp_seconds", gauge, "Point in time of this node's newest backup",
       Instants},
-     {"last_success_age_seconds", gauge, "The age of this node's newest backup",
+     {"last_success_age_seconds", gauge, "Age of this node's newest backup",
       [Now - Instant || Instant <- Instants]},
      {"last_verified_timestamp_seconds", gauge,
-      "The instant of this node's newest backup that was found intact", Verified},
+      "Point in time of this node's newest verified backup", Verified},
      {"last_verified_age_seconds", gauge,
-      "The age of this node's newest backup that was found intact",
+      "Age of this node's newest verified backup",
       [Now - Instant || Instant <- Verified]},
-     {"last_duration_seconds", gauge, "How long the newest backup took to make",
+     {"last_duration_seconds", gauge, "Duration of the newest backup",
       [Seconds || #{seconds := Seconds} <- Newest]},
-     {"last_size_bytes", gauge, "The size of the newest backup", [Bytes || #{bytes := Bytes} <- Newest]},
-     {"last_new_bytes", gauge, "What the newest backup added to the repository",
+     {"last_size_bytes", gauge, "Size of the newest backup", [Bytes || #{bytes := Bytes} <- Newest]},
+     {"last_new_bytes", gauge, "Bytes that the newest backup added to the repository",
       [Bytes || #{new_bytes := Bytes} <- Newest]},
      {"last_compression_ratio", gauge,
-      "How many bytes of the newest backup there are to each that is stored",
+      "Compression ratio of the newest backup",
       [Ratio || #{ratio := Ratio} <- Newest]},
-     {"last_pause_seconds", gauge, "How long the node was held still for the newest backup",
+     {"last_pause_seconds", gauge, "How long the newest backup paused the node",
       [Pause / 1000000 || #{pause_us := Pause} <- Newest]}].

@@ -46,7 +46,7 @@ in_file(File, Change) ->
     catch
         error:{badmatch, {error, Why}} when is_atom(Why) -> throw({File, file:format_error(Why)});
         error:{badmatch, {error, {file_error, _, Why}}} -> throw({File, file:format_error(Why)});
-        error:_ -> throw({File, "its form is not known"})
+        error:_ -> throw({File, "its format is unknown"})
     end.
 
 -spec tables(Schema :: file:filename()) -> [atom()].

@@ -71,12 +71,12 @@ received({Port, {exit_status, Status}}, #stdio{port = Port, executable = Executa
     {closed, exited(Executable, Status)};
 received({'EXIT', Port, _}, #stdio{port = Port, executable = Executable}) ->
     {closed, rabbit_hot_backup_protocol:error(
-               failed, "the program ~ts closed its connection", [Executable])};
+               failed, "the backup process ~ts closed its connection", [Executable])};
 received(_, #stdio{}) ->
     ignored;
 received({'DOWN', Monitor, process, _, _}, #distribution{monitor = Monitor, pid = Pid}) ->
     {closed, rabbit_hot_backup_protocol:error(
-               failed, "the connection to ~ts went down", [node(Pid)])};
+               failed, "the connection to ~ts was lost", [node(Pid)])};
 received(Message, #distribution{} = Distribution) ->
     case rabbit_hot_backup_protocol:check(Message) of
         {ok, Checked} -> {messages, [Checked], Distribution};
@@ -149,8 +149,7 @@ close_port(#stdio{port = Port}) ->
 cannot_start(Executable, enoent) ->
     rabbit_hot_backup_protocol:error(
       failed, "the program ~ts does not exist", [Executable],
-      "Install it there, or name the right path in the setting `executable` of "
-      "rabbitmq_hot_backup.");
+      "Install it there, or correct the setting `executable` of rabbitmq_hot_backup.");
 cannot_start(Executable, eacces) ->
     rabbit_hot_backup_protocol:error(
       failed, "the program ~ts cannot be executed: permission denied", [Executable],
@@ -158,15 +157,15 @@ cannot_start(Executable, eacces) ->
 cannot_start(Executable, Reason) ->
     rabbit_hot_backup_protocol:error(
       failed, "the program ~ts cannot be started: ~ts", [Executable, file:format_error(Reason)],
-      "Look whether the node, or the machine, is out of file descriptors, processes or memory.").
+      "Check whether the node or the host has run out of file descriptors, processes or memory.").
 
 -spec exited(file:filename(), non_neg_integer()) -> rabbit_hot_backup_protocol:error().
 %% Why the program ended. The VM reports a signal as 128 and its number.
 exited(Executable, Status) when Status > 128 ->
     rabbit_hot_backup_protocol:error(
-      failed, "the program ~ts was ended by signal ~b", [Executable, Status - 128],
-      "Look for its last words in the output of the broker's service.");
+      failed, "the program ~ts was killed by signal ~b", [Executable, Status - 128],
+      "See the output of the broker's service for its last messages.");
 exited(Executable, Status) ->
     rabbit_hot_backup_protocol:error(
-      failed, "the program ~ts ended with exit code ~b", [Executable, Status],
-      "Look for its last words in the output of the broker's service.").
+      failed, "the program ~ts exited with status ~b", [Executable, Status],
+      "See the output of the broker's service for its last messages.").

@@ -32,8 +32,8 @@ start_child(Name, Child) ->
             rabbit_hot_backup_compat:log(error, "~ts could not start a process: ~tp",
                                          [Name, Reason]),
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "the node could not start a process for this", [],
-                      "Look into the log of the broker: it says why.")}
+                      failed, "the node could not start a process", [],
+                      "See the broker's log for the reason.")}
     end.
 
 -spec children(Name :: atom()) -> [pid()].

@@ -40,7 +40,7 @@ check_id(Backup) ->
         match -> ok;
         nomatch -> {error, rabbit_hot_backup_protocol:error(
                              not_found, "there is no backup ~ts", [Backup],
-                             "See the list of backups for those that there are.")}
+                             "List the backups to see the available IDs.")}
     end.
 
 -spec run([iodata()], Milliseconds :: pos_integer()) ->
@@ -215,7 +215,8 @@ received({Port, {exit_status, Code}}, #program{port = Port, watch = Watch}) ->
     ok = rabbit_hot_backup_programs:forget(Watch),
     {exited, Code};
 received({'EXIT', Port, epipe}, #program{port = Port}) ->
-    {broken, rabbit_hot_backup_protocol:error(failed, "the program ended before it was asked")};
+    {broken, rabbit_hot_backup_protocol:error(failed, "the backup process exited before it received "
+                                                      "the request")};
 received(_, _) ->
     ignored.
 
@@ -253,19 +254,19 @@ receive_bytes(#program{port = Port, watch = Watch}, Milliseconds) ->
 -spec printed_too_much() -> rabbit_hot_backup_protocol:error().
 printed_too_much() ->
     rabbit_hot_backup_protocol:error(
-      failed, "the program printed more than ~b bytes", [?LONGEST_LINE]).
+      failed, "the backup process printed more than ~b bytes", [?LONGEST_LINE]).
 
 -spec not_in_time() -> rabbit_hot_backup_protocol:error().
 not_in_time() ->
     rabbit_hot_backup_protocol:error(
-      stalled, "the program did not answer in time", [],
-      "See whether the disk of the repository works.").
+      stalled, "the backup process timed out", [],
+      "Check the repository's disk or network.").
 
 -spec not_understood() -> rabbit_hot_backup_protocol:error().
 not_understood() ->
     rabbit_hot_backup_protocol:error(
-      mismatch, "the program printed what the plugin does not understand", [],
-      "Install the program and the plugin of the same version.").
+      mismatch, "the backup process printed output that the plugin cannot parse", [],
+      "Install the same version of the CLI and the plugin.").
 
 -spec error_of(object()) -> rabbit_hot_backup_protocol:error().
 %% The error that an object of the type `error` tells.

@@ -75,7 +75,7 @@ encode(Message) ->
 decode(Bytes) ->
     case rabbit_hot_backup_term:decode(Bytes) of
         {ok, Term} -> check(Term);
-        error -> {error, error(failed, "the program sent bytes that are not a message")}
+        error -> {error, error(failed, "the backup process sent an invalid message")}
     end.
 
 -spec check(term()) -> {ok, incoming()} | {error, error()}.
@@ -109,7 +109,7 @@ named(_, Message) -> not_a_message(element(1, Message)).
 
 -spec not_a_message(atom()) -> {error, error()}.
 not_a_message(Tag) ->
-    {error, error(failed, "the program sent a message that the protocol does not have (~ts)",
+    {error, error(failed, "the backup process sent an unknown type of message (~ts)",
                   [Tag])}.
 
 -spec is_list_of_integers(term()) -> boolean().
@@ -137,7 +137,7 @@ known_error(#{message := Message} = Error) when is_binary(Message) ->
            end,
     #{code => Code, message => Message, hint => Hint};
 known_error(_) ->
-    error(failed, "the program gave no reason").
+    error(failed, "the backup process gave no reason").
 
 %% ------------------------------------------------------------------
 %% Frames
@@ -156,7 +156,7 @@ unframe(Bytes) ->
 
 -spec unframe(binary(), [incoming()]) -> {[incoming()], binary()} | {error, error()}.
 unframe(<<Length:32, _/binary>>, _) when Length > ?LONGEST_INCOMING ->
-    {error, error(failed, "the program sent bytes that are not a message (~b bytes announced)",
+    {error, error(failed, "the backup process sent an invalid message (~b bytes announced)",
                   [Length])};
 unframe(<<Length:32, Bytes:Length/binary, Rest/binary>>, Messages) ->
     case decode(Bytes) of
@@ -185,9 +185,14 @@ agree(Theirs) ->
                         true -> "Upgrade the program rabbitmq-hot-backup.";
                         false -> "Upgrade the plugin rabbitmq_hot_backup."
                     end,
-            {error, error(mismatch, "the program speaks the protocol versions ~w, the plugin ~w",
-                          [Theirs, Ours], Older)}
+            {error, error(mismatch, "protocol version mismatch: the backup process supports ~ts, "
+                                    "the plugin ~ts",
+                          [versions_text(Theirs), versions_text(Ours)], Older)}
     end.
+
+-spec versions_text([version()]) -> iodata().
+versions_text([]) -> "none";
+versions_text(Versions) -> lists:join(", ", [integer_to_list(Version) || Version <- Versions]).
 
 %% ------------------------------------------------------------------
 %% Errors
@@ -205,7 +210,7 @@ error(Code, Format, Arguments, Hint) ->
     #{code => Code, message => text(Format, Arguments), hint => text("~ts", [Hint])}.
 
 -spec text(io:format(), [term()]) -> binary().
-%% Reasons of the VM can be as large as a whole state: what does not help to understand is cut.
+%% A value that a request supplied can be very long, so the text is truncated.
 text(Format, Arguments) ->
     unicode:characters_to_binary(io_lib:format(Format, Arguments, [{chars_limit, 1000}])).
 

@@ -98,8 +98,8 @@ read(#archive{program = Program, input = Input} = Archive) ->
         timeout ->
             close(Archive),
             {error, rabbit_hot_backup_protocol:error(
-                      stalled, "the program sent nothing of the archive for ~b s",
-                      [?PATIENCE div 1000], "See whether the disk of the repository works.")}
+                      stalled, "the backup process sent no archive data for ~b s",
+                      [?PATIENCE div 1000], "Check the repository's disk or network.")}
     end.
 
 -spec decode(binary()) -> term().
@@ -117,5 +117,5 @@ error_of(_) ->
 -spec not_understood() -> rabbit_hot_backup_protocol:error().
 not_understood() ->
     rabbit_hot_backup_protocol:error(
-      mismatch, "the program sent what is no archive", [],
-      "Install the program and the plugin of the same version.").
+      mismatch, "the backup process sent an invalid archive", [],
+      "Install the same version of the CLI and the plugin.").

@@ -119,8 +119,8 @@ ask(What, Otherwise) ->
 -spec stalled() -> rabbit_hot_backup_protocol:error().
 stalled() ->
     rabbit_hot_backup_protocol:error(
-      stalled, "the repository ~ts does not answer", [rabbit_hot_backup_settings:repository()],
-      "See whether its disk works, or the network that it is mounted over.").
+      stalled, "the repository ~ts is not responding", [rabbit_hot_backup_settings:repository()],
+      "Check its disk or network.").
 
 -spec show(Backup :: binary()) ->
           {ok, rabbit_hot_backup_program:object()} | {error, rabbit_hot_backup_protocol:error()}.

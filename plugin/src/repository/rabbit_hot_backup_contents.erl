@@ -91,8 +91,8 @@ ask(Node, Function, Arguments) ->
     case rpc:call(Node, rabbit_hot_backup_catalogue, Function, Arguments, ?PATIENCE) of
         {badrpc, _} ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "~ts, which has that part of the backup, does not answer", [Node],
-                      "Look whether the node and its plugin run, or ask there.")};
+                      failed, "~ts, which stores that part of the backup, is not responding", [Node],
+                      "Check that the node and its plugin are running, or send the request to that node.")};
         Answer -> Answer
     end.
 

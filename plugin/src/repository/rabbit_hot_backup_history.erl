@@ -100,6 +100,6 @@ run(Arguments, {Fingerprint, Kept} = Cache) ->
         {error, Error, _} -> {reply, {error, Error}, Cache};
         {late, _} ->
             {reply, {error, rabbit_hot_backup_protocol:error(
-                              stalled, "reading the history of the backups takes too long", [],
+                              stalled, "timed out reading the history of the backups", [],
                               "Run `rabbitmq-hot-backup history` on the node.")}, Cache}
     end.

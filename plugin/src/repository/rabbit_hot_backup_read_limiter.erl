@@ -32,7 +32,7 @@ pass(Look) ->
     catch
         exit:{_, {gen_server, call, [?MODULE | _]}} ->
             {error, rabbit_hot_backup_protocol:error(
-                      stalled, "too many want to look into backups at the same time", [],
+                      stalled, "too many concurrent requests are reading backups", [],
                       "Try again in a moment.")}
     end.
 

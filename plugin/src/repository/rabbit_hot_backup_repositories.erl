@@ -48,8 +48,8 @@ remember(Path, Id, MasterKey) ->
         ok -> ok;
         {error, Reason} ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "~ts cannot be written: ~ts", [file(), file:format_error(Reason)],
-                      "RabbitMQ's user has to be able to write there.")}
+                      failed, "cannot write ~ts: ~ts", [file(), file:format_error(Reason)],
+                      "Make the directory writable for the user that RabbitMQ runs as.")}
     end.
 
 -spec file() -> binary().

@@ -20,6 +20,6 @@ check() ->
 -spec too_little(non_neg_integer(), non_neg_integer()) -> rabbit_hot_backup_protocol:error().
 too_little(Free, Needed) ->
     rabbit_hot_backup_protocol:error(
-      failed, "~b MB are free in ~ts, and min_free_space wants ~b MB",
+      failed, "only ~b MB are free in ~ts, but min_free_space requires ~b MB",
       [Free div 1000000, rabbit_hot_backup_settings:repository(), Needed div 1000000],
-      "Delete backups, keep fewer of them (hot_backup.retention), or take a larger disk.").
+      "Delete backups, keep fewer of them (hot_backup.retention), or use a larger disk.").

@@ -7,7 +7,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, copy/0]).
+-export([start_link/0, copy/1, leave_to/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -type stuck() :: rabbit_hot_backup_os_process:os_process() | none.
@@ -15,7 +15,7 @@
 
 -record(state, {copying = none :: pid() | resting | none,
                 began = 0 :: integer(),  % in milliseconds of the monotonic clock
-                again = false :: boolean(),
+                again = none :: binary() | none,  % the newest backup that is waiting
                 stuck = none :: stuck()}).
 
 %% How long the directory may take to answer, and to be listed, in milliseconds.
@@ -34,10 +34,15 @@ start_link() ->
         Started -> Started
     end.
 
--spec copy() -> ok.
+-spec copy(Backup :: binary()) -> ok.
 %% There is a new backup.
-copy() ->
-    gen_server:cast(?MODULE, copy).
+copy(Backup) ->
+    gen_server:cast(?MODULE, {copy, Backup}).
+
+-spec leave_to(node()) -> ok.
+%% That node shares this node's repository and copies the new backup, so it reports the copy's age.
+leave_to(Node) ->
+    gen_server:cast(?MODULE, {leave_to, Node}).
 
 %% ------------------------------------------------------------------
 
@@ -50,18 +55,24 @@ init([]) ->
 handle_call(_, _, State) ->
     {noreply, State}.
 
--spec handle_cast(copy, #state{}) -> {noreply, #state{}}.
-handle_cast(copy, #state{copying = none, stuck = Stuck} = State) ->
+-spec handle_cast({copy, binary()} | {leave_to, node()}, #state{}) -> {noreply, #state{}}.
+handle_cast({leave_to, Node}, State) ->
+    ok = rabbit_hot_backup_last_copy:left_to(Node),
+    ok = rabbit_hot_backup_monitor:copy_recorded(),
+    {noreply, State};
+handle_cast({copy, Backup}, #state{copying = none, stuck = Stuck} = State) ->
     case rabbit_hot_backup_settings:copy_to() of
         none ->
             {noreply, State};
         Directory ->
-            Copying = proc_lib:spawn_link(fun() -> exit({shutdown, run(Directory, Stuck)}) end),
-            {noreply, State#state{copying = Copying, again = false,
+            ok = rabbit_hot_backup_last_copy:take_over(Directory),
+            ok = rabbit_hot_backup_monitor:copy_recorded(),
+            Copying = proc_lib:spawn_link(fun() -> exit({shutdown, run(Directory, Backup, Stuck)}) end),
+            {noreply, State#state{copying = Copying, again = none,
                                   began = erlang:monotonic_time(millisecond)}}
     end;
-handle_cast(copy, State) ->
-    {noreply, State#state{again = true}}.
+handle_cast({copy, Backup}, State) ->
+    {noreply, State#state{again = Backup}}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
 handle_info({'EXIT', Copying, Reason}, #state{copying = Copying, began = Began} = State) ->
@@ -70,35 +81,38 @@ handle_info({'EXIT', Copying, Reason}, #state{copying = Copying, began = Began} 
                     Left;
                 _ ->
                     ok = failed(rabbit_hot_backup_protocol:error(
-                                  failed, "the copy crashed: ~tp", [Reason]), none),
+                                  failed, "the copy was interrupted: ~ts",
+                                  [rabbit_hot_backup_reason:describe(Reason)]), none),
                     none
             end,
     Rest = rabbit_hot_backup_upkeep:rest(erlang:monotonic_time(millisecond) - Began),
     _ = erlang:send_after(Rest, self(), rested),
     {noreply, State#state{copying = resting, stuck = Stuck}};
 handle_info(rested, #state{copying = resting, again = Again} = State) ->
-    _ = [copy() || Again],
-    {noreply, State#state{copying = none, again = false}};
+    Idle = State#state{copying = none, again = none},
+    case Again of
+        none -> {noreply, Idle};
+        Backup -> handle_cast({copy, Backup}, Idle)
+    end;
 handle_info(_, State) ->
     {noreply, State}.
 
 %% ------------------------------------------------------------------
 
--spec run(Directory :: binary(), stuck()) -> stuck().
-run(Directory, Stuck) ->
+-spec run(Directory :: binary(), Backup :: binary(), stuck()) -> stuck().
+run(Directory, Backup, Stuck) ->
     case glance(Directory, Stuck) of
         none ->
             ok = rabbit_hot_backup_jobs:subscribe(),
-            case copy_making_room(Directory) of
+            case copy_making_room(Directory, Backup) of
                 ok -> ok;
                 {error, Error, Job} -> failed(Error, Job)
             end,
             none;
         Left ->
             ok = failed(rabbit_hot_backup_protocol:error(
-                          stalled, "~ts, where backups are copied to, does not answer", [Directory],
-                          "See whether its disk works, or the network that it is mounted over. The "
-                          "copies are made up for with the next backup after that."), none),
+                          stalled, "~ts, the copy destination, is not responding", [Directory],
+                          "Check its disk or network. Missed copies are made after the next backup."), none),
             Left
     end.
 
@@ -125,23 +139,23 @@ glance(Directory, Stuck) ->
         running -> Stuck
     end.
 
--spec copy_making_room(Directory :: binary()) ->
+-spec copy_making_room(Directory :: binary(), Backup :: binary()) ->
           ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
 %% Where space is lacking, the retention comes first, and the copy gets a second try.
-copy_making_room(Directory) ->
-    case copy(Directory) of
+copy_making_room(Directory, Backup) ->
+    case copy(Directory, Backup) of
         {error, Error, _} = Failed ->
             case rabbit_hot_backup_disk_full:is_cause_of(Error) andalso prune(Directory) of
-                {ok, [_ | _]} -> copy(Directory);
+                {ok, [_ | _]} -> copy(Directory, Backup);
                 _ -> Failed
             end;
         ok ->
             ok
     end.
 
--spec copy(Directory :: binary()) ->
+-spec copy(Directory :: binary(), Backup :: binary()) ->
           ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
-copy(Directory) ->
+copy(Directory, Backup) ->
     %% Where there was a repository, an empty directory is a disk that is not mounted.
     Known = rabbit_hot_backup_repositories:known(Directory),
     Arguments = ["copy", "--newer", "--to", Directory,
@@ -155,8 +169,7 @@ copy(Directory) ->
                 {job_ended, #{id := Id, state := done,
                               result := #{<<"to_id">> := There, <<"copied">> := Copied}}} ->
                     ok = remember(Directory, There, Known),
-                    verify_and_prune(Directory, [Backup || rabbit_hot_backup_settings:verify_after_backup(),
-                                                           Backup <- Copied]);
+                    verify_and_prune(Directory, to_verify(Copied, Backup), Backup);
                 {job_ended, #{id := Id, error := Error}} ->
                     {error, Error, Id};
                 {job_ended, #{id := Id}} ->
@@ -175,30 +188,37 @@ remember(Directory, Id, _) ->
             ok;
         {error, Error} ->
             rabbit_hot_backup_compat:log(
-              warning, "the node will not notice when ~ts is not mounted: ~ts",
+              warning, "the node will not detect if ~ts is not mounted: ~ts",
               [Directory, rabbit_hot_backup_protocol:format_error(Error)])
     end.
 
--spec verify_and_prune(Directory :: binary(), Copied :: [binary()]) ->
+-spec to_verify(Copied :: [binary()], Newest :: binary()) -> [binary()].
+%% If nothing was copied, an earlier run took the newest backup along, and its copy may be corrupt.
+to_verify([], Newest) -> to_verify([Newest], Newest);
+to_verify(Copied, _) -> [Backup || rabbit_hot_backup_settings:verify_after_backup(), Backup <- Copied].
+
+-spec verify_and_prune(Directory :: binary(), Copied :: [binary()], Newest :: binary()) ->
           ok | {error, rabbit_hot_backup_protocol:error(), none}.
 %% As in the repository, nothing is removed unless the new copies are intact. The verification is no
 %% job, because a scheduled backup would wait for that.
-verify_and_prune(Directory, [Backup | Others]) ->
+verify_and_prune(Directory, [Backup | Others], Newest) ->
     Arguments = ["verify", Backup, "--repository", Directory
                  | rabbit_hot_backup_settings:verify_new_options(Directory)],
     case rabbit_hot_backup_program:run(Arguments, ?VERIFY) of
         {ok, _} ->
             ok = rabbit_hot_backup_monitor:copy_checked(true),
-            verify_and_prune(Directory, Others);
+            verify_and_prune(Directory, Others, Newest);
         {error, #{code := damaged}} ->
             ok = rabbit_hot_backup_monitor:copy_checked(false),
             {error, rabbit_hot_backup_protocol:error(
-                      damaged, "the copy of backup ~ts in ~ts is damaged", [Backup, Directory],
-                      "Run `rabbitmq-hot-backup verify --all` there, and check that disk."), none};
+                      damaged, "the copy of backup ~ts in ~ts is corrupt", [Backup, Directory],
+                      "Run `rabbitmq-hot-backup verify --all` on that repository, and check its storage."), none};
         {error, Error} ->
             {error, Error, none}
     end;
-verify_and_prune(Directory, []) ->
+verify_and_prune(Directory, [], Newest) ->
+    ok = rabbit_hot_backup_last_copy:copied(Directory, Newest),
+    ok = rabbit_hot_backup_monitor:copy_recorded(),
     case prune(Directory) of
         {ok, _} -> ok;
         {error, Error} -> {error, Error, none}

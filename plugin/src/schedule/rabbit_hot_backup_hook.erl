@@ -50,20 +50,20 @@ wait(#hook{path = Path, port = Port, output = Output} = Hook, Deadline, Millisec
             exit(Reason)
     after max(0, Deadline - erlang:monotonic_time(millisecond)) ->
             stop(Hook),
-            report(warning, "did not end in time", Hook),
-            {error, failed(Path, "did not end within ~b s and was killed",
+            report(warning, "timed out", Hook),
+            {error, failed(Path, "timed out after ~b s and was killed",
                            [max(1, Milliseconds div 1000)])}
     end.
 
 -spec ended(Status :: non_neg_integer(), #hook{}) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
 ended(0, Hook) ->
-    report(info, "has ended", Hook),
+    report(info, "has exited", Hook),
     ok;
 ended(Status, #hook{path = Path} = Hook) ->
     How = case Status of
-              _ when Status > 128 -> io_lib:format("was ended by signal ~b", [Status - 128]);
-              _ -> io_lib:format("ended with exit code ~b", [Status])
+              _ when Status > 128 -> io_lib:format("was killed by signal ~b", [Status - 128]);
+              _ -> io_lib:format("exited with status ~b", [Status])
           end,
     report(warning, How, Hook),
     {error, failed(Path, How, [])}.
@@ -72,7 +72,7 @@ ended(Status, #hook{path = Path} = Hook) ->
 failed(Path, Format, Arguments) ->
     rabbit_hot_backup_protocol:error(
       failed, "the hook ~ts ~ts", [Path, io_lib:format(Format, Arguments)],
-      "What it printed is in the broker's log. Run it by hand as the user that RabbitMQ runs as.").
+      "Its output is in the broker's log. Run it manually as the user that RabbitMQ runs as.").
 
 -spec report(info | warning, iodata(), #hook{}) -> ok.
 report(Level, What, #hook{path = Path, output = Output}) ->

@@ -82,10 +82,11 @@ run(due, Run) ->
             run(backup, Run);
         {left_to, Node} ->
             ok = rabbit_hot_backup_jobs:repeated(
-                   {left_to, Node}, "a scheduled backup of the cluster is due: ~ts makes it", [Node]),
+                   {left_to, Node}, "a scheduled cluster backup is due: ~ts runs it", [Node]),
             nothing
     end;
 run({part, _, Coordinator}, #{upkeep := false, sharing := {Coordinator, true}}) ->
+    ok = rabbit_hot_backup_copies:leave_to(Coordinator),
     ok = rabbit_hot_backup_catalogue:changed(),
     nothing;
 run({part, Backup, Coordinator}, #{upkeep := false, sharing := {Coordinator, false}} = Run) ->
@@ -96,6 +97,7 @@ run({part, Backup, Coordinator}, #{schedule := Schedule} = Run) ->
     Schedule ! {sharing, Coordinator, IsShared},
     case IsShared of
         true ->
+            ok = rabbit_hot_backup_copies:leave_to(Coordinator),
             ok = end_upkeep(Began, Run),
             nothing;
         false ->
@@ -107,13 +109,13 @@ run(drill, _) ->
             outcome([report(drill())]);
         {left_to, Node} ->
             rabbit_hot_backup_compat:log(
-              info, "a restore drill of the cluster is due: ~ts does it", [Node]),
+              info, "a restore drill of the cluster is due: ~ts runs it", [Node]),
             nothing
     end;
 run({missed, IsMissed}, Run) ->
     case is_to_make_up(IsMissed, erlang:monotonic_time(millisecond) + ?COMPANY) of
         true ->
-            rabbit_hot_backup_compat:log(info, "a scheduled backup was missed: it is made now", []),
+            rabbit_hot_backup_compat:log(info, "a scheduled backup was missed: running it now", []),
             run(backup, Run);
         false ->
             nothing
@@ -167,7 +169,7 @@ is_to_make_up(IsMissed, Deadline) ->
         {error, Error} ->
             %% A disk may come later than the node.
             rabbit_hot_backup_compat:log(
-              warning, "whether a backup was missed is not known yet: ~ts",
+              warning, "cannot determine yet whether a backup was missed: ~ts",
               [rabbit_hot_backup_protocol:format_error(Error)]),
             pause(?PAUSE),
             is_to_make_up(IsMissed, Deadline)
@@ -347,7 +349,8 @@ make_room() ->
     case Result of
         {ok, #{removed := Removed}} when Removed > 0 ->
             rabbit_hot_backup_compat:log(
-              warning, "a backup lacks space, so the retention came first: it has removed ~b backups", [Removed]),
+              warning, "too little space for a backup, so retention was applied first and deleted "
+                       "~b backups", [Removed]),
             true;
         _ ->
             false
@@ -399,8 +402,8 @@ manifest(Backup, Looks) ->
             manifest(Backup, Looks - 1);
         [] ->
             rabbit_hot_backup_compat:log(
-              warning, "the hook is not told where the manifest of backup ~ts is: the repository "
-              "cannot be listed", [Backup]),
+              warning, "cannot pass the manifest path of backup ~ts to the hook: the repository "
+                       "cannot be listed", [Backup]),
             <<>>
     end.
 
@@ -418,7 +421,7 @@ note(Backup, Text, When) ->
         ok ->
             ok;
         {error, Error} ->
-            rabbit_hot_backup_compat:log(warning, "the log of backup ~ts lacks a line: ~ts",
+            rabbit_hot_backup_compat:log(warning, "cannot append to the log of backup ~ts: ~ts",
                                          [Backup, rabbit_hot_backup_protocol:format_error(Error)])
     end.
 
@@ -458,8 +461,8 @@ verify([Backup | Newer] = Backups, #{schedule := Schedule} = Run) ->
     end.
 
 -spec copy(run()) -> result().
-copy(Run) ->
-    ok = rabbit_hot_backup_copies:copy(),
+copy(#{backup := Backup} = Run) ->
+    ok = rabbit_hot_backup_copies:copy(Backup),
     {ok, Run}.
 
 -spec prune(run()) -> result().
@@ -477,7 +480,7 @@ prune(Run) ->
 prune_or_postpone(Run) ->
     case prune(Run, ?BRIEF_PATIENCE) of
         {failed, prune, #{message := Message}, #{awaited := later}} ->
-            ok = rabbit_hot_backup_jobs:repeated(postponed, "the retention is postponed: ~ts", [Message]),
+            ok = rabbit_hot_backup_jobs:repeated(postponed, "retention is postponed: ~ts", [Message]),
             {ok, Run};
         Result ->
             Result
@@ -526,9 +529,9 @@ await_others(Backup, Deadline) ->
                     await_others(Backup, Deadline);
                 false ->
                     {What, rabbit_hot_backup_protocol:error(
-                              failed, "nothing was removed: the part of ~ts in backup ~ts is not "
-                              "known to be intact", [Node, Backup],
-                              "Look at that node's log, and verify the backup there.")}
+                              failed, "nothing was deleted: the part of ~ts in backup ~ts has not "
+                                      "passed verification", [Node, Backup],
+                              "See that node's log, and verify the backup there.")}
             end;
         _ ->
             ok
@@ -554,8 +557,8 @@ drill(Backups) ->
         none ->
             {failed, drill, rabbit_hot_backup_protocol:error(
                               not_found, "there is no verified backup of this node to boot", [],
-                              "Make one, or verify one: rabbitmq-hot-backup verify latest. A "
-                              "cluster's is booted where one repository has all its parts."), #{}}
+                              "Create a backup, or run `rabbitmq-hot-backup verify latest`. A "
+                              "drill of a cluster backup needs all its parts in one repository."), #{}}
     end.
 
 %% ------------------------------------------------------------------

@@ -78,7 +78,7 @@ handle_call(session, _, #state{state = up, session = {Session, _}} = State) ->
     {reply, {ok, Session}, State};
 handle_call(session, _, #state{state = disabled} = State) ->
     Error = rabbit_hot_backup_protocol:error(
-              failed, "the broker does not start the program on this node", [],
+              failed, "the backup process is disabled on this node", [],
               "Set `port` of rabbitmq_hot_backup to true, or run rabbitmq-hot-backup create."),
     {reply, {error, Error}, State};
 handle_call(session, From, #state{state = starting, callers = Callers} = State) ->
@@ -122,7 +122,7 @@ start(#state{timer = Timer} = State) ->
 
 -spec up(rabbit_hot_backup_protocol:details(), #state{}) -> #state{}.
 up(Info, #state{session = {Session, _}, callers = Callers, failures = Failures} = State) ->
-    _ = [rabbit_hot_backup_compat:log(info, "the program runs again (failures before: ~b)",
+    _ = [rabbit_hot_backup_compat:log(info, "the backup process is running again (earlier failures: ~b)",
                                       [Failures]) || Failures > 0],
     lists:foreach(fun(From) -> gen_server:reply(From, {ok, Session}) end, Callers),
     State#state{state = up, program = Info, callers = [], error = undefined,
@@ -143,7 +143,7 @@ down(Reason, #state{state = Was, up_since = Since} = State) ->
 %% One failure that repeats itself is one warning.
 failed(Error, #state{pause = Pause, failures = Failures, callers = Callers} = State) ->
     _ = [rabbit_hot_backup_compat:log(
-           warning, "~ts It is tried again and again until it runs.",
+           warning, "~ts Retrying until it starts.",
            [rabbit_hot_backup_protocol:format_error(Error)]) || Error =/= State#state.logged],
     lists:foreach(fun(From) -> gen_server:reply(From, {error, Error}) end, Callers),
     State#state{state = waiting, error = Error, logged = Error, program = #{}, callers = [],
@@ -154,7 +154,8 @@ failed(Error, #state{pause = Pause, failures = Failures, callers = Callers} = St
 error_of({shutdown, #{code := _} = Error}) ->
     Error;
 error_of(Reason) ->
-    rabbit_hot_backup_protocol:error(failed, "the session with the program ended: ~tp", [Reason]).
+    rabbit_hot_backup_protocol:error(failed, "the session with the backup process ended: ~ts",
+                                     [rabbit_hot_backup_reason:describe(Reason)]).
 
 -spec report(#state{}) -> status().
 report(#state{state = Name, session = Session, program = Program, failures = Failures,

@@ -46,10 +46,10 @@ take(Id, Milliseconds, Operation, Arguments, #requests{todo = Todo, work = Work}
     case lists:member(Id, Open) of
         true ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "the program used the request number ~b twice", [Id])};
+                      failed, "the backup process used the request number ~b twice", [Id])};
         false when length(Open) >= ?MOST_OPEN ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "the program has more than ~b requests open", [?MOST_OPEN])};
+                      failed, "the backup process has more than ~b open requests", [?MOST_OPEN])};
         false ->
             Request = #{id => Id, deadline => deadline(Operation, Milliseconds),
                         operation => Operation, arguments => Arguments},
@@ -98,7 +98,8 @@ finished(Monitor, Reason, #requests{work = #work{monitor = Monitor} = Work} = Re
     Answer = case Reason of
                  {answer, Given} -> Given;
                  _ -> {error, rabbit_hot_backup_protocol:error(
-                                failed, "the plugin could not do it: ~tp", [Reason])}
+                                failed, "the plugin could not complete the request: ~ts",
+                                [rabbit_hot_backup_reason:describe(Reason)])}
              end,
     {Work#work.request, Answer, Requests#requests{work = undefined}};
 finished(_, _, _) ->

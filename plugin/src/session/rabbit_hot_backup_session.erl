@@ -121,8 +121,8 @@ attach(Pid) when is_pid(Pid) ->
     catch
         exit:{Reason, _} when Reason =:= noproc; Reason =:= shutdown ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "the plugin rabbitmq_hot_backup does not run on ~ts", [node()],
-                      "Enable it: rabbitmq-plugins enable rabbitmq_hot_backup.")}
+                      failed, "the plugin rabbitmq_hot_backup is not running on ~ts", [node()],
+                      "Run `rabbitmq-plugins enable rabbitmq_hot_backup`.")}
     end.
 
 -spec start_link(Operations :: module(), options()) -> {ok, pid()} | {error, term()}.
@@ -173,7 +173,7 @@ init({Operations, #{target := Target} = Options}) ->
 handle_call({request, Operation, Arguments, Milliseconds}, From, #state{phase = open} = State) ->
     noreply(fun() -> ask(Operation, Arguments, Milliseconds, From, State) end, State);
 handle_call({request, _, _, _}, _, State) ->
-    {reply, {error, rabbit_hot_backup_protocol:error(failed, "the program is not ready yet")},
+    {reply, {error, rabbit_hot_backup_protocol:error(failed, "the backup process is not ready yet")},
      State};
 handle_call({hand_over, Run, What}, From, #state{run = #run{pid = Run}} = State) ->
     noreply(fun() -> feed(What, From, State) end, State);
@@ -208,7 +208,8 @@ handle_info({'DOWN', Monitor, process, _, Reason}, #state{requests = Requests} =
     end;
 handle_info({'EXIT', Holder, Reason}, #state{holder = Holder} = State) ->
     Error = rabbit_hot_backup_protocol:error(
-              failed, "the process that holds the program's connection ended: ~tp", [Reason]),
+              failed, "the connection to the backup process was lost: ~ts",
+              [rabbit_hot_backup_reason:describe(Reason)]),
     {stop, {shutdown, Error}, State};
 handle_info({'EXIT', Pid, Reason}, State) when is_pid(Pid) ->
     %% The writer; gen_server looks after the supervisor.
@@ -252,7 +253,7 @@ send(Message, #state{writer = Writer} = State) ->
     case rabbit_hot_backup_writer:send(Writer, Message) of
         ok -> State;
         {error, flooded} ->
-            end_session(failed, "the program asks and does not read the answers", [])
+            end_session(failed, "the backup process sends requests but does not read the replies", [])
     end.
 
 -spec timeout(term(), reference(), #state{}) -> #state{}.
@@ -295,7 +296,7 @@ hear(Received, #state{carrier = Carrier} = State) ->
 not_flooded() ->
     {message_queue_len, Length} = process_info(self(), message_queue_len),
     case Length > ?MOST_UNREAD andalso unread() > ?MOST_UNREAD of
-        true -> end_session(failed, "the program sends more than can be read", []);
+        true -> end_session(failed, "the backup process sends data faster than the plugin can read it", []);
         false -> ok
     end.
 
@@ -311,7 +312,7 @@ message({hello, Versions, Info}, #state{phase = greeting, operations = Operation
 message(_, #state{phase = {parting, _}} = State) ->
     State;
 message(Message, #state{phase = Phase}) when Phase =/= open; element(1, Message) =:= hello ->
-    end_session(failed, "the program sent a ~ts when the protocol does not have it",
+    end_session(failed, "the backup process sent an unexpected ~ts message",
                 [element(1, Message)]);
 message({ack, Stream, Sequence}, State) ->
     acknowledged(Stream, Sequence, State);
@@ -340,7 +341,8 @@ greet({info, Ours}, #state{phase = {greeted, _, Versions, Theirs}} = State) ->
             Greeted#state{phase = {parting, Error}}
     end;
 greet(Reason, _) ->
-    end_session(failed, "the plugin could not describe its node: ~tp", [Reason]).
+    end_session(failed, "the plugin could not describe its node: ~ts",
+                [rabbit_hot_backup_reason:describe(Reason)]).
 
 -spec tell_manager({session_up | session_ends, pid(), term()}, #state{}) -> ok.
 tell_manager(Message, #state{manager = {Manager, _}}) ->
@@ -378,8 +380,8 @@ unanswered(Id, Timer, #state{asked = Asked, held = #{job := Job}} = State) ->
     case Asked of
         #{Id := {Operation, From, Timer}} ->
             Error = rabbit_hot_backup_protocol:error(
-                      stalled, "the program did not answer a ~ts in time", [Operation],
-                      "Look at the program's process, and at the disk that the repository is on."),
+                      stalled, "the backup process did not reply to a ~ts request in time", [Operation],
+                      "Check the process and the repository's disk."),
             tell(From, {error, Error}),
             case Job of
                 undefined -> end_session(Error);
@@ -449,7 +451,7 @@ start_stream(Id, Read, Request, #state{stream = Stream} = State) ->
             start_run(Id, Read, answer(Request, {ok, #{}, #{}}, stop_run(State)));
         false ->
             answer(Request, {error, rabbit_hot_backup_protocol:error(
-                                      busy, "a stream of this session is not over yet")}, State)
+                                      busy, "a stream of this session is still in progress")}, State)
     end.
 
 -spec start_run(rabbit_hot_backup_protocol:stream_id(), read(), #state{}) -> #state{}.
@@ -604,21 +606,21 @@ silent(parting, _, #state{phase = {parting, Error}}) ->
     end_session(Error);
 silent(greeting, Milliseconds, _) ->
     end_session(rabbit_hot_backup_protocol:error(
-                  failed, "the program did not say hello within ~b s", [Milliseconds div 1000],
+                  failed, "the backup process did not complete the handshake within ~b s", [Milliseconds div 1000],
                   "Check that the setting `executable` of rabbitmq_hot_backup names the program "
                   "rabbitmq-hot-backup."));
 silent(greeted, Milliseconds, _) ->
     end_session(rabbit_hot_backup_protocol:error(
                   failed, "the plugin could not describe its node within ~b s",
                   [Milliseconds div 1000],
-                  "Check that RabbitMQ's metadata store answers on this node."));
+                  "Check that RabbitMQ's metadata store is responding on this node."));
 silent(streaming, Milliseconds, _) ->
     stalled("nothing was acknowledged for ~b s", Milliseconds);
 silent(_, Milliseconds, _) ->
-    stalled("the program was silent for ~b s", Milliseconds).
+    stalled("the backup process has not responded for ~b s", Milliseconds).
 
 -spec stalled(string(), pos_integer()) -> no_return().
 stalled(Format, Milliseconds) ->
     end_session(rabbit_hot_backup_protocol:error(
                   stalled, Format, [Milliseconds div 1000],
-                  "Look at the program's process, and at the disk that the repository is on.")).
+                  "Check the process and the repository's disk.")).

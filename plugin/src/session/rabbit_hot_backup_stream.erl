@@ -60,7 +60,7 @@ finish(#stream{state = open} = Stream) ->
 %% All payloads up to the given one are consumed.
 acknowledge(Sequence, #stream{next = Next}) when Sequence >= Next ->
     {error, rabbit_hot_backup_protocol:error(
-              failed, "the program acknowledged message ~b of a stream of ~b", [Sequence, Next])};
+              failed, "the backup process acknowledged message ~b of a stream of ~b", [Sequence, Next])};
 acknowledge(Sequence, #stream{sent = Sent, outstanding = Outstanding} = Stream) ->
     case queue:peek(Sent) of
         {value, {First, Size}} when First =< Sequence ->

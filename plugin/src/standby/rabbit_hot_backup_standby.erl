@@ -46,8 +46,8 @@ lock(Session, Preempt, Retries) ->
             lock(Session, Preempt, Retries - 1);
         _ ->
             {error, rabbit_hot_backup_protocol:error(
-                      locked, "another follower is at work on this standby", [],
-                      "Only one can follow at a time: end the other one first.")}
+                      locked, "another follower is running on this standby", [],
+                      "Only one follower can run at a time. Stop the other one first.")}
     end.
 
 -spec preempt(Holder :: pid()) -> ok.
@@ -86,7 +86,7 @@ has_lock(Session) ->
     case global:whereis_name(?MODULE) of
         Session -> ok;
         _ -> {error, rabbit_hot_backup_protocol:error(
-                       locked, "this session does not have the lock of the standby")}
+                       locked, "this session does not hold the standby's lock")}
     end.
 
 -spec may_remove(Session :: pid()) -> ok | {error, error()}.

@@ -57,17 +57,17 @@ on_all(Function, Arguments) ->
             {ok, [Answer || {ok, Answer} <- Answers]};
         [{Node, {_, Reason}} | _] ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "it is unknown whether clients have used the standby's node ~ts: ~ts",
+                      failed, "cannot determine whether clients have used the standby's node ~ts: ~ts",
                       [Node, explain(Reason)],
                       "Start that node with the plugin rabbitmq_hot_backup, or remove it from the "
                       "cluster.")}
     end.
 
--spec explain(term()) -> io_lib:chars().
-explain({erpc, _}) -> "it does not answer";
+-spec explain(term()) -> unicode:chardata().
+explain({erpc, _}) -> "it is not responding";
 explain({exception, undef, _}) -> "it lacks this version of the plugin, or RabbitMQ is older than 3.10";
 explain({exception, {badmatch, false}, _}) -> "RabbitMQ is not running on it";
-explain(Reason) -> io_lib:format("~0tp", [Reason]).
+explain(Reason) -> rabbit_hot_backup_reason:describe(Reason).
 
 -spec of_node() -> {Boot :: binary(), counts()}.
 of_node() ->

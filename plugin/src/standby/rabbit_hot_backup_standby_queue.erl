@@ -78,7 +78,8 @@ call(Session, Queue, Request) ->
             _ = supervisor:terminate_child(?SUPERVISOR, Id),
             case Reason of
                 {shutdown, #{code := _} = Error} -> {error, Error};
-                _ -> {error, failure(Queue, "failed: ~0tp", [Reason])}
+                _ -> {error, failure(Queue, "failed: ~ts",
+                                     [rabbit_hot_backup_reason:describe(Reason)])}
             end
     end.
 
@@ -110,7 +111,8 @@ handle_call(Request, _, #state{queue = Queue} = State) ->
         {Reply, #state{held = Held} = Next} -> {reply, {Reply, map_size(Held)}, Next, hibernate}
     catch
         throw:#{code := _} = Error -> {stop, {shutdown, Error}, State};
-        _:Reason -> {stop, {shutdown, failure(Queue, "does not serve: ~0tP", [Reason, 12])}, State}
+        _:Reason -> {stop, {shutdown, failure(Queue, "is unavailable: ~ts",
+                                              [rabbit_hot_backup_reason:describe(Reason)])}, State}
     end.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}} | {stop, normal, #state{}}.

@@ -159,7 +159,7 @@ run(State) ->
 
 -spec printed(rabbit_hot_backup_program:object(), #state{}) -> #state{}.
 printed(#{<<"message_type">> := <<"round">>}, State) ->
-    _ = [rabbit_hot_backup_compat:log(info, "the standby's follower works again", [])
+    _ = [rabbit_hot_backup_compat:log(info, "the standby's follower is running again", [])
          || [_] <- [ets:take(?MODULE, error)]],
     State#state{backoff = ?FIRST_BACKOFF};
 printed(#{<<"message_type">> := <<"retry">>, <<"message">> := _} = Object, State) ->
@@ -191,7 +191,7 @@ failed(Error, #state{backoff = Backoff} = State) ->
 -spec report(error()) -> ok.
 %% Logs an error unless it repeats the last one.
 report(Error) ->
-    _ = [rabbit_hot_backup_compat:log(error, "the standby's follower failed, and tries again: ~ts",
+    _ = [rabbit_hot_backup_compat:log(error, "the standby's follower failed and will retry: ~ts",
                                       [rabbit_hot_backup_protocol:format_error(Error)])
          || Error =/= last_error()],
     true = ets:insert(?MODULE, {error, Error}),

@@ -51,7 +51,7 @@ write(Json) ->
     case read() of
         {ok, State} -> ok;
         _ -> {error, rabbit_hot_backup_protocol:error(
-                       failed, "the global parameter ~ts cannot be written", [?PARAMETER],
+                       failed, "cannot write the global parameter ~ts", [?PARAMETER],
                        "Check that a majority of the standby's nodes is running.")}
     end.
 

@@ -116,7 +116,8 @@ hold(Holder, Appointment, Unchanged) ->
             {ok, Held};
         {'DOWN', Monitor, process, _, Reason} ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "the process that holds the node still ended: ~tp", [Reason])}
+                      failed, "the process that pauses the node exited: ~ts",
+                      [rabbit_hot_backup_reason:describe(Reason)])}
     end.
 
 -spec not_held(committed | late | refused | apart) -> held().
@@ -131,7 +132,7 @@ log(#{outcome := Outcome, pause_us := Pause, acquisition_us := Acquisition,
       hold_us := Hold} = Held) ->
     Store = case Held of
                 #{store_us := Time} ->
-                    io_lib:format("; changes of metadata waited for ~.1f ms", [Time / 1000]);
+                    io_lib:format("; metadata changes were blocked for ~.1f ms", [Time / 1000]);
                 _ -> ""
             end,
     Level = case Outcome of

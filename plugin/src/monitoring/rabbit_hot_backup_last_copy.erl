@@ -1,0 +1,92 @@
+%% The newest backup of this node that was copied to the destination that `copy_to` names.
+%%
+%% It is recorded in a file beside the data directory, so its age is known after a restart even
+%% while the destination is unreachable, which is when it matters.
+-module(rabbit_hot_backup_last_copy).
+
+-export([read/0, copied/2, left_to/1, take_over/1]).
+
+-export_type([state/0]).
+
+-type state() :: off | none | {copied, Backup :: binary(), UnixMilliseconds :: integer()}
+               | {left_to, node()}.
+%% `off`: no destination is configured. `none`: nothing was copied to it yet. The time is the one in
+%% the backup's ID. `left_to`: another cluster member shares the repository and makes the copies.
+
+-type entry() :: {copied, Backup :: binary()} | {left_to, node()} | none.
+
+-spec read() -> state().
+%% A record for another destination does not count, and neither does one that cannot be read.
+read() ->
+    case rabbit_hot_backup_settings:copy_to() of
+        none -> off;
+        Destination -> state(entry(Destination))
+    end.
+
+-spec copied(Destination :: binary(), Backup :: binary()) -> ok.
+copied(Destination, Backup) ->
+    record(Destination, {copied, Backup}).
+
+-spec left_to(node()) -> ok.
+left_to(Node) ->
+    case rabbit_hot_backup_settings:copy_to() of
+        none -> ok;
+        Destination -> record(Destination, {left_to, Node})
+    end.
+
+-spec take_over(Destination :: binary()) -> ok.
+%% This node makes the copies from now on, so it has to report when they fail.
+take_over(Destination) ->
+    case entry(Destination) of
+        {left_to, _} -> record(Destination, none);
+        _ -> ok
+    end.
+
+%% ------------------------------------------------------------------
+
+-spec state(term()) -> state().
+state({copied, <<Year:4/binary, Month:2/binary, Day:2/binary, "T", Hour:2/binary, Minute:2/binary,
+                 Seconds/binary>> = Backup}) ->
+    Time = [Year, "-", Month, "-", Day, "T", Hour, ":", Minute, ":", Seconds],
+    try calendar:rfc3339_to_system_time(binary_to_list(iolist_to_binary(Time)),
+                                        [{unit, millisecond}]) of
+        Milliseconds -> {copied, Backup, Milliseconds}
+    catch
+        error:_ -> none
+    end;
+state({left_to, Node}) when is_atom(Node) ->
+    {left_to, Node};
+state(_) ->
+    none.
+
+-spec entry(Destination :: binary()) -> term().
+entry(Destination) ->
+    case file:consult(file()) of
+        {ok, [{Destination, Entry}]} -> Entry;
+        _ -> none
+    end.
+
+-spec record(Destination :: binary(), entry()) -> ok.
+record(Destination, Entry) ->
+    case entry(Destination) =:= Entry orelse write({Destination, Entry}) of
+        {error, Reason} ->
+            rabbit_hot_backup_compat:log(
+              warning, "cannot write ~ts, so the reported age of the newest copy is too high: ~ts",
+              [file(), file:format_error(Reason)]);
+        _ ->
+            ok
+    end.
+
+-spec write({binary(), entry()}) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
+%% Atomically.
+write(Term) ->
+    Temporary = <<(file())/binary, "~">>,
+    Text = unicode:characters_to_binary(io_lib:format("~p.~n", [Term])),
+    case file:write_file(Temporary, Text, [raw, sync]) of
+        ok -> file:rename(Temporary, file());
+        {error, Reason} -> {error, Reason}
+    end.
+
+-spec file() -> binary().
+file() ->
+    <<(rabbit_hot_backup_compat:data_dir())/binary, "-backup_last_copy">>.
