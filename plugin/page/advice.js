@@ -4,19 +4,19 @@
 // an option does, that is what is named.
 
 var page_words = [
-    [/was (?:ended|killed|terminated) by (?:signal 9\b|SIGKILL)/g,
+    [/was killed by (?:signal 9\b|SIGKILL)/g,
      'was killed, possibly because the system ran out of memory'],
-    [/was (?:ended|killed|terminated) by (?:signal (?:1|2|15)\b|SIG(?:HUP|INT|TERM))/g, 'was terminated'],
-    [/was (?:ended|killed|terminated) by (?:signal \d+|SIG[A-Z]+)/g, 'crashed'],
+    [/was killed by (?:signal (?:1|2|15)\b|SIG(?:HUP|INT|TERM))/g, 'was terminated'],
+    [/was killed by (?:signal \d+|SIG[A-Z]+)/g, 'crashed'],
     [/interrupted by signal \d+/g, 'interrupted'],
     [/ \((?:--)?max[-_]pause\)/g, ' ("Maximum pause" under Settings)'],
-    [/within max_pause\b/g, 'within the maximum pause'],
+    [/exceeded max_pause\b/g, 'exceeded the maximum pause'],
     [/ \((?:--)?rate[-_]limit\)/g, ' ("Rate limit" under Settings)'],
-    [/, by one backup with --new-repository: .*$/, '.'],
-    [/, or say --allow-missing \S+ and/g, ', or back up without it and'],
-    [/`show ID --all` lists the queues; .*$/, 'The page of the backup lists its queues.'],
-    [/Say what to keep, (?:such as --keep-daily 7|or set hot_backup\.retention\.\* in rabbitmq\.conf)/,
-     'Fill in how many are to be kept']
+    [/ with --new-repository: .*$/, '.'],
+    [/, or pass --allow-missing \S+ to /g, ', or '],
+    [/`show ID --all` lists the queues\. .*$/, 'The page of the backup lists its queues.'],
+    [/Specify what to keep, (?:such as --keep-daily 7|or set hot_backup\.retention\.\* in rabbitmq\.conf)/,
+     'Enter at least one retention rule']
 ];
 
 function page_text(text) {

@@ -202,7 +202,7 @@ test('the page of a backup shows what is in it', async () => {
     for (const event of ['Started', 'Copied', 'Paused', 'Completed', 'Verified', 'Restore drill']) {
         assert.ok(log.some(line => line.split('\t')[1] === event), `${event} in ${log.join('|')}`);
     }
-    assert.ok(log.some(line => /stood still for \d+\.\d ms/.test(line)));
+    assert.ok(log.some(line => /was paused for \d+\.\d ms/.test(line)));
     await admin.section('Versions and plugins').click();
     await admin.see('rabbitmq_management');
     await admin.section('Configuration').click();
@@ -257,7 +257,7 @@ test('queues are filtered and sorted', async () => {
     await filter.fill('[');
     await filter.press('Enter');
     await admin.page.locator('[data-control=regex][data-listing=queues]').check();
-    await admin.see(/no regular expression/);
+    await admin.see(/not a valid regular expression/);
     await filter.fill('^orders$');
     await filter.press('Enter');
     await until('the expression', patience, async () =>
@@ -455,7 +455,7 @@ test('Prune says what would go, and asks before it does', async () => {
                 .map(each => each.innerText)), []);
     }
     await admin.button('plan_prune').click();
-    await admin.page.locator('.form-popup-warn').getByText(/No retention is configured/).waitFor();
+    await admin.page.locator('.form-popup-warn').getByText(/No retention policy is configured/).waitFor();
     await close_popup();
     await admin.page.fill('#hb-keep-last', 'many');
     await admin.button('plan_prune').click();

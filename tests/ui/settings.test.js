@@ -61,7 +61,7 @@ test('the next runs are shown while one types, and nothing is changed by that', 
 
 test('what makes no sense is said beside its field, and is not taken', async () => {
     await field('schedule').fill('61 5 * * *');
-    await admin.page.locator('[data-problem=schedule]').getByText(/^The schedule .* is not a minute/)
+    await admin.page.locator('[data-problem=schedule]').getByText(/^Invalid cron expression .* invalid minute "61"/)
         .waitFor();
     await admin.button('save_settings').click();
     await admin.page.locator('.form-popup-warn').getByText(/schedule/).waitFor();

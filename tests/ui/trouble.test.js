@@ -78,13 +78,13 @@ test('damage is told with what is damaged', async () => {
     await admin.openBackup(backup);
     await admin.button('verify', backup).click();
     await admin.outcome('verify', 'failed').waitFor();
-    await admin.see(/1 of 1 backup damaged/);
-    await admin.see(/Make a new backup now/);
+    await admin.see(/1 of 1 backup corrupt/);
+    await admin.see(/Create a new backup now/);
     assert.ok(await admin.page.locator('.hb-findings li').count() > 0);
     await admin.openList();
     await admin.page.locator(`tr[data-backup="${backup}"] .status-red`).getByText(/corrupt/)
         .waitFor();
-    await admin.page.locator('[data-unseen]').getByText(/damaged/).waitFor();
+    await admin.page.locator('[data-unseen]').getByText(/corrupt/).waitFor();
     assert_no_complaints(admin);
 });
 
