@@ -17,6 +17,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/ring_rollback.hpp"
+#include "sidecar/repository/tags.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
 
 #include <chrono>
@@ -388,6 +389,8 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
 
         // The backup exists from here on: a plugin that cannot be told any more does not undo it.
         broker.on_interrupt({});
+        tag_new_backup(repository, part ? part->order().cluster_backup : result.id, request.tags,
+                       result.warnings);
         pin_repository(broker, repository, plan.node, result.warnings);
         repair_parent(broker, repository, *lock, parent_backup, result);
         try {

@@ -41,6 +41,7 @@ struct BackupRequest {
     bool new_repository = false;
     // Whether everything is read and stored anew, so that it shares no byte with earlier backups.
     bool full = false;
+    std::vector<std::string> tags = {};         // of the backup; of a part, of its cluster backup
     std::optional<PartOrder> part = {};         // of a cluster backup; none: a backup of its own
     std::optional<OriginalNode> original = {};  // none: the broker's own node is backed up
     // How long a node is waited for that is too busy for a pause.

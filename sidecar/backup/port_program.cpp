@@ -60,6 +60,7 @@ void run_port_program(std::unique_ptr<erlang::Channel> channel) {
                          .lock_patience = order->lock_patience,
                          .new_repository = order->new_repository,
                          .full = order->full,
+                         .tags = order->tags,
                          .part = order->part},
                         {});
             for (const auto& warning : result.warnings) {

@@ -1,6 +1,6 @@
+#include "sidecar/base/quantity.hpp"
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/parser.hpp"
-#include "sidecar/cli/quantity.hpp"
 
 namespace hot_backup {
 namespace {
@@ -9,16 +9,15 @@ using namespace std::chrono_literals;
 
 void add_cluster(Parser& parser, CLI::App& create) {
     auto& cluster = parser.arguments.cluster;
-    auto* all = create.add_flag("--cluster", cluster.all_nodes,
-                                "All nodes of the cluster, at one instant. Default where the "
-                                "node is a member of one.");
+    auto* all = create.add_flag(
+        "--cluster", cluster.all_nodes,
+        "Back up all nodes of the cluster at one point in time. Default for a cluster member.");
     auto* one = create.add_flag("--this-node", cluster.this_node,
-                                "This node only, also where it is a member of a cluster.");
+                                "Back up only this node, even if it is a cluster member.");
     one->excludes(all);
     create
         .add_option("--allow-missing", cluster.allow_missing,
-                    "Nodes that may be left out because they do not run. What only they have "
-                    "is not in the backup.")
+                    "Skip these nodes if they are down. Data that only they hold is not backed up.")
         ->type_name("NODE")
         ->delimiter(',')
         ->excludes(one);
@@ -26,10 +25,10 @@ void add_cluster(Parser& parser, CLI::App& create) {
 
 void add_from_directory(Parser& parser, CLI::App& create) {
     auto& directory = parser.arguments.directory;
-    auto* from = create.add_option("--from-directory", directory.directory,
-                                   "A node that does not run any more, by its data directory, or "
-                                   "one around it: a copy, a snapshot, a volume. Nothing in it is "
-                                   "changed. It is started from a copy, in a sandbox.");
+    auto* from = create.add_option(
+        "--from-directory", directory.directory,
+        "Back up a stopped node from its data directory, or from a copy, snapshot or volume that "
+        "contains it. The directory is not modified: a sandbox broker boots a copy.");
     from->type_name("DIR");
     for (const char* of_a_running_node :
          {"--node", "--longnames", "--cookie-file", "--max-pause", "--secrets", "--new-repository",
@@ -38,19 +37,20 @@ void add_from_directory(Parser& parser, CLI::App& create) {
     }
     create
         .add_option("--rabbitmq-version", directory.rabbitmq_version,
-                    "The version that the node ran. Default: the one installed here, if its "
-                    "feature flags fit.")
+                    "The RabbitMQ version that the node ran. Default: the installed one, if the "
+                    "feature flags match.")
         ->type_name("VERSION")
         ->needs(from);
     create
         .add_option("--node-name", directory.node_name,
-                    "The name that the node had. Default: what its files say.")
+                    "The name of the node. Default: read from its files.")
         ->type_name("NODE")
         ->needs(from);
     create
-        .add_flag("--salvage", directory.salvage,
-                  "Recover what a damaged directory still has, and report the loss of each queue. "
-                  "If RabbitMQ cannot boot it, continue as with --no-boot.")
+        .add_flag(
+            "--salvage", directory.salvage,
+            "Recover the readable data of a corrupt directory, and report the loss of each queue. "
+            "If RabbitMQ cannot boot it, continue as with --no-boot.")
         ->needs(from);
     create
         .add_flag(
@@ -67,41 +67,43 @@ void add_from_directory(Parser& parser, CLI::App& create) {
 
 void add_create(Parser& parser) {
     auto* create = parser.add(
-        "create", "Back up a running node, or one that does not run any more (--from-directory).",
+        "create", "Back up a running node or cluster, or a stopped node (--from-directory).",
         Arguments::Command::create);
     create
         ->add_option("-n,--node", parser.arguments.node,
-                     "The node (environment: RABBITMQ_NODENAME).")
+                     "The node to back up (environment: RABBITMQ_NODENAME).")
         ->type_name("NODE")
         ->capture_default_str();
     parser.add_connection(*create);
     parser.add_duration(
         *create, "--max-pause", {1ms, 1ms, 10s, "1ms to 10s", "250ms or 1s"},
         [&parser](std::chrono::milliseconds time) { parser.arguments.max_pause = time; },
-        "How long the node may be held still, such as 250ms or 1s; without a unit: "
-        "milliseconds. Default: as the node is configured.");
+        "Maximum pause of the node, such as 250ms or 1s. A plain number is milliseconds. Default: "
+        "hot_backup.max_pause.");
     parser.add_rate_limit(*create,
-                          "Bytes a second to read at the most, such as 50MB or 1GiB; 0: no limit. "
-                          "Default: as the node is configured.");
+                          "Maximum bytes to read per second, such as 50MB or 1GiB. 0 is unlimited. "
+                          "Default: hot_backup.rate_limit.");
     create
         ->add_option_function<std::string>(
             "--compression",
             [&parser](const std::string& name) {
                 parser.arguments.compression = compression_of(name);
             },
-            "How the backup is stored: zstd, or none for as it is. Default: as the node is "
-            "configured.")
+            "Compression of the backup. Default: hot_backup.compression.")
         ->type_name("zstd|none")
         ->check(CLI::IsMember({"zstd", "none"}));
     create->add_flag("--secrets", parser.arguments.secrets,
-                     "Back up all files that the configuration names, keys and files with "
-                     "passwords, too. Default: as the node is configured.");
+                     "Also back up the files that the configuration refers to, including private "
+                     "keys and password files. Default: hot_backup.secrets.");
     parser.add_retry_lock(*create);
-    create->add_flag("--new-repository", parser.arguments.new_repository,
-                     "Begin another repository where the one that the node had is gone for "
-                     "good. Its first one needs no such word.");
-    create->add_flag("--full", parser.arguments.full,
-                     "Read and store everything anew, whatever earlier backups have.");
+    create->add_flag(
+        "--new-repository", parser.arguments.new_repository,
+        "Initialize a new repository to replace a lost one. Not needed for the first backup.");
+    create->add_flag(
+        "--full", parser.arguments.full,
+        "Read and store all data again, without deduplication against earlier backups.");
+    Parser::add_tags(*create, "--tag", parser.arguments.tags,
+                     "Add a tag to the backup. Can be repeated.");
     add_cluster(parser, *create);
     add_from_directory(parser, *create);
 }

@@ -10,12 +10,14 @@ void add_history(Parser& parser) {
     auto& wanted = parser.arguments.history;
     auto* queue = history->add_option("--queue", wanted.queue, "The queue: NAME or VHOST/NAME.");
     queue->type_name("QUEUE");
-    auto* deleted = history->add_flag("--deleted", wanted.deleted,
-                                      "The queues that earlier backups have and the newest lacks.");
+    auto* deleted =
+        history->add_flag("--deleted", wanted.deleted,
+                          "List the queues that are in earlier backups but not in the newest.");
     deleted->excludes(queue);
-    history->add_flag("--all", parser.arguments.all, "The queues of the newest backup, too.")
+    history->add_flag("--all", parser.arguments.all, "Also list the queues of the newest backup.")
         ->needs(deleted);
-    history->add_option("--vhost", wanted.vhost, "The vhost of the queue, or of the deleted ones.")
+    history
+        ->add_option("--vhost", wanted.vhost, "The vhost of the queue, or of the deleted queues.")
         ->type_name("NAME");
     const auto add_bound = [&](const char* name, std::optional<Timestamp>& bound,
                                const char* description) {
@@ -23,24 +25,24 @@ void add_history(Parser& parser) {
             ->add_option_function<std::string>(
                 name, [&bound](const std::string& text) { bound = parse_moment(text, now()); },
                 description)
-            ->type_name("MOMENT");
+            ->type_name("TIME");
     };
     add_bound("--since", wanted.since,
-              "Only backups from this moment on, such as 14:05 or \"2 hours ago\".");
-    add_bound("--until", wanted.until, "Only backups up to this moment.");
+              "Use only backups from this time on, such as 14:05 or \"2 hours ago\".");
+    add_bound("--until", wanted.until, "Use only backups up to this time.");
     history
         ->add_option("--source", parser.arguments.source,
-                     "The backups of this node, cluster or identity. Default: those of the broker "
-                     "with the newest backup that has the queue.")
+                     "Use the backups of this node, cluster or identity. Default: the source of "
+                     "the newest backup that contains the queue.")
         ->type_name("NODE");
-    history->add_option("--identity", wanted.identity, "Only backups with this identity.")
+    history->add_option("--identity", wanted.identity, "Use only backups with this identity.")
         ->type_name("IDENTITY");
     history
         ->add_option("--with", parser.arguments.cluster.with,
-                     "Further repositories that have parts of a cluster's backups.")
+                     "Additional repositories that hold parts of cluster backups.")
         ->type_name("DIR");
     history->add_flag("--exact", wanted.exact,
-                      "Read every backup and count in the queue's files, however long it takes.");
+                      "Read every backup and count exactly, without a time limit.");
     history->callback([&parser, queue, deleted] {
         parser.arguments.command = Arguments::Command::history;
         if (queue->count() == 0 && deleted->count() == 0) {

@@ -1,6 +1,8 @@
+#include "sidecar/base/quantity.hpp"
 #include "sidecar/cli/argument_checks.hpp"
+#include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/parser.hpp"
-#include "sidecar/cli/quantity.hpp"
+#include "sidecar/repository/tags.hpp"
 
 namespace hot_backup {
 
@@ -8,26 +10,29 @@ using namespace std::chrono_literals;
 
 void add_copy(Parser& parser) {
     auto& arguments = parser.arguments;
-    auto* copy = parser.add("copy", "Copy backups into another repository: those that it lacks.",
+    auto* copy = parser.add("copy", "Copy backups to another repository, incrementally.",
                             Arguments::Command::copy);
     auto* id = copy->add_option("ID", arguments.backups,
-                                "Backups: each by its ID, its start, or latest. Default: all.");
+                                "Backups, each as an ID, an ID prefix or latest. Default: all.");
     parser.add_moment(*copy);
     copy->add_option("--to", arguments.copy.to,
-                     "Directory of the other repository. It is begun there if there is none.")
+                     "The destination repository: a directory or an object storage URL. It is "
+                     "initialized if it does not exist.")
         ->type_name("DIR")
         ->required();
-    copy->add_flag("--all", arguments.all, "All backups, as without an ID.")->excludes(id);
-    copy->add_flag("--newer", arguments.copy.newer,
-                   "Only those that are newer than the last one that is there: what was deleted "
-                   "there does not come back.");
-    copy->add_flag("--existing", arguments.copy.existing,
-                   "Begin no repository: an empty directory may be a disk that is not mounted.");
+    copy->add_flag("--all", arguments.all, "Copy all backups. Default without an ID.")
+        ->excludes(id);
+    copy->add_flag(
+        "--newer", arguments.copy.newer,
+        "Copy only backups newer than the last copy, so that pruned copies are not copied again.");
+    copy->add_flag(
+        "--existing", arguments.copy.existing,
+        "Fail if the destination is not a repository yet, as when its disk is not mounted.");
     auto* key_file = copy->add_option("--to-key-file", arguments.copy.key_file,
-                                      "A key of the other repository. Default: as of this one.");
+                                      "Key file of the destination. Default: the source's key.");
     key_file->type_name("FILE");
     copy->add_flag("--unencrypted", arguments.copy.plain,
-                   "The other repository is not encrypted, although this one is.")
+                   "Copy an encrypted repository to an unencrypted destination.")
         ->excludes(key_file);
     parser.add_retry_lock(*copy);
     copy->callback([&arguments, id] {
@@ -38,41 +43,57 @@ void add_copy(Parser& parser) {
 
 void add_annotations(Parser& parser) {
     parser.add_retry_lock(*parser.add_several(
-        "delete", "Delete backups. Never damages another one.", Arguments::Command::remove));
+        "delete", "Delete backups. Other backups are never affected.", Arguments::Command::remove));
     parser
-        .add_several("protect", "Keep backups from being deleted and pruned.",
+        .add_several("protect", "Protect backups from delete and prune.",
                      Arguments::Command::protect)
-        ->add_option("--reason", parser.arguments.reason, "Why, for those who ask later.")
+        ->add_option("--reason", parser.arguments.reason,
+                     "The reason to record with the protection.")
         ->type_name("TEXT")
         ->check(text_problem);
-    parser.add_several("unprotect", "Take the protection of backups away.",
+    parser.add_several("unprotect", "Remove the protection of backups.",
                        Arguments::Command::unprotect);
 }
 
+CLI::Option* Parser::add_tags(CLI::App& subcommand, const std::string& name,
+                              std::vector<std::string>& tags, const std::string& description) {
+    return subcommand.add_option(name, tags, description)
+        ->type_name("TAG")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->check(tag_problem);
+}
+
+void add_tag(Parser& parser) {
+    auto& arguments = parser.arguments;
+    auto* tag =
+        parser.add_several("tag", "Add or remove tags of backups.", Arguments::Command::tag);
+    Parser::add_tags(*tag, "--add", arguments.tags, "Add this tag. Can be repeated.");
+    Parser::add_tags(*tag, "--remove", arguments.removed_tags, "Remove this tag. Can be repeated.");
+}
+
 void add_note(Parser& parser) {
-    auto* note =
-        parser.add("note", "Write a note into the log of a backup.", Arguments::Command::note);
-    auto* id = note->add_option("ID", parser.arguments.backups,
-                                "A backup, the start of its ID, or latest.")
-                   ->expected(1);
+    auto* note = parser.add("note", "Add a note to a backup's log.", Arguments::Command::note);
+    auto* id =
+        note->add_option("ID", parser.arguments.backups, "A backup ID, an ID prefix or latest.")
+            ->expected(1);
     parser.require_backup(*note, *id, Arguments::Command::note);
-    note->add_option("--text", parser.arguments.note.text, "What shall be remembered.")
+    note->add_option("--text", parser.arguments.note.text, "The text of the note.")
         ->type_name("TEXT")
         ->required()
         ->check(text_problem);
     note->add_option_function<std::string>(
             "--when",
             [&parser](const std::string& text) {
-                parser.arguments.note.when = parse_timestamp(text);
+                parser.arguments.note.when = parse_time(text, now());
             },
-            "When it happened, as 2026-11-22T07:32:41Z. Default: now.")
-        ->type_name("TIME")
-        ->check(time_problem);
+            "The time of the note, such as 14:05 or 2026-11-22T07:32:41Z. Default: now.")
+        ->type_name("TIME");
 }
 
 void add_prune(Parser& parser) {
-    auto* prune =
-        parser.add("prune", "Delete the backups that no rule keeps.", Arguments::Command::prune);
+    auto* prune = parser.add("prune", "Delete backups according to retention rules.",
+                             Arguments::Command::prune);
     auto& rules = parser.arguments.prune.rules;
     const auto add_rule = [&](const char* option, unsigned& count, const char* description) {
         prune->add_option(option, count, description)
@@ -83,36 +104,36 @@ void add_prune(Parser& parser) {
         ->add_option_function<std::string>(
             "--keep-within",
             [&rules](const std::string& text) { rules.within = parse_duration(text, 0ms).value(); },
-            "Keep every backup that is younger, such as 90min, 2h, 7d, 4w, 6mo or 1y.")
+            "Keep all backups newer than this duration, such as 90min, 2h, 7d, 4w, 6mo or 1y.")
         ->type_name("TIME")
         ->check(retention_period_problem);
     add_rule("--keep-last", rules.last, "Keep the last N backups.");
     add_rule("--keep-hourly", rules.hourly,
-             "Keep the last backup of each of the last N hours that have one.");
-    add_rule("--keep-daily", rules.daily, "The same of days.");
-    add_rule("--keep-weekly", rules.weekly, "The same of weeks, which begin on Monday.");
-    add_rule("--keep-monthly", rules.monthly, "The same of months.");
-    add_rule("--keep-yearly", rules.yearly, "The same of years.");
+             "Keep the last N hourly backups: the newest of each hour that has one.");
+    add_rule("--keep-daily", rules.daily, "Keep the last N daily backups.");
+    add_rule("--keep-weekly", rules.weekly,
+             "Keep the last N weekly backups. Weeks begin on Monday.");
+    add_rule("--keep-monthly", rules.monthly, "Keep the last N monthly backups.");
+    add_rule("--keep-yearly", rules.yearly, "Keep the last N yearly backups.");
     prune
         ->add_option("--source", parser.arguments.source,
-                     "Only backups of this node, or of its cluster. Default: of all.")
+                     "Prune only the backups of this node or its cluster. Default: all.")
         ->type_name("NODE");
     prune
         ->add_option("--identity", parser.arguments.prune.identity,
-                     "Only backups of this identity, as `show` prints it. Default: of each, "
-                     "separately.")
+                     "Prune only the backups of this identity, as printed by `show`. Default: each "
+                     "identity separately.")
         ->type_name("IDENTITY");
     parser.add_retry_lock(*prune);
-    prune->add_flag("-y,--yes", parser.arguments.prune.yes, "Do not ask on a terminal.");
+    prune->add_flag("-y,--yes", parser.arguments.prune.yes, "Do not ask for confirmation.");
     prune->add_flag("--dry-run", parser.arguments.prune.dry_run,
-                    "Say what would be deleted, and delete nothing.");
+                    "Show what would be deleted, without deleting anything.");
     prune
         ->add_option_function<std::string>(
             "--time-zone",
-            [&parser](const std::string& zone) { parser.arguments.prune.utc = zone == "utc"; },
-            "Where days begin: local (the default) or utc.")
-        ->type_name("ZONE")
-        ->check(CLI::IsMember({"local", "utc"}));
+            [&parser](const std::string& zone) { set_time_zone(parser.arguments.prune, zone); },
+            "Time zone in which days begin: local (default), UTC or a name such as Europe/Berlin.")
+        ->type_name("ZONE");
 }
 
 }  // namespace hot_backup

@@ -31,10 +31,10 @@ AnnotationsLock::AnnotationsLock(const Repository& repository, std::chrono::mill
     while (!file_->try_lock()) {
         if (std::chrono::steady_clock::now() >= deadline) {
             throw Error(ErrorCode::locked,
-                        "the marks of repository " + repository.directory().string() +
+                        "the annotations of repository " + repository.directory().string() +
                             " are locked by another process",
-                        "Try again. If that does not help, look for a process of "
-                        "rabbitmq-hot-backup that is stopped.");
+                        "Try again. If the error persists, look for a suspended "
+                        "rabbitmq-hot-backup process.");
         }
         std::this_thread::sleep_for(std::chrono::milliseconds(5));
     }
@@ -75,7 +75,7 @@ std::vector<Fields> read_annotation(const Repository& repository, std::string_vi
         const Fields header =
             parse_object(read_format_line(text, annotation_format, annotation_version));
         if (header.text("backup") != backup_id || header.text("mark") != annotation) {
-            throw BadField("it is the mark of another backup, or another mark");
+            throw BadField("it belongs to another backup or annotation");
         }
         std::vector<Fields> lines;
         while (const auto line = text.next_line()) {

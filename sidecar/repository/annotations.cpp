@@ -4,6 +4,7 @@
 #include "sidecar/base/version.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/tags.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -62,7 +63,7 @@ Check check_of(const Fields& fields, CheckKind kind) {
     check.boot_us = fields.has("boot_us") ? fields.number("boot_us") : 0;
     check.partial = fields.has("partial") && fields.boolean("partial");
     if (fields.text("outcome") != (check.findings == 0 ? words.good : words.bad)) {
-        throw BadField("its outcome is not what its findings say");
+        throw BadField("its outcome contradicts its findings");
     }
     return check;
 }
@@ -87,6 +88,13 @@ Annotations read_those(const Repository& repository, std::string_view backup_id,
         }
     } catch (const SystemError&) {
         annotations.protection.emplace();
+    }
+    try {
+        if (has(tags_annotation)) {
+            annotations.tags = read_tags(repository, backup_id);
+        }
+    } catch (const std::runtime_error&) {
+        // A backup is usable without its tags.
     }
     return annotations;
 }
@@ -116,11 +124,11 @@ bool is_protected(const Repository& repository, std::string_view backup_id) {
 Error protected_error(const Repository& repository, std::string_view backup_id) {
     const auto protection = read_annotations(repository, backup_id).protection;
     const bool has_reason = protection && !protection->reason.empty();
-    return {ErrorCode::kept,
-            "backup " + std::string(backup_id) + " is protected" +
-                (has_reason ? ": " + protection->reason : ""),
-            "If it is really to go, run `rabbitmq-hot-backup unprotect " + std::string(backup_id) +
-                "` first."};
+    return {
+        ErrorCode::kept,
+        "backup " + std::string(backup_id) + " is protected" +
+            (has_reason ? ": " + protection->reason : ""),
+        "To delete it, run `rabbitmq-hot-backup unprotect " + std::string(backup_id) + "` first."};
 }
 
 void protect(const Repository& repository, std::string_view backup_id,
@@ -221,7 +229,7 @@ std::vector<std::string> list_annotations(const Repository& repository,
     std::vector<std::string> names;
     for (const std::string_view annotation :
          {words_of(CheckKind::booted).annotation, log_annotation, protected_annotation,
-          words_of(CheckKind::verified).annotation}) {
+          tags_annotation, words_of(CheckKind::verified).annotation}) {
         if (has_annotation(repository, backup_id, annotation)) {
             names.push_back(annotation_name(backup_id, annotation));
         }

@@ -44,6 +44,7 @@ struct Annotations {
     std::optional<Protection> protection;
     std::optional<Check> verified;
     std::optional<Check> booted;
+    std::vector<std::string> tags = {};  // sorted
     bool operator==(const Annotations&) const = default;
 };
 

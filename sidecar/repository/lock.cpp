@@ -44,17 +44,18 @@ void Lock::throw_unless_held() const {
     if (is_in_store(directory_)) {
         throw Error(ErrorCode::locked,
                     "repository " + directory_.string() +
-                        " is no longer locked by this process: the store could not be reached for "
-                        "minutes, or somebody removed " +
+                        " is no longer locked by this process: the object storage was unreachable "
+                        "for minutes, or someone removed " +
                         path().string(),
-                    "Look at the network, then try again.");
+                    "Check the network, then try again.");
     }
-    throw Error(ErrorCode::locked,
-                "repository " + directory_.string() +
-                    " is no longer locked by this process: its lock was removed",
-                "Do not remove " + path().string() +
-                    " while a backup or deletion runs. Make sure that no other one runs, then try "
-                    "again.");
+    throw Error(
+        ErrorCode::locked,
+        "repository " + directory_.string() +
+            " is no longer locked by this process: its lock was removed",
+        "Do not remove " + path().string() +
+            " while a backup or deletion runs. Make sure that no other writer is running, then try "
+            "again.");
 }
 
 void Lock::exclusively(const std::function<void()>& step) const {

@@ -79,7 +79,8 @@ bool is_gone(const ProcessIdentity& holder, const ProcessIdentity& self) {
 
 Error nameless_error(const Path& repository, const Path& file) {
     return {ErrorCode::locked,
-            "repository " + repository.string() + " is locked, and its lock does not say by whom",
+            "repository " + repository.string() +
+                " is locked, and the lock does not identify its owner",
             "If no other process writes to it, remove " + file.string() + '.'};
 }
 
@@ -105,17 +106,17 @@ Error locked_error(const Path& repository, const Path& file,
     if (!holder || holder->process.host.empty()) {
         return {ErrorCode::locked,
                 "repository " + repository.string() + " is locked by another process",
-                "Wait until it is done, then try again."};
+                "Wait until it finishes, then try again."};
     }
     const ProcessIdentity& process = holder->process;
-    std::string hint = "Wait until it is done, then try again.";
+    std::string hint = "Wait until it finishes, then try again.";
     if (is_in_store(repository)) {
-        hint += " If it was cut off, its lock ends by itself ten minutes later.";
+        hint += " If it was interrupted, its lock expires after ten minutes.";
     } else if (process.host != self.host) {
         hint += " If host " + process.host + " is known to be down, remove " + file.string() + '.';
     } else if (!is_same_id(process.boot_id, self.boot_id)) {
         hint += " If the machine or container " + process.host +
-                " that made the lock is known to be down, remove " + file.string() + '.';
+                " that created the lock is known to be down, remove " + file.string() + '.';
     }
     return {ErrorCode::locked,
             "repository " + repository.string() + " is locked by process " +

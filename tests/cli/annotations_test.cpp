@@ -132,7 +132,7 @@ TEST_CASE("verify leaves its result, and list and show tell it") {
     CHECK(run_cli({"verify", id, "-r", repository}).exit_code == 3);
     CHECK(listed(repository, id)["verified"]["outcome"] == "damaged");
     CHECK(listed(repository, id)["verified"]["findings"] == 1);
-    CHECK_THAT(run_cli({"list", "-r", repository}).output, Contains("DAMAGED "));
+    CHECK_THAT(run_cli({"list", "-r", repository}).output, Contains("CORRUPT "));
 
     // Damage of the manifest itself is remembered as well.
     std::filesystem::resize_file(repository / "manifests" / (id + ".manifest"), 100);

@@ -115,7 +115,7 @@ TEST_CASE("diff says what came and went, and what became of the messages") {
                                "~ user ann: {\"tags\":[]} -> {\"tags\":[\"administrator\"]}\n"
                                "queue events in /: ~50 messages written, ~40 expired\n"
                                "queue orders in /: ~1200 -> ~0 ready, ~34.0 kB -> ~0 B\n"
-                               "queue retired in /: gone, with ~7 messages\n"
+                               "queue retired in /: deleted, with ~7 messages\n"
                                "queue young in /: new, with ~1 message\n"
                                "estimated   8 counts are from the broker's statistics (~)\n"
                                "  8 queues: its definition does not name its node\n"
@@ -188,7 +188,7 @@ TEST_CASE("of many queues people see those that changed most") {
     const auto second = make(files / "r", "2026-11-22T08:00:00Z", {}, after);
     const auto diff = run_cli({"diff", "--at", "2026-11-22T07:30:00Z", second, "-r", files / "r"});
     CHECK_THAT(diff.output, Contains("queue q159 in /") && !Contains("queue q109 in /") &&
-                                Contains("10 more queues, none of which changed more"));
+                                Contains("10 more queues with smaller or equal changes"));
     const auto all =
         run_cli({"diff", "--at", "2026-11-22T07:30:00Z", second, "--all", "-r", files / "r"});
     CHECK_THAT(all.output, Contains("queue q109 in /"));

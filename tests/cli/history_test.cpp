@@ -103,8 +103,8 @@ TEST_CASE("history points out a purge and a deletion, each with a command") {
     const auto result = backups.run({"--queue", "it's"});
     CHECK(result.exit_code == 0);
     CHECK(result.error_output.empty());
-    CHECK_THAT(result.output, Contains(ids[4] + "  2026-11-22 07:04:00 +00:00  ~0  <- fell\n") &&
-                                  Contains("Fell from ~1200 to ~0") &&
+    CHECK_THAT(result.output, Contains(ids[4] + "  2026-11-22 07:04:00 +00:00  ~0  <- dropped\n") &&
+                                  Contains("Dropped from ~1200 to ~0") &&
                                   Contains("-  <- deleted\n") && !Contains(ids[0]));
     CHECK_THAT(result.output, Contains("rabbitmq-hot-backup restore " + ids[3] +
                                        " --into rabbit@here --queue '//it'\\''s' --missing"));
@@ -162,7 +162,7 @@ TEST_CASE("history names damaged backups and recommends an intact one") {
 
     CHECK(backups.column({"--queue", "orders"}, "passed_over", "backup") == Texts{ids[2]});
     CHECK(backups.column({"--queue", "orders"}, "fall", "restore_from") == Texts{ids[0]});
-    CHECK_THAT(backups.run({"--queue", "orders"}).output, Contains("~110  damaged"));
+    CHECK_THAT(backups.run({"--queue", "orders"}).output, Contains("~110  corrupt"));
 }
 
 TEST_CASE("history --deleted has each deleted queue with its last backup") {

@@ -112,7 +112,7 @@ TEST_CASE("show says what is in the queues, and how long the node was held") {
     const harness::TempDir files;
     make_backup(files / "r", two_vhosts());
     const auto output = show(files / "r", {});
-    CHECK_THAT(output, Contains("pause       6.1 ms (0.9 ms to stop everything, 5.2 ms held), "
+    CHECK_THAT(output, Contains("pause       6.1 ms (0.9 ms to suspend, 5.2 ms held), "
                                 "1 attempt, 3 passes\n"));
     CHECK_THAT(output, Contains("vhost       /: 2 queues, at least ~1200 messages ready, at least "
                                 "~34 unacknowledged, at least ~56.7 MB\n"
@@ -235,10 +235,10 @@ TEST_CASE("list shows the pause and the queues, and what nobody knows as such") 
     const harness::TempDir files;
     const auto id = make_backup(files / "r", two_vhosts());
     const auto list = run_cli({"list", "-r", files / "r"});
-    CHECK_THAT(
-        list.output,
-        Contains("ID                    AGE     SIZE      NEW       PAUSE      QUEUES  MESSAGES   "
-                 "VERIFIED                PROTECTED  NODE\n"));
+    CHECK_THAT(list.output,
+               Contains("ID                    TIME                        AGE     SIZE      NEW   "
+                        "    PAUSE      QUEUES  MESSAGES   "
+                        "VERIFIED                PROTECTED  NODE                  TAGS\n"));
     CHECK_THAT(list.output, Contains(id) && Contains("6.1 ms     0       -          never") &&
                                 Contains("-          rabbit@here\n"));
     CHECK(run_cli({"list", "-r", files / "r", "--json"}).line("summary")["cut"]["hold_us"] == 5200);

@@ -52,6 +52,9 @@ std::uint64_t begin(Broker& broker, const Arguments& arguments) {
     if (arguments.secrets) {
         order.emplace_back("secrets", erlang::atom("true"));
     }
+    if (!arguments.tags.empty()) {
+        order.emplace_back("tags", binaries(arguments.tags));
+    }
     const auto answer = broker.call("cluster_begin", make_map(std::move(order)), beginning);
     return MapFields("answer to cluster_begin", answer).count("job");
 }
@@ -157,8 +160,8 @@ void describe(const std::string& id, const ClusterManifest& manifest,
             return std::ranges::find(queue.members, missing.node) != queue.members.end();
         });
         warnings.push_back(printable(missing.node) +
-                           " could not take part and is not in the backup: what only it has is "
-                           "lost with it; " +
+                           " could not take part and is not in the backup: data that only it holds "
+                           "is not backed up; " +
                            plural(static_cast<std::uint64_t>(queues), "queue", "queues") +
                            " had a member there: see `show`");
     }

@@ -11,6 +11,7 @@
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/repository/tags.hpp"
 
 #include <memory>
 
@@ -52,6 +53,7 @@ void check_given_key(const Arguments& arguments, const erlang::NodeOptions& node
 }  // namespace
 
 ExitCode create_command(const Arguments& arguments, Output& output) {
+    validate_tags(arguments.tags);
     // A pipe or a command may wait for a person, which the node's job should not.
     if (const auto& keys = keys_at_hand(); keys.key_file.empty() && keys.password) {
         keys.password();
@@ -67,8 +69,8 @@ ExitCode create_command(const Arguments& arguments, Output& output) {
             return create_cluster_command(broker, arguments, output);
         }
     } else if (arguments.cluster.all_nodes || !arguments.cluster.allow_missing.empty()) {
-        throw Error(ErrorCode::usage, printable(arguments.node) + " is a member of no cluster",
-                    "Leave out --cluster and --allow-missing.");
+        throw Error(ErrorCode::usage, printable(arguments.node) + " is not a member of a cluster",
+                    "Omit --cluster and --allow-missing.");
     }
 
     if (node.tls) {
@@ -88,10 +90,11 @@ ExitCode create_command(const Arguments& arguments, Output& output) {
                                             .secrets = arguments.secrets,
                                             .lock_patience = arguments.retry_lock,
                                             .new_repository = arguments.new_repository,
-                                            .full = arguments.full},
+                                            .full = arguments.full,
+                                            .tags = arguments.tags},
                                            listener);
 
-    print_created(result, repository, OrderedJson::object(), output);
+    print_created(result, repository, !arguments.tags.empty(), OrderedJson::object(), output);
     return exit_done;
 }
 

@@ -36,15 +36,14 @@ std::string version_of(const NodeDirectory& node, const Arguments& arguments) {
                       " is version " + installed.version;
     if (*node.series > *version) {
         throw Error(ErrorCode::failed, what + ": an earlier version cannot read its data",
-                    "Install the version that the node had, or name it with --rabbitmq-home.");
+                    "Install the version that the node ran, or specify it with --rabbitmq-home.");
     }
     if (!arguments.sandbox.any_version) {
-        throw Error(ErrorCode::failed, what,
-                    "If the node ran this version, too, add --rabbitmq-version " +
-                        installed.version +
-                        ". Otherwise name the server that it ran with --rabbitmq-home; with "
-                        "--any-version this one upgrades the copy, and the backup is of its "
-                        "version.");
+        throw Error(
+            ErrorCode::failed, what,
+            "If the node did run this version, add --rabbitmq-version " + installed.version +
+                ". Otherwise specify its RabbitMQ installation with --rabbitmq-home, or add "
+                "--any-version to upgrade the copy and back it up as the installed version.");
     }
     return series_text(*node.series) + ".0";
 }
@@ -92,9 +91,9 @@ void throw_if_it_would_change(const NodeDirectory& node, const Path& directory, 
     const auto place = std::filesystem::weakly_canonical(directory, error);
     if (!is_in_store(directory) && is_within(place.native(), node.path.native())) {
         throw Error(ErrorCode::usage,
-                    std::string(what) + " " + directory.string() + " lies within " +
-                        node.path.string() + ", in which nothing is changed",
-                    "Choose another place, at best on another disk.");
+                    std::string(what) + " " + directory.string() + " is inside " +
+                        node.path.string() + ", which must not be modified",
+                    "Choose another location, preferably on another disk.");
     }
 }
 
@@ -122,7 +121,7 @@ public:
         throw_if_changed(node_);
         if (node_.is_newer_than_supported()) {
             warnings_.push_back(
-                "the directory is of RabbitMQ " + series_text(*node_.series) +
+                "the directory is from RabbitMQ " + series_text(*node_.series) +
                 ", which is newer than this program supports: it may misread its files");
         }
         if (!arguments_.directory.salvage) {
@@ -133,10 +132,9 @@ public:
         } else if (const auto failure = back_up_with_boot()) {
             warnings_.push_back(std::string(failure->what()) + ". " + failure->hint());
             back_up_without_boot(failure->what(), {});
-            throw Error(
-                ErrorCode::damaged,
-                "the backup is not bootable, and has no definitions but those of its queues",
-                "Get its messages with `restore --into` or `messages`.");
+            throw Error(ErrorCode::damaged,
+                        "the backup is not bootable, and contains only queue definitions",
+                        "Recover its messages with `restore --into` or `messages`.");
         }
     }
 
@@ -221,6 +219,7 @@ private:
                 .lock_patience = arguments_.retry_lock,
                 .new_repository = true,
                 .full = arguments_.full,
+                .tags = arguments_.tags,
                 .original = OriginalNode{node_.path, node_.last_write,
                                          configuration ? read_configuration(*configuration)
                                                        : std::vector<ConfigurationFile>(),
@@ -239,7 +238,7 @@ private:
         report.print_affected_queues(output_);
         more["directory"] = node_.path.string();
         more.update(report.json());
-        print_created(result, repository_, more, output_);
+        print_created(result, repository_, !arguments_.tags.empty(), more, output_);
     }
 
     const Arguments& arguments_;
@@ -265,7 +264,7 @@ ExitCode create_from_directory_command(const Arguments& arguments, Output& outpu
     if (const auto& given = arguments.directory.rabbitmq_version;
         given && !RabbitmqVersion::of(*given)) {
         throw Error(ErrorCode::usage, "invalid RabbitMQ version \"" + *given + "\"",
-                    "Give it in full, such as --rabbitmq-version 3.12.14.");
+                    "Specify the full version, such as --rabbitmq-version 3.12.14.");
     }
     output.progress("check", 0, 0);
     DirectoryBackup(arguments, node, repository, output).run();

@@ -3,6 +3,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <chrono>
@@ -27,7 +28,7 @@ std::string describe_speed(std::uint64_t bytes, double seconds) {
 
 }  // namespace
 
-void print_created(const BackupResult& result, const std::string& repository,
+void print_created(const BackupResult& result, const std::string& repository, bool has_tags,
                    const OrderedJson& more, Output& output) {
     const auto& summary = result.summary;
     output.line("backup " + result.id + " of " + printable(summary.node));
@@ -44,13 +45,20 @@ void print_created(const BackupResult& result, const std::string& repository,
     if (summary.not_bootable) {
         output.line("  not bootable: " + printable(*summary.not_bootable));
     }
+    const auto opened = open_repository(repository);
+    const auto tags =
+        has_tags ? read_annotations(opened, result.id).tags : std::vector<std::string>();
+    if (!tags.empty()) {
+        output.line("  tags " + printable(joined(tags, ", ")));
+    }
     for (const auto& warning : result.warnings) {
         output.warning(warning);
     }
-    const auto absent = absent_files(open_repository(repository), result.id);
+    const auto absent = absent_files(opened, result.id);
     print_absent_files(absent, output);
     auto json = to_json(result.id, summary);
     json["repository"] = repository;
+    json["tags"] = tags;
     json["warnings"] = result.warnings;
     json["absent_files"] = to_json(absent);
     json.update(more);

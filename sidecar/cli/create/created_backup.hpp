@@ -8,8 +8,9 @@
 
 namespace hot_backup {
 
-// Prints it, and the summary line with `more` in it.
-void print_created(const BackupResult& result, const std::string& repository,
+// Prints it, and the summary line with `more` in it. `has_tags`: some were requested, so those
+// that were stored are printed.
+void print_created(const BackupResult& result, const std::string& repository, bool has_tags,
                    const OrderedJson& more, Output& output);
 
 }  // namespace hot_backup

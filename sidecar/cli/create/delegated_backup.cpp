@@ -32,8 +32,8 @@ erlang::Term ask(erlang::NodeConnection& connection, const std::string& function
     if (const auto* error = value != nullptr ? value->as<erlang::Map>() : nullptr) {
         throw erlang::plugin_error(*error);
     }
-    throw Error(ErrorCode::failed, connection.node() + " does not know its own backup any more",
-                "Its plugin was started anew: look into the log of the broker.");
+    throw Error(ErrorCode::failed, connection.node() + " has lost track of the backup job",
+                "The plugin was restarted. Check the broker's log.");
 }
 
 erlang::Term wishes(const Arguments& arguments, const std::string& repository) {
@@ -57,6 +57,9 @@ erlang::Term wishes(const Arguments& arguments, const std::string& repository) {
     if (arguments.secrets) {
         wanted.emplace_back("secrets", erlang::atom("true"));
     }
+    if (!arguments.tags.empty()) {
+        wanted.emplace_back("tags", binaries(arguments.tags));
+    }
     return erlang::map(std::move(wanted));
 }
 
@@ -78,7 +81,7 @@ std::string await(erlang::NodeConnection& connection, const erlang::Term& job,
             throw status.find("error") != nullptr
                 ? error_of(*map, "error")
                 : Error(ErrorCode::interrupted, "the backup was cancelled",
-                        "Nothing was published; start another when you want one.");
+                        "Nothing was published. You can start a new backup at any time.");
         }
         if (const auto* progress = status.find("progress")) {
             listener(status.text("phase"), progress->element(0)->as_unsigned().value_or(0),

@@ -10,7 +10,7 @@ namespace hot_backup {
 namespace {
 
 constexpr const char* salvage_hint =
-    "No backup was made. Add --salvage to back up everything that can be read.";
+    "No backup was created. Add --salvage to back up everything that can be read.";
 
 std::string queue_label(const QueueName& queue) {
     return printable(queue.name) + " in virtual host " + printable(queue.vhost);
@@ -56,12 +56,13 @@ void throw_if_damaged(const NodeDirectory& directory, CheckedNode& checked, Outp
     output.message(report);
     auto first = damage.front();
     first.path = directory.path / first.path;
-    throw Error(ErrorCode::damaged,
-                describe_damage(first) +
-                    (damage.size() > 1
-                         ? " (and " + plural(damage.size() - 1, "more place", "more places") + ")"
-                         : ""),
-                salvage_hint);
+    throw Error(
+        ErrorCode::damaged,
+        describe_damage(first) +
+            (damage.size() > 1
+                 ? " (and " + plural(damage.size() - 1, "more location", "more locations") + ")"
+                 : ""),
+        salvage_hint);
 }
 
 DirectoryReport::DirectoryReport(CheckedNode& checked, bool salvage)
@@ -134,11 +135,11 @@ void DirectoryReport::throw_if_queues_need_salvage() const {
         return;
     }
     throw Error(ErrorCode::damaged,
-                "the directory is damaged: " + plural(lost.size(), "queue", "queues") +
+                "the directory is corrupt: " + plural(lost.size(), "queue", "queues") +
                     " cannot be started from it: " + short_list(lost),
                 std::string(lost.size() > names_with(Fate::not_started).size()
-                                ? "The node's metadata lacks queues whose files are there. It is "
-                                  "damaged, or they were declared in the node's last seconds. "
+                                ? "The node's metadata lacks queues whose files exist. It is "
+                                  "corrupt, or they were declared in the node's last seconds. "
                                 : "") +
                     salvage_hint);
 }
@@ -189,8 +190,8 @@ std::vector<std::string> DirectoryReport::warnings() const {
         "had members on other nodes. The backup has all that this node had, but the others may "
         "have had later messages");
     add(names_with(Fate::undeclared), "queue has", "queues have",
-        "files, but no entry in the node's metadata. If they were durable, add --salvage to get "
-        "them back");
+        "files, but no entry in the node's metadata. If they were durable, add --salvage to "
+        "recover them");
     add(names_where([](const Queue& queue) { return queue.declared_anew; }), "queue was",
         "queues were",
         "missing from the node's metadata and declared again, without arguments and bindings");
@@ -203,7 +204,7 @@ std::vector<std::string> DirectoryReport::warnings() const {
         "queue has", "queues have",
         "index entries without a stored message. After a crash these were not confirmed yet, "
         "unless the message store has lost data");
-    add(names_with(Fate::not_started), "queue is", "queues are", "damaged and cannot be started");
+    add(names_with(Fate::not_started), "queue is", "queues are", "corrupt and cannot be started");
     add(names_with(Fate::unreadable), "queue", "queues", "cannot be read without RabbitMQ");
     return lines;
 }
@@ -265,7 +266,7 @@ void DirectoryReport::throw_if_incomplete() const {
                queue.fate == Fate::unreadable;
     });
     const std::string hint = salvage_ ? "The backup has everything else."
-                                      : "The backup was made. --salvage may recover more.";
+                                      : "The backup was created. --salvage may recover more.";
     if (!affected.empty()) {
         throw Error(ErrorCode::damaged,
                     plural(affected.size(), "queue is", "queues are") +
@@ -274,7 +275,7 @@ void DirectoryReport::throw_if_incomplete() const {
     }
     if (findings_.metadata_loss) {
         throw Error(ErrorCode::damaged,
-                    "the node's metadata is damaged, so definitions may be missing",
+                    "the node's metadata is corrupt, so definitions may be missing",
                     "The backup has the messages. Check its definitions with `definitions`.");
     }
 }

@@ -22,9 +22,9 @@ void print_removed_settings(const std::vector<RemovedSettings>& found, bool left
         if (!left_out) {
             output.warning(what + " has " + keys +
                            ", which RabbitMQ 4 can reject: an import stops there. Use "
-                           "--for-rabbitmq-4 to leave that out");
+                           "--for-rabbitmq-4 to omit it");
         } else if (removed.is_all) {
-            output.warning(what + " is left out, because it has only " + keys +
+            output.warning(what + " is omitted, because it has only " + keys +
                            ". A policy of lower priority may apply in its place");
         } else {
             output.warning(what + " is written without " + keys);
@@ -41,7 +41,7 @@ ExitCode definitions_command(const Arguments& arguments, Output& output) {
     const auto summary = repository.read_manifest(part).summary();
     if (!has_metadata(summary)) {
         throw Error(ErrorCode::usage, "part " + id + " does not have the metadata of its cluster",
-                    "Name the whole backup, " + summary.part->cluster_backup + '.');
+                    "Specify the cluster backup, " + summary.part->cluster_backup + '.');
     }
     const DefinitionsHeader header{summary.rabbitmq_version, arguments.for_rabbitmq_4};
     StoredSnapshot stored(repository, part);
@@ -64,9 +64,9 @@ ExitCode definitions_command(const Arguments& arguments, Output& output) {
         output.line("definitions of " + id + " written to " + arguments.output_file);
     }
     if (report.replaced_strings > 0) {
-        output.warning(std::to_string(report.replaced_strings) +
-                       " strings have bytes that are not UTF-8, which JSON cannot hold; each such "
-                       "byte became U+FFFD");
+        output.warning(
+            std::to_string(report.replaced_strings) +
+            " strings contain bytes that are not UTF-8; each such byte was replaced with U+FFFD");
     }
     warn_of_synthesized_metadata(id, summary, output);
     print_skipped(snapshot.skipped(), id, "It is left out", output);

@@ -81,7 +81,7 @@ void report(const Difference& difference, Output& output) {
 std::string content_text(const StoredQueue& queue) {
     const auto messages = messages_of(queue);
     return messages ? (queue.exact ? "" : "~") + plural(*messages, "message", "messages")
-                    : "nobody had counted its messages";
+                    : "an unknown number of messages";
 }
 
 // Consumer tracking uses up offsets too.
@@ -94,7 +94,7 @@ std::string stream_text(const StoredQueue& old, const StoredQueue& now) {
     const auto& before = old.statistics;
     const auto& after = now.statistics;
     if (*after.last_offset < *before.last_offset) {
-        return "offsets began anew, up to " + std::to_string(*after.last_offset);
+        return "offsets restarted, now up to " + std::to_string(*after.last_offset);
     }
     const auto gone = std::max(*after.first_offset, *before.first_offset) - *before.first_offset;
     if (old.exact && now.exact && gone == 0 && *after.ready >= *before.ready) {
@@ -111,7 +111,7 @@ std::string change_text(const QueuePair& pair) {
         return "new, with " + content_text(*pair.after);
     }
     if (!pair.after) {
-        return "gone, with " + content_text(*pair.before);
+        return "deleted, with " + content_text(*pair.before);
     }
     const auto& before = pair.before->statistics;
     const auto& after = pair.after->statistics;
@@ -131,7 +131,7 @@ std::string change_text(const QueuePair& pair) {
     add(ready_text(*pair.before), ready_text(*pair.after), " ready");
     add(unacknowledged_text(*pair.before), unacknowledged_text(*pair.after), " unacknowledged");
     add(size_text(*pair.before), size_text(*pair.after), "");
-    return text.empty() ? "other messages of the same size" : text;
+    return text.empty() ? "different messages of the same size" : text;
 }
 
 OrderedJson side_json(const std::optional<StoredQueue>& queue) {
@@ -167,7 +167,7 @@ void print_queues(std::vector<QueuePair> pairs, bool all, Output& output) {
     }
     if (pairs.size() < total) {
         output.line(std::to_string(total - pairs.size()) +
-                    " more queues, none of which changed more: see --all or --json");
+                    " more queues with smaller or equal changes: see --all or --json");
     }
 }
 
@@ -175,7 +175,7 @@ void print_sides(const Side& from, const Side& to, Output& output) {
     const auto later = to.instant - from.instant;
     output.line("from " + from.id + ", " + moment_text(from.instant));
     output.line("to   " + to.id + ", " + moment_text(to.instant) + ": " +
-                span_text(std::chrono::abs(later)) + (later.count() < 0 ? " before" : " later"));
+                span_text(std::chrono::abs(later)) + (later.count() < 0 ? " earlier" : " later"));
 }
 
 }  // namespace

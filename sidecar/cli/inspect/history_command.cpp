@@ -66,7 +66,7 @@ void name_other_lineages(const std::vector<Lineage>& lineages, const Lineage& sh
     for (const auto& other : lineages) {
         if (&other != &shown) {
             const auto& newest = other.newest();
-            output.note("left out: " + plural(other.backups.size(), "backup", "backups") + " of " +
+            output.note("not shown: " + plural(other.backups.size(), "backup", "backups") + " of " +
                         source_name(newest) + ", up to " + newest.id + "; see --source " +
                         (other.shares_name_with(shown) ? other.identity() : newest.name));
         }
@@ -91,9 +91,9 @@ void show_deleted_queues(const std::vector<Repository>& repositories,
     name_other_lineages(lineages, lineage, output);
     print_unreadable_backups(deleted.unreadable, output);
     if (deleted.queues.empty() && deleted.unreadable.size() == lineage.backups.size()) {
-        throw Error(ErrorCode::not_found,
-                    "no backup of " + source_name(lineage.newest()) + " can be read",
-                    "The warnings say why. Parts of a cluster's backups may need --with.");
+        throw Error(
+            ErrorCode::not_found, "no backup of " + source_name(lineage.newest()) + " can be read",
+            "See the warnings. For cluster backups, add the other repositories with --with.");
     }
     print_deleted_queues(deleted, lineage.newest(), arguments, output);
 }

@@ -73,10 +73,10 @@ std::vector<std::string> depth_cells(const QueueHistory& history) {
     std::vector<std::string> cells;
     for (const auto& depth : history.depths) {
         cells.push_back((depth.queue ? depth_text(*depth.queue) : "-") +
-                        (depth.damaged ? "  damaged" : ""));
+                        (depth.damaged ? "  corrupt" : ""));
     }
     for (const auto& fall : history.falls) {
-        cells[fall.after] += history.depths[fall.after].queue ? "  <- fell" : "  <- deleted";
+        cells[fall.after] += history.depths[fall.after].queue ? "  <- dropped" : "  <- deleted";
     }
     return cells;
 }
@@ -121,11 +121,12 @@ void print_fall(const QueueHistory& history, const QueueFall& fall, bool with_te
     }
     output.line("");
     output.line(
-        (after.queue ? "Fell from " + depth_text(*before.queue) + " to " + depth_text(*after.queue)
-                     : "Deleted") +
+        (after.queue
+             ? "Dropped from " + depth_text(*before.queue) + " to " + depth_text(*after.queue)
+             : "Deleted") +
         " between " + moment_text(before.backup->instant) + " and " +
         moment_text(after.backup->instant) + ". To restore its messages (" +
-        depth_text(*source.queue) + ')' + (source.damaged ? " from a damaged backup:" : ":"));
+        depth_text(*source.queue) + ')' + (source.damaged ? " from a corrupt backup:" : ":"));
     output.line("  " + printable(command));
 }
 
@@ -166,7 +167,7 @@ void print_history(const QueueHistory& history, const Arguments& arguments, Outp
     }
     if (history.falls.empty()) {
         output.line("");
-        output.line("No fall in these backups. If it lost messages since the last one:");
+        output.line("No drop in these backups. If the queue lost messages since the last one:");
         output.line("  " +
                     printable(restore_command_line(*newest.backup, *newest.queue, arguments)));
     }

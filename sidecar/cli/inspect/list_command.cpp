@@ -1,11 +1,13 @@
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/list_etag.hpp"
+#include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/cluster_parts_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/lineage.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>
@@ -21,15 +23,15 @@ std::string messages_text(const std::optional<MessageTotals>& messages) {
     return messages ? "~" + std::to_string(messages->ready + messages->unacknowledged) : "-";
 }
 
-constexpr std::size_t column_count = 10;
+constexpr std::size_t column_count = 12;
 
 std::string row(const std::array<std::string, column_count>& cells) {
-    constexpr std::array<std::size_t, column_count> widths{20, 6, 8, 8, 9, 6, 9, 22, 9, 0};
+    constexpr std::array<std::size_t, column_count> widths{20, 26, 6, 8, 8, 9, 6, 9, 22, 9, 20, 0};
     std::string text;
     for (std::size_t i = 0; i < column_count; ++i) {
         text += (i == 0 ? "" : "  ") + pad(cells[i], widths[i]);
     }
-    return text;
+    return std::string(trimmed(text));
 }
 
 // What is said of one manifest.
@@ -45,8 +47,8 @@ struct Entry {
 // Reads manifests and puts them into words, in any thread.
 class Describer {
 public:
-    Describer(const Repository& repository, const Output& output)
-        : repository_(repository), at_hand_{repository}, output_(output) {
+    Describer(const Repository& repository, const Arguments& arguments, const Output& output)
+        : repository_(repository), arguments_(arguments), at_hand_{repository}, output_(output) {
         try {
             annotations_.emplace(repository);
         } catch (const SystemError&) {
@@ -74,6 +76,19 @@ private:
                             : read_annotations(repository_, entry.id);
     }
 
+    bool has_wanted_tags(const Entry& entry) const {
+        return std::ranges::all_of(arguments_.tags, [&](const std::string& tag) {
+            return std::ranges::binary_search(annotations_of(entry).tags, tag);
+        });
+    }
+
+    // `manifest`: the summary of a node's backup, or the manifest of a cluster's.
+    bool is_wanted(const Entry& entry, const auto& manifest) const {
+        return (arguments_.source.empty() ||
+                origin_of(entry.id, manifest).is_of(arguments_.source)) &&
+               has_wanted_tags(entry);
+    }
+
     std::chrono::seconds age_of(Timestamp instant) const {
         return std::chrono::floor<std::chrono::seconds>(now_ - instant);
     }
@@ -85,6 +100,8 @@ private:
         if (summary.part) {
             entry.whole = summary.part->cluster_backup;
             entry.node = summary.node;
+        } else if (!is_wanted(entry, summary)) {
+            return;
         } else if (output_.json()) {
             for_programs(entry, to_json(entry.id, summary), manifest.path(), summary.instant);
         } else {
@@ -96,6 +113,9 @@ private:
 
     void describe_cluster(Entry& entry) const {
         const auto manifest = repository_.read_cluster(entry.id);
+        if (!is_wanted(entry, manifest)) {
+            return;
+        }
         const auto& summary = manifest.summary;
         entry.parts = place_parts(at_hand_, entry.id, manifest);
         if (output_.json()) {
@@ -117,6 +137,10 @@ private:
             entry.node = entry.id;  // nobody can tell the node
             return;
         }
+        // It may be of any node, so only its tags can exclude it.
+        if (!has_wanted_tags(entry)) {
+            return;
+        }
         entry.error = error.code();
         OrderedJson json{{"backup", entry.id}, {"unreadable", error.what()}};
         add_annotations(json, annotations_of(entry));
@@ -129,21 +153,24 @@ private:
                     const std::string& pause, const std::string& node) const {
         const Annotations annotations = annotations_of(entry);
         entry.line =
-            row({entry.id, format_age(age_of(summary.instant)), format_bytes(summary.bytes),
-                 format_bytes(new_bytes), pause, std::to_string(summary.counts.queues),
-                 messages_text(summary.messages), describe_checks(annotations, now_),
-                 annotations.protection ? "yes" : "-", printable(node)});
+            row({entry.id, moment_text(summary.instant), format_age(age_of(summary.instant)),
+                 format_bytes(summary.bytes), format_bytes(new_bytes), pause,
+                 std::to_string(summary.counts.queues), messages_text(summary.messages),
+                 describe_checks(annotations, now_), annotations.protection ? "yes" : "-",
+                 printable(node), printable(joined(annotations.tags, ","))});
     }
 
     void for_programs(Entry& entry, OrderedJson json, const Path& manifest,
                       Timestamp instant) const {
         json["manifest"] = manifest.string();
+        json["encrypted"] = repository_.master_keys() != nullptr;
         json["age_seconds"] = age_of(instant).count();
         add_annotations(json, annotations_of(entry));
         entry.line = output_.summary_line(std::move(json));
     }
 
     const Repository& repository_;
+    const Arguments& arguments_;
     const std::vector<Repository> at_hand_;
     const Output& output_;
     const Timestamp now_ = now();
@@ -153,9 +180,9 @@ private:
 // Goes through the manifests of a repository, the oldest first, and says what there is.
 class Listing {
 public:
-    Listing(const Repository& repository, bool with_parts, Output& output)
+    Listing(const Repository& repository, const Arguments& arguments, Output& output)
         : repository_(repository),
-          with_parts_(with_parts),
+          arguments_(arguments),
           output_(output),
           clusters_(repository.clusters()) {}
 
@@ -167,7 +194,7 @@ public:
             const auto added = ids.insert(ids.end(), clusters_.begin(), clusters_.end());
             std::inplace_merge(ids.begin(), added, ids.end());
         }
-        const Describer describer(repository_, output_);
+        const Describer describer(repository_, arguments_, output_);
         constexpr std::size_t at_once = 1000;  // what is read is some kilobytes each
         for (std::size_t begin = 0; begin < ids.size(); begin += at_once) {
             std::vector<Entry> entries(std::min(at_once, ids.size() - begin));
@@ -179,7 +206,9 @@ public:
             std::ranges::for_each(entries, [&](const Entry& entry) { print(entry); });
         }
         if (backups_ == 0 && !only) {
-            output_.line("no backups in " + repository_.directory().string());
+            const bool filters = !arguments_.source.empty() || !arguments_.tags.empty();
+            output_.line((filters ? "no matching backups in " : "no backups in ") +
+                         repository_.directory().string());
         }
         print_doubtful();
     }
@@ -189,7 +218,7 @@ public:
             throw Error(code_,
                         std::to_string(unreadable_) + " of " + std::to_string(backups_) +
                             " backups in " + repository_.directory().string() + " cannot be read",
-                        "Run `rabbitmq-hot-backup verify --all` for the details.");
+                        "Run `rabbitmq-hot-backup verify --all` for details.");
         }
     }
 
@@ -206,11 +235,11 @@ private:
             return;
         }
         if (backups_++ == 0) {
-            output_.line(row({"ID", "AGE", "SIZE", "NEW", "PAUSE", "QUEUES", "MESSAGES", "VERIFIED",
-                              "PROTECTED", "NODE"}));
+            output_.line(row({"ID", "TIME", "AGE", "SIZE", "NEW", "PAUSE", "QUEUES", "MESSAGES",
+                              "VERIFIED", "PROTECTED", "NODE", "TAGS"}));
         }
         output_.json() ? output_.json_line(entry.line) : output_.line(entry.line);
-        if (with_parts_ && !entry.parts.empty()) {
+        if (arguments_.cluster.list_parts && !entry.parts.empty()) {
             print_parts(entry.parts, output_);
         }
         unreadable_ += entry.error ? 1U : 0U;
@@ -234,7 +263,7 @@ private:
     }
 
     const Repository& repository_;
-    const bool with_parts_;
+    const Arguments& arguments_;
     Output& output_;
     const std::vector<std::string> clusters_;
     std::size_t backups_ = 0;
@@ -331,7 +360,7 @@ ExitCode list_command(const Arguments& arguments, Output& output) {
             only = choose_changed(repository, stamp, *arguments.unless, output);
         }
     }
-    Listing listing(repository, arguments.cluster.list_parts, output);
+    Listing listing(repository, arguments, output);
     listing.print(only);
     if (repository.master_keys()) {
         output.line("the repository is encrypted (" + std::string(encryption_name) + ')');

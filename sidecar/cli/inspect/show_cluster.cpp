@@ -23,8 +23,8 @@ void print_summary(const std::string& id, const ClusterManifest& manifest, Outpu
                 ")");
     output.line("cluster     " + printable(summary.cluster) + ", backed up through " +
                 printable(summary.coordinator));
-    output.line("instant     " + to_text(summary.instant));
-    output.line("made        " + to_text(summary.started) + " to " + to_text(summary.finished) +
+    output.line("time        " + to_text(summary.instant));
+    output.line("created     " + to_text(summary.started) + " to " + to_text(summary.finished) +
                 ", by version " + printable(summary.program));
     output.line("versions    RabbitMQ " + printable(summary.rabbitmq_version) + ", plugin " +
                 printable(summary.plugin_version));
@@ -39,8 +39,7 @@ void print_summary(const std::string& id, const ClusterManifest& manifest, Outpu
 void print_missing(const ClusterManifest& manifest, Output& output) {
     for (const auto& missing : manifest.missing) {
         output.line("missing     " + printable(missing.node) +
-                    (missing.since ? ", which did not run since " + to_text(*missing.since)
-                                   : ", which did not run"));
+                    (missing.since ? ", down since " + to_text(*missing.since) : ", down"));
     }
     for (const auto& queue : manifest.affected) {
         output.line("  " + pad(queue.effect, 10) + printable(queue.name) + "  in " +

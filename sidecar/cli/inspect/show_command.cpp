@@ -22,8 +22,8 @@ void show_summary(const std::string& id, const Summary& summary, Output& output)
     if (summary.part) {
         output.line("part of     cluster backup " + summary.part->cluster_backup);
     }
-    output.line("instant     " + to_text(summary.instant));
-    output.line("made        " + to_text(summary.started) + " to " + to_text(summary.finished) +
+    output.line("time        " + to_text(summary.instant));
+    output.line("created     " + to_text(summary.started) + " to " + to_text(summary.finished) +
                 ", by version " + printable(summary.program));
     output.line("versions    RabbitMQ " + printable(summary.rabbitmq_version) + ", Erlang " +
                 printable(summary.erlang_version) + ", plugin " +
@@ -48,15 +48,17 @@ void show_summary(const std::string& id, const Summary& summary, Output& output)
     for (const auto& table : summary.metadata.tables) {
         tables += (tables.empty() ? "" : " ") + printable(table);
     }
-    output.line("tables      " + tables);
+    if (!tables.empty()) {
+        output.line("tables      " + tables);
+    }
     for (const auto& skipped : summary.metadata.skipped) {
-        output.line("left out    " + printable(skipped.table) + ": " + printable(skipped.reason));
+        output.line("skipped     " + printable(skipped.table) + ": " + printable(skipped.reason));
     }
     std::string plugins;
     for (const auto& plugin : summary.plugins) {
         plugins += (plugins.empty() ? "" : " ") + printable(plugin.name);
     }
-    output.line("plugins     " + plugins);
+    output.line("plugins     " + (plugins.empty() ? "none" : plugins));
 }
 
 }  // namespace
@@ -76,10 +78,13 @@ void show_encryption(const Repository& repository, Output& output) {
 }
 
 void show_annotations(const Annotations& annotations, Output& output) {
+    if (!annotations.tags.empty()) {
+        output.line("tags        " + printable(joined(annotations.tags, ", ")));
+    }
     if (const auto& protection = annotations.protection) {
         output.line("protected   " +
                     (protection->when ? "since " + to_text(*protection->when)
-                                      : "by a mark that cannot be read") +
+                                      : "yes; the details cannot be read") +
                     (protection->reason.empty() ? "" : ": " + printable(protection->reason)));
     }
     if (!annotations.verified && !annotations.booted) {

@@ -315,7 +315,7 @@ std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::st
         std::erase_if(vhosts, [&](const StoredVhost& vhost) { return vhost.name != *name; });
         if (vhosts.empty()) {
             throw Error(ErrorCode::failed, "backup " + backup_id + " has no vhost " + *name,
-                        "See `show` for the vhosts that it has.");
+                        "Run `show` to list its vhosts.");
         }
     }
     count_messages({repository}, backup_id, matching_queues(vhosts, wanted.part),

@@ -189,7 +189,7 @@ void print_vhosts(const std::vector<StoredVhost>& vhosts, bool all, Output& outp
     }
     if (total > chosen.size()) {
         output.line("queues      " + std::to_string(total - chosen.size()) +
-                    " more, none of them larger: see --all, --vhost or --json");
+                    " more with fewer or as many messages: see --all, --vhost or --json");
     }
     print_estimates(vhosts, output);
 }

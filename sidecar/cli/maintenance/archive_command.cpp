@@ -20,7 +20,7 @@ void write_to(std::ostream& stream, const Archive& archive, Output& output) {
         stream.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
         if (!stream) {
             throw Error(ErrorCode::failed, "cannot write the archive",
-                        "Check that the disk or the program it goes to takes all of it.");
+                        "Check the free disk space, or the program that reads the archive.");
         }
         done += bytes.size();
         output.progress("archive", done, archive.bytes());
@@ -68,8 +68,8 @@ ExitCode archive_command(const Arguments& arguments, Output& output) {
         return exit_done;
     }
     if (arguments.output_file.empty() && ::isatty(STDOUT_FILENO) == 1) {
-        throw Error(ErrorCode::usage, "an archive is nothing for a terminal",
-                    "Name a file with --output, or send standard output to a file or a program.");
+        throw Error(ErrorCode::usage, "cannot write an archive to a terminal",
+                    "Specify a file with --output, or redirect standard output.");
     }
     const auto repository = open_repository(arguments.repository);
     const auto id = choose_backup(repository, arguments.backups.front(), output);

@@ -48,14 +48,13 @@ Repository open_target(const Repository& source, const CopyArguments& copy) {
     auto target = open_existing(
         file_system, copy, keys,
         copy.existing
-            ? "Look whether its disk is mounted. Without --existing a repository is "
-              "begun there."
-            : "Name a key for it with --to-key-file FILE, or begin it with `key create`.");
+            ? "Check that its disk is mounted. Omit --existing to initialize a new repository "
+              "there."
+            : "Specify its key with --to-key-file FILE, or initialize it with `key create`.");
     target.refuse_if_plain(keys);
     if (source.master_keys() && !copy.plain && !target.master_keys()) {
-        throw Error(ErrorCode::failed,
-                    copy.to + " is not encrypted, and the repository that is copied from is",
-                    "Choose another directory, or add --unencrypted if it is to be so.");
+        throw Error(ErrorCode::failed, copy.to + " is not encrypted, but the source repository is",
+                    "Choose another destination, or add --unencrypted to copy without encryption.");
     }
     return target;
 }
@@ -63,8 +62,9 @@ Repository open_target(const Repository& source, const CopyArguments& copy) {
 void refuse_same_directory(const Repository& source, const CopyArguments& copy) {
     const auto there = storage_of(copy.to).status(copy.to);
     if (there && there->identity == source.file_system().status(source.directory())->identity) {
-        throw Error(ErrorCode::usage, copy.to + " is the repository that is copied from",
-                    "Name another directory with --to, best on another machine or disk.");
+        throw Error(
+            ErrorCode::usage, copy.to + " is the source repository",
+            "Specify another destination with --to, preferably on another machine or disk.");
     }
 }
 
@@ -141,7 +141,7 @@ Outcome copy_all(const Repository& source, const Repository& target, const Lock&
     copy.finish();
     for (const auto& [pack, result] : copy.repairs()) {
         output.warning(target.pack_path(pack).string() +
-                       " was missing or damaged (extents repaired from the source: " +
+                       " was missing or corrupt (extents repaired from the source: " +
                        std::to_string(result.repaired) + ", still corrupt: " +
                        std::to_string(result.left) + "). Run `verify --all` in that repository");
         outcome.repairs.repaired += result.repaired;
@@ -161,7 +161,7 @@ void throw_if_incomplete(const Outcome& outcome, const Repository& target) {
                             : std::to_string(count) + " backups are") +
                     " not copied to " + target.directory().string() + ": " + error.what(),
                 error.code() == ErrorCode::damaged
-                    ? "Run `verify` to see all that is damaged, and make a new backup."
+                    ? "Run `verify` to list all corrupt data, and create a new backup."
                     : error.hint());
 }
 
@@ -177,9 +177,10 @@ ExitCode copy_command(const Arguments& arguments, Output& output) {
         keep_newer(source, target, ids);
     }
     const auto outcome = copy_all(source, target, *lock, ids, output);
-    output.line(plural(outcome.copied.size(), "backup", "backups") + " copied to " +
-                target.directory().string() + ", " + format_bytes(outcome.bytes) +
-                (outcome.there > 0 ? "; " + std::to_string(outcome.there) + " there already" : ""));
+    output.line(
+        plural(outcome.copied.size(), "backup", "backups") + " copied to " +
+        target.directory().string() + ", " + format_bytes(outcome.bytes) +
+        (outcome.there > 0 ? "; " + std::to_string(outcome.there) + " already present" : ""));
     output.summary({{"to", target.directory().string()},
                     {"to_id", target.id()},
                     {"copied", outcome.copied},

@@ -69,7 +69,7 @@ ExitCode delete_command(const Arguments& arguments, Output& output) {
         output.line("deleted " + id + ", " + format_bytes(removed.bytes) + " freed");
         if (removed.kept > 0) {
             output.warning(std::to_string(removed.kept) +
-                           " packs stay, because a manifest that cannot be read may name them; "
+                           " packs are kept, because an unreadable manifest may refer to them; "
                            "see rabbitmq-hot-backup verify --all");
         }
         OrderedJson json{{"backup", id}, {"deleted", true}, {"bytes_freed", removed.bytes}};

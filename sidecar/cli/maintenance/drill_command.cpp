@@ -101,13 +101,13 @@ OrderedJson summary_of(const BackupSet& backup, const DrillReport& drill,
 
 const char* verdict_on(const DrillReport& drill) {
     if (drill.findings > 0) {
-        return ", but serves something else: ";
+        return ", but its contents differ: ";
     }
     if (drill.not_proven > 0) {
-        return ", with counts that prove nothing: ";
+        return ", with inconclusive counts: ";
     }
-    return drill.queues.out_of_reach > 0 ? " and serves all that it has the nodes for: "
-                                         : " and serves all of it: ";
+    return drill.queues.out_of_reach > 0 ? " and matches, except for queues on missing nodes: "
+                                         : " and matches the backup: ";
 }
 
 void print_nodes(const BackupSet& backup, const DrillReport& drill, Output& output) {
@@ -117,7 +117,7 @@ void print_nodes(const BackupSet& backup, const DrillReport& drill, Output& outp
                     plural(node.files, "file", "files") + "; " +
                     plural(totals.queues, "queue", "queues") + " with " +
                     plural(totals.messages, "message", "messages") + ", " +
-                    plural(totals.replicas, "replica of a stream", "replicas of streams"));
+                    plural(totals.replicas, "stream replica", "stream replicas"));
     }
     for (const auto& missing : backup.missing) {
         output.line("  " + printable(missing.node) + " is not in the backup");
@@ -129,7 +129,7 @@ void print(const BackupSet& backup, const DrillReport& drill, Output& output) {
         backup.id + "  boots" +
         (backup.of_cluster ? " as a cluster of " + std::to_string(drill.nodes.size()) : "") +
         verdict_on(drill) + plural(drill.queues.queues, "queue", "queues") + " with " +
-        plural(drill.queues.messages, "message", "messages") + ", of them " +
+        plural(drill.queues.messages, "message", "messages") + ", including " +
         plural(drill.queues.streams, "stream", "streams"));
     if (backup.of_cluster) {
         print_nodes(backup, drill, output);
@@ -141,17 +141,18 @@ void print(const BackupSet& backup, const DrillReport& drill, Output& output) {
                 format_duration(drill.boot_time.count()) + ", checked in " +
                 format_duration(drill.check_time.count()));
     if (drill.not_proven > 0) {
-        output.line("  " + plural(drill.not_proven, "queue has", "queues have") +
-                    " another number of messages than the node had counted some seconds before");
+        output.line(
+            "  " + plural(drill.not_proven, "queue has", "queues have") +
+            " a different message count than the node's statistics of a few seconds earlier");
     }
     if (drill.queues.out_of_reach > 0) {
         output.line("  " +
                     plural(drill.queues.out_of_reach, "queue does not run, because",
                            "queues do not run, because") +
-                    " too few of the nodes for that are in the backup");
+                    " too few members are in the backup");
     }
     if (drill.queues.uncounted > 0) {
-        output.line("  the backup does not say how many messages were in " +
+        output.line("  the backup has no message count for " +
                     plural(drill.queues.uncounted, "queue", "queues"));
     }
 }
@@ -210,9 +211,9 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
     if (drill.findings > 0) {
         throw Error(ErrorCode::damaged,
                     plural(drill.findings, "difference", "differences") + " between the backup " +
-                        id + " and what a broker booted from it serves",
-                    "Make a new backup and try that one; if it differs too, report it with this "
-                    "output.");
+                        id + " and the broker booted from it",
+                    "Create a new backup and run the drill again. If it also differs, report a bug "
+                    "with this output.");
     }
     return exit_done;
 }

@@ -10,7 +10,7 @@ ExitCode note_command(const Arguments& arguments, Output& output) {
     const auto id = repository.resolve(arguments.backups.front());
     const auto when = arguments.note.when.value_or(now());
     append_to_log(repository, id, {when, "note", arguments.note.text});
-    output.line("noted in the log of " + id);
+    output.line("added a note to the log of " + id);
     output.summary({{"backup", id}, {"when", to_text(when)}, {"text", arguments.note.text}});
     return exit_done;
 }

@@ -50,10 +50,10 @@ bool verify_one(const std::vector<Repository>& repositories, const std::string& 
                                throw_if_interrupted};
     });
     const bool whole = verdict.findings.empty();
-    output.line(id + (whole ? "  whole: " : "  DAMAGED: ") + std::to_string(verdict.files) +
+    output.line(id + (whole ? "  intact: " : "  CORRUPT: ") + std::to_string(verdict.files) +
                 " files, " + format_bytes(verdict.check.bytes) + " read and compared");
     for (const Finding& finding : verdict.findings) {
-        output.line("  DAMAGED " + std::string(name_of(finding.what)) + ' ' +
+        output.line("  CORRUPT " + std::string(name_of(finding.what)) + ' ' +
                     printable(finding.name) +
                     (finding.node.empty() ? "" : " of " + printable(finding.node)) + ": " +
                     printable(finding.reason));
@@ -140,8 +140,8 @@ ExitCode verify_command(const Arguments& arguments, Output& output) {
     if (damaged > 0) {
         throw Error(ErrorCode::damaged,
                     std::to_string(damaged) + " of " + std::to_string(count) +
-                        (count == 1 ? " backup" : " backups") + " damaged",
-                    "Make a new backup now, then look for the reason on the disk that holds " +
+                        (count == 1 ? " backup" : " backups") + " corrupt",
+                    "Create a new backup now, then check the storage that holds " +
                         repository.directory().string() + ".");
     }
     check_keys(repository);

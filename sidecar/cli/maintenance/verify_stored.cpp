@@ -15,15 +15,15 @@ ExitCode verify_stored(const NoKey& reason, Output& output) {
                                       },
                                       throw_if_interrupted});
     for (const auto& finding : report.findings) {
-        output.line("  DAMAGED " + printable(finding.name) + ": " + printable(finding.reason));
+        output.line("  CORRUPT " + printable(finding.name) + ": " + printable(finding.reason));
         output.message({{"message_type", "damage"},
                         {"what", "stored"},
                         {"name", finding.name},
                         {"reason", finding.reason}});
     }
     output.line("stored bytes of " + plural(report.files, "file", "files") + ", " +
-                format_bytes(report.bytes) + ", compared: " +
-                (report.findings.empty() ? "all are what was written" : "not all are whole"));
+                format_bytes(report.bytes) +
+                ", compared: " + (report.findings.empty() ? "all intact" : "corruption found"));
     output.warning(
         "checked the encrypted files, not their contents: " + std::string(reason.what()) +
         ". Only a key reveals missing files or deliberate changes" +
@@ -39,9 +39,9 @@ ExitCode verify_stored(const NoKey& reason, Output& output) {
     if (!report.findings.empty()) {
         throw Error(ErrorCode::damaged,
                     plural(report.findings.size(), "file", "files") + " of repository " +
-                        directory.string() + " damaged",
-                    "Verify with a key to see which backups need them. Make a new backup now, then "
-                    "look for the reason on the disk.");
+                        directory.string() + " corrupt",
+                    "Verify with a key to see which backups need them. Create a new backup now, "
+                    "then check the storage.");
     }
     return exit_done;
 }
@@ -53,11 +53,9 @@ void check_keys(const Repository& repository) {
     throw_if_ring_is_outdated(repository);
     const KeyRing ring(repository.file_system(), repository.keys());
     if (!ring.problem().empty()) {
-        throw Error(
-            ErrorCode::damaged,
-            "only one of the two files with the keys is whole: " + ring.problem(),
-            "`rabbitmq-hot-backup key rotate` writes both anew. Then look for the reason on "
-            "the disk.");
+        throw Error(ErrorCode::damaged,
+                    "only one of the two key ring files is intact: " + ring.problem(),
+                    "`rabbitmq-hot-backup key rotate` rewrites both. Then check the storage.");
     }
 }
 

@@ -39,6 +39,7 @@ std::string age_of(const Check& check, Timestamp now) {
 }  // namespace
 
 void add_annotations(OrderedJson& json, const Annotations& annotations) {
+    json["tags"] = annotations.tags;
     json["protected"] = annotations.protection.has_value();
     json["protection"] = nullptr;
     if (const auto& protection = annotations.protection) {
@@ -54,7 +55,7 @@ void add_annotations(OrderedJson& json, const Annotations& annotations) {
 std::string describe_checks(const Annotations& annotations, Timestamp now) {
     std::string text;
     if (const auto& check = annotations.verified) {
-        text += (check->findings == 0 ? "intact" : "DAMAGED") + age_of(*check, now);
+        text += (check->findings == 0 ? "intact" : "CORRUPT") + age_of(*check, now);
     }
     if (const auto& check = annotations.booted) {
         text += text.empty() ? "" : ", ";
@@ -70,7 +71,7 @@ std::string describe_check(const Check& check, CheckKind kind) {
 
 std::string describe_outcome(const Check& check, CheckKind kind) {
     const bool booted = kind == CheckKind::booted;
-    std::string text = outcome_of(check, kind);
+    std::string text = !booted && check.findings > 0 ? "corrupt" : outcome_of(check, kind);
     if (check.findings > 0) {
         text += booted ? ", " + plural(check.findings, "difference", "differences")
                        : ", " + plural(check.findings, "finding", "findings");
@@ -97,7 +98,7 @@ bool report_recording(const Repository& repository, std::string_view backup_id, 
                       const Check& check, const std::optional<Error>& not_recorded,
                       Output& output) {
     if (not_recorded) {
-        output.warning("the backup does not remember that it was verified: " +
+        output.warning("cannot record the result of the verification: " +
                        std::string(not_recorded->what()));
         return false;
     }
@@ -117,7 +118,7 @@ void log_or_warn(const Repository& repository, std::string_view backup_id, LogEv
     try {
         append_to_log(repository, backup_id, std::move(event));
     } catch (const Error& error) {
-        output.warning("the log of the backup lacks this: " + std::string(error.what()));
+        output.warning("cannot write to the backup's log: " + std::string(error.what()));
     }
 }
 

@@ -11,10 +11,10 @@
 
 namespace hot_backup {
 
-// Adds "protected", "protection", "verified" and "booted": docs/json.md.
+// Adds "tags", "protected", "protection", "verified" and "booted": docs/json.md.
 void add_annotations(OrderedJson& json, const Annotations& annotations);
 
-// With its age: "never", "intact 3 h, booted 2 d", "DAMAGED 5 min", "intact 3 h, DIFFERS 2 d".
+// With its age: "never", "intact 3 h, booted 2 d", "CORRUPT 5 min", "intact 3 h, DIFFERS 2 d".
 std::string describe_checks(const Annotations& annotations, Timestamp now);
 // "by checksums 2026-11-22T07:32:41Z: intact; 41.2 MB in 1.3 s, version 0.1.0".
 std::string describe_check(const Check& check, CheckKind kind);

@@ -196,7 +196,7 @@ void Archive::add_annotations() {
     std::map<std::string, std::string> annotations;
     for (const std::string& name : list_annotations(repository_, backup_id_)) {
         // What was found of the files here says nothing of those that will be unpacked.
-        if (!name.ends_with(".protected") && !name.ends_with(".log")) {
+        if (!name.ends_with(".protected") && !name.ends_with(".log") && !name.ends_with(".tags")) {
             continue;
         }
         try {

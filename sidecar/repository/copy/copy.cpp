@@ -16,7 +16,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::uint64_t sealed_buffer_size = std::uint64_t{1} << 20;
-constexpr std::string_view copied_annotations[] = {".protected", ".log"};
+constexpr std::string_view copied_annotations[] = {".protected", ".log", ".tags"};
 
 struct Sealed {
     std::uint64_t size = 0;

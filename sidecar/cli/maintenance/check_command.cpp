@@ -1,0 +1,338 @@
+#include "erlang_port/node_channel.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/quantity.hpp"
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/cli/choose_repository.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance/check_settings.hpp"
+#include "sidecar/cli/maintenance/check_storage.hpp"
+#include "sidecar/cli/maintenance/newest_backup.hpp"
+#include "sidecar/cli/maintenance/verify_stored.hpp"
+#include "sidecar/cli/output/annotations_output.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/open.hpp"
+
+#include <charconv>
+
+namespace hot_backup {
+namespace {
+
+// One function for each item, in the order in which they run. Later ones use what earlier ones
+// have found, and are skipped where that is missing.
+class SetupCheck {
+public:
+    explicit SetupCheck(const Arguments& arguments) : arguments_(arguments) {}
+
+    CheckResult node() {
+        if (arguments_.check.offline) {
+            return {CheckResult::skipped, "--offline"};
+        }
+        try {
+            access_ = node_access(arguments_.credentials, arguments_.node);
+        } catch (const Error& error) {
+            cookie_error_ = error;
+            return {CheckResult::skipped, "cannot connect without credentials"};
+        }
+        try {
+            node_.emplace(access_);
+        } catch (const Error& error) {
+            if (std::string_view(error.what()).find("cookie") == std::string_view::npos) {
+                throw;
+            }
+            cookie_error_ = error;
+            return {CheckResult::ok, arguments_.node + " is reachable"};
+        }
+        if (!node_->runs_rabbitmq()) {
+            return {CheckResult::failed, "RabbitMQ is stopped or still booting on " + node_->name(),
+                    "Wait for it, or run `rabbitmqctl start_app`."};
+        }
+        return {CheckResult::ok, node_->name() + " is running"};
+    }
+
+    CheckResult cookie() const {
+        if (cookie_error_) {
+            throw Error(*cookie_error_);
+        }
+        return node_ ? CheckResult{CheckResult::ok, "accepted by the node"} : needs("the node");
+    }
+
+    CheckResult plugin() {
+        if (!node_) {
+            return needs("the node");
+        }
+        const Broker broker(std::make_unique<erlang::NodeChannel>(access_), throw_if_interrupted);
+        has_plugin_ = true;
+        if (const auto error = node_->background_error()) {
+            throw Error(*error);
+        }
+        return {CheckResult::ok, "version " + broker.identity().plugin_version + " on RabbitMQ " +
+                                     broker.identity().rabbitmq_version};
+    }
+
+    CheckResult settings() {
+        // The files of a node on another machine are not here.
+        const bool is_local = node_ && own_access(node_->boot_path("rabbitmq_home")).exists;
+        const auto files = find_settings_files(is_local ? &*node_ : nullptr);
+        settings_ = has_plugin_ ? node_->settings() : read_settings(files);
+        auto result = check_settings_files(files, arguments_.sandbox.rabbitmq_home);
+        if (result.status != CheckResult::failed && !settings_.problems.empty()) {
+            return {CheckResult::failed, joined(settings_.problems, "; "),
+                    "Correct it in the configuration file, or with `rabbitmqctl set_hot_backup`."};
+        }
+        return result;
+    }
+
+    CheckResult repository() {
+        const auto answer = has_plugin_ ? ask_for_repository(access_) : std::nullopt;
+        const auto chosen = answer ? *answer : choose_configured_repository();
+        const auto& path = arguments_.repository_given ? arguments_.repository : chosen.path;
+        storage_of(path);  // rejects a malformed address before it can be taken for a directory
+        location_ = absolute_directory(path);
+        is_configured_ = !arguments_.repository_given || *location_ == Path(chosen.path);
+        if (is_configured_) {
+            use_key_of(chosen);
+            node_key_file_ = chosen.key_file;
+        }
+        try {
+            const auto id = Repository::open(storage_of(*location_), *location_, KeySource{}).id();
+            exists_ = true;
+            throw_if_replaced(id);
+        } catch (const NoKey&) {
+            exists_ = true;
+        } catch (const Error& error) {
+            if (error.code() != ErrorCode::not_found) {
+                throw;
+            }
+            throw_if_replaced({});
+            is_new_ = true;
+            return {CheckResult::warning, error.what(), chosen.sure ? error.hint() : chosen.hint};
+        }
+        return {CheckResult::ok, location_->string()};
+    }
+
+    CheckResult key() {
+        if (!exists_ && !is_new_) {
+            return needs("the repository");
+        }
+        const auto& keys = keys_at_hand();
+        if (exists_) {
+            repository_ = open_repository(*location_);
+            throw_if_replaced(repository_->id());
+            check_keys(*repository_);
+        } else if (!keys.key_file.empty()) {
+            read_key_file(keys.key_file);
+        }
+        if (exists_ ? !repository_->master_keys() : !keys.is_given()) {
+            return {CheckResult::skipped, "backups are not encrypted"};
+        }
+        if (has_plugin_ && is_configured_ &&
+            (node_key_file_.empty() || !node_->access(node_key_file_).readable)) {
+            return {CheckResult::failed,
+                    node_key_file_.empty() ? "the node has no key for its repository"
+                                           : "the node cannot read " + node_key_file_,
+                    "Set hot_backup.encryption.key_file to a file that RabbitMQ's user can read."};
+        }
+        return {CheckResult::ok, exists_
+                                     ? "opens the repository (" + std::string(encryption_name) + ')'
+                                     : "the first backup will be encrypted with it"};
+    }
+
+    CheckResult storage() {
+        if (!exists_ && !is_new_) {
+            return needs("the repository");
+        }
+        return {CheckResult::ok,
+                check_storage(*location_, is_configured_ ? node_or_null() : nullptr)};
+    }
+
+    CheckResult copies() {
+        const auto destination = settings_.value("copy_to");
+        if (destination.empty() || !is_configured_) {
+            return {CheckResult::skipped, "hot_backup.copy_to is not set for this repository"};
+        }
+        storage_of(destination);
+        const auto location = absolute_directory(destination);
+        if (location == location_) {
+            return {CheckResult::failed, "hot_backup.copy_to is the repository itself",
+                    "Set it to a location on another machine or disk."};
+        }
+        NewestBackup newest;
+        try {
+            newest = newest_in(open_repository(location));
+        } catch (const Error& error) {
+            if (error.code() != ErrorCode::not_found) {
+                throw;
+            }
+        }
+        check_storage(location, node_or_null());
+        auto result =
+            judge_age(newest, "Copy now with `rabbitmq-hot-backup copy --to " + destination +
+                                  "`, and see `rabbitmqctl hot_backup_status` for errors.");
+        result.message = destination + ": " + result.message;
+        return result;
+    }
+
+    CheckResult hooks() {
+        std::vector<std::string> paths;
+        for (const std::string name : {"hook.before", "hook.after"}) {
+            const auto path = settings_.value(name);
+            if (path.empty()) {
+                continue;
+            }
+            const auto access = node_ ? node_->access(path) : own_access(path);
+            if (!access.is_regular || !access.executable) {
+                return {CheckResult::failed,
+                        "hot_backup." + name + ": " + path +
+                            (access.exists ? " is not an executable file"
+                                           : " does not exist, or is not accessible"),
+                        "Correct the path, or make the file executable for RabbitMQ's user."};
+            }
+            paths.push_back(path);
+        }
+        return paths.empty()
+                   ? CheckResult{CheckResult::skipped, "no hook is set"}
+                   : CheckResult{CheckResult::ok, "executable (not run): " + joined(paths, ", ")};
+    }
+
+    CheckResult space() {
+        if (!exists_ && !is_new_) {
+            return needs("the repository");
+        }
+        const auto space = storage_of(*location_).space(nearest_existing(*location_));
+        if (space.total == 0) {
+            return {CheckResult::skipped, "the storage reports no limit"};
+        }
+        const auto minimum = min_free_bytes(space.total);
+        const auto free =
+            format_bytes(space.available) + " of " + format_bytes(space.total) + " free";
+        if (space.available < minimum) {
+            return {
+                CheckResult::failed, free + "; scheduled backups need " + format_bytes(minimum),
+                "Delete old backups with `prune`, add space, or lower hot_backup.min_free_space."};
+        }
+        return {CheckResult::ok, free};
+    }
+
+    CheckResult backup() const {
+        if (!repository_ && !is_new_) {
+            return needs(exists_ ? "the key" : "the repository");
+        }
+        if (is_configured_ && !settings_.value("standby.repository").empty() &&
+            !arguments_.check.max_age) {
+            return {CheckResult::skipped, "the node is a standby"};
+        }
+        return judge_age(repository_ ? newest_in(*repository_) : NewestBackup{},
+                         "Run `rabbitmq-hot-backup create`, and check hot_backup.schedule.");
+    }
+
+private:
+    static CheckResult needs(const std::string& what) {
+        return {CheckResult::skipped, "needs " + what};
+    }
+
+    NodeInquiry* node_or_null() { return node_ ? &*node_ : nullptr; }
+
+    // `id`: of the repository that is there; empty: none is.
+    void throw_if_replaced(const std::string& id) const {
+        if (!has_plugin_) {
+            return;
+        }
+        Broker broker(std::make_unique<erlang::NodeChannel>(access_), throw_if_interrupted);
+        const auto known = broker.describe(location_->string()).repository_id;
+        if (!known.empty() && known != id) {
+            throw Error(ErrorCode::failed,
+                        "the repository that the node used in " + location_->string() +
+                            (id.empty() ? " is missing" : " was replaced by another one"),
+                        "Check that its disk is mounted. If it is lost, run `rabbitmq-hot-backup "
+                        "create --new-repository`.");
+        }
+    }
+
+    std::uint64_t min_free_bytes(std::uint64_t total) {
+        if (has_plugin_) {
+            return node_->min_free_bytes(total);
+        }
+        const auto text = settings_.value("min_free_space");
+        if (const auto bytes = parse_size(text)) {
+            return *bytes;
+        }
+        std::uint64_t percent = 5;  // the default
+        std::from_chars(text.data(), text.data() + text.size(), percent);
+        return total / 100 * std::min<std::uint64_t>(percent, 100);
+    }
+
+    // Another node's backups must not hide that this one has none. But the name of a node that is
+    // down may be only a guess.
+    NewestBackup newest_in(const Repository& repository) const {
+        const HeldListing held(repository.file_system());
+        auto newest = find_newest_backup(repository, node_ ? node_->name() : arguments_.node);
+        return newest.good || node_ || arguments_.check.node_given || !newest.bad.empty()
+                   ? newest
+                   : find_newest_backup(repository, {});
+    }
+
+    // A day, or the longest interval of the schedule, and two hours for the backup itself.
+    std::chrono::seconds max_age() const {
+        std::chrono::microseconds interval = std::chrono::hours(24);
+        const auto& runs = settings_.next_backups;
+        for (std::size_t run = 1; run < runs.size(); ++run) {
+            interval = std::max(interval, runs[run] - runs[run - 1]);
+        }
+        return arguments_.check.max_age.value_or(
+            std::chrono::ceil<std::chrono::seconds>(interval + std::chrono::hours(2)));
+    }
+
+    CheckResult judge_age(const NewestBackup& newest, const std::string& fix) const {
+        if (!newest.bad.empty()) {
+            return {CheckResult::failed,
+                    "the newest backup, " + newest.bad.front() +
+                        ", is corrupt; last good backup: " +
+                        (newest.good ? describe_newest(newest) : "none"),
+                    "Create a new backup, and run `rabbitmq-hot-backup verify --all`."};
+        }
+        if (!newest.good) {
+            // Before the first backup that is no failure, unless an age is demanded.
+            return {arguments_.check.max_age ? CheckResult::failed : CheckResult::warning,
+                    "no backup of this node yet", fix};
+        }
+        if (now() - newest.good->instant > max_age()) {
+            return {CheckResult::failed,
+                    describe_newest(newest) + "; the limit is " + format_age(max_age()), fix};
+        }
+        return {CheckResult::ok, describe_newest(newest)};
+    }
+
+    const Arguments& arguments_;
+    erlang::NodeOptions access_;
+    std::optional<Error> cookie_error_;
+    std::optional<NodeInquiry> node_;
+    bool has_plugin_ = false;
+    EffectiveSettings settings_;
+    std::optional<Path> location_;
+    bool is_configured_ = false;  // it is the node's own repository
+    std::string node_key_file_;
+    bool exists_ = false;
+    bool is_new_ = false;  // the first backup will initialize it
+    std::optional<Repository> repository_;
+};
+
+}  // namespace
+
+ExitCode check_command(const Arguments& arguments, Output& output) {
+    SetupCheck check(arguments);
+    CheckReport report(output);
+    report.run("node", [&] { return check.node(); });
+    report.run("cookie", [&] { return check.cookie(); });
+    report.run("plugin", [&] { return check.plugin(); });
+    report.run("settings", [&] { return check.settings(); });
+    report.run("repository", [&] { return check.repository(); });
+    report.run("key", [&] { return check.key(); });
+    report.run("storage", [&] { return check.storage(); });
+    report.run("copies", [&] { return check.copies(); });
+    report.run("hooks", [&] { return check.hooks(); });
+    report.run("space", [&] { return check.space(); });
+    report.run("backup", [&] { return check.backup(); });
+    return report.finish();
+}
+
+}  // namespace hot_backup

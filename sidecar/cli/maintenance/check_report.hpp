@@ -1,0 +1,36 @@
+// Check report: prints one line for each item of `check` as soon as it is known, and counts them.
+#pragma once
+
+#include "sidecar/cli/output/exit_code.hpp"
+#include "sidecar/cli/output/output.hpp"
+
+#include <array>
+#include <functional>
+
+namespace hot_backup {
+
+struct CheckResult {
+    // `skipped`: it does not apply, or depends on an item that has failed.
+    enum Status { ok, warning, failed, skipped };
+    Status status = ok;
+    std::string message;
+    std::string fix = {};
+};
+
+class CheckReport {
+public:
+    explicit CheckReport(Output& output) : output_(output) {}
+
+    // An Error that `check` throws is its failure, with the hint as the fix. Only an interruption
+    // ends the report.
+    void run(const char* name, const std::function<CheckResult()>& check);
+    // Prints the totals.
+    ExitCode finish();
+
+private:
+    Output& output_;
+    std::array<std::uint64_t, 4> counts_{};  // by status
+    std::vector<std::string> failed_;
+};
+
+}  // namespace hot_backup

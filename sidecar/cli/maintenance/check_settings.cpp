@@ -1,0 +1,245 @@
+#include "sidecar/cli/maintenance/check_settings.hpp"
+
+#include "sidecar/base/environment.hpp"
+#include "sidecar/base/sleep.hpp"
+#include "sidecar/broker/configured_repository.hpp"
+#include "sidecar/sandbox/child_process.hpp"
+#include "sidecar/sandbox/rabbitmq_installation.hpp"
+#include "sidecar/sandbox/scratch_directory.hpp"
+
+#include <glob.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <fstream>
+#include <sstream>
+
+namespace hot_backup {
+namespace {
+
+// The steps of rabbit_prelaunch_conf. The arguments are the .conf files, "terms", and the others.
+// Prints a line for each problem, then "done".
+constexpr const char* settings_parser = R"erlang(
+logger:set_primary_config(level, none),
+io:setopts([{encoding, unicode}]),
+Report = fun(Text) ->
+    io:format("~nproblem ~ts~n", [re:replace(Text, "\\s+", " ", [global, unicode])]) end,
+ReportAll = fun(Errors) -> [Report(cuttlefish_error:xlate(Error)) || Error <- Errors] end,
+{Conf, [_ | Terms]} = lists:splitwith(fun(A) -> A =/= "terms" end, init:get_plain_arguments()),
+Schemas = [filename:join(Dir, Name)
+           || Ebin <- code:get_path(), filename:pathtype(Ebin) =:= absolute,
+              Dir <- [filename:join([filename:dirname(Ebin), "priv", "schema"])],
+              {ok, Names} <- [erl_prim_loader:list_dir(Dir)],
+              Name <- Names, filename:extension(Name) =:= ".schema"],
+try
+    [case cuttlefish_conf:files(Conf) of
+         {errorlist, Errors} -> ReportAll(Errors);
+         Values ->
+             case cuttlefish_generator:map(cuttlefish_schema:files(lists:sort(Schemas)), Values) of
+                 {error, _, {errorlist, Errors}} -> ReportAll(Errors);
+                 Config when is_list(Config) -> ok
+             end
+     end || Conf =/= []],
+    [case file:consult(File) of
+         {ok, [List]} when is_list(List) -> ok;
+         {ok, _} -> Report([File, ": expected one list, followed by a full stop"]);
+         {error, Reason} -> Report([File, ": ", file:format_error(Reason)])
+     end || File <- Terms],
+    io:format("~ndone~n")
+catch _:_ -> ok
+end,
+halt().
+)erlang";
+
+constexpr std::chrono::minutes settings_parser_timeout{2};
+
+// Empty if it cannot be read.
+std::string text_of_file(const Path& path) {
+    std::ostringstream text;
+    text << std::ifstream(path).rdbuf();
+    return text.str();
+}
+
+std::vector<Path> files_matching(Path pattern) {
+    std::error_code error;
+    if (std::filesystem::is_directory(pattern, error)) {
+        pattern /= "*";
+    }
+    glob_t found{};
+    std::vector<Path> files;
+    if (::glob(pattern.c_str(), 0, nullptr, &found) == 0) {
+        files.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
+    }
+    ::globfree(&found);
+    std::erase_if(files, [](const Path& file) { return !own_access(file).is_regular; });
+    return files;
+}
+
+// A file in a closed directory may exist.
+bool may_exist(const Path& path) {
+    std::error_code error;
+    const auto type = std::filesystem::status(path, error).type();
+    return type == std::filesystem::file_type::regular || type == std::filesystem::file_type::none;
+}
+
+// Schemas are code. Root must not run what a less privileged user can replace.
+std::optional<std::string> directory_unsafe_for_root(const std::string& plugins_path) {
+    std::istringstream directories(plugins_path);
+    for (std::string directory; ::geteuid() == 0 && std::getline(directories, directory, ':');) {
+        struct stat status {};
+        if (::stat(directory.c_str(), &status) == 0 &&
+            (status.st_uid != 0 || (status.st_mode & S_IWOTH) != 0)) {
+            return directory;
+        }
+    }
+    return std::nullopt;
+}
+
+// The whole environment, because a setting may refer to any variable as $(NAME).
+Environment parser_environment(const std::string& plugins_path) {
+    Environment environment{{"HOME", "/"}};
+    for (char** entry = environ; *entry != nullptr; ++entry) {
+        const std::string_view text(*entry);
+        const auto equals = text.find('=');
+        if (equals != std::string_view::npos && !text.starts_with("ERL_")) {
+            environment[std::string(text.substr(0, equals))] = text.substr(equals + 1);
+        }
+    }
+    environment["ERL_LIBS"] = plugins_path;
+    environment["ERL_CRASH_DUMP_SECONDS"] = "0";
+    return environment;
+}
+
+// The problems that it finds; nothing if it did not finish.
+std::optional<std::vector<std::string>> run_settings_parser(const Path& erl,
+                                                            const SettingsFiles& files,
+                                                            const std::string& plugins_path) {
+    const ScratchDirectory scratch(default_scratch_parent(), 0);
+    ChildOptions options{.program = erl,
+                         .arguments = {"+S", "1", "+fnu", "-boot", "no_dot_erlang", "-noinput",
+                                       "-eval", settings_parser, "-extra"},
+                         .environment = parser_environment(plugins_path),
+                         .output = scratch.path() / "output"};
+    options.arguments.insert(options.arguments.end(), files.conf.begin(), files.conf.end());
+    options.arguments.emplace_back("terms");
+    options.arguments.insert(options.arguments.end(), files.terms.begin(), files.terms.end());
+    ChildProcess parser(options);
+    const auto deadline = std::chrono::steady_clock::now() + settings_parser_timeout;
+    while (parser.running() && std::chrono::steady_clock::now() < deadline) {
+        sleep_interruptibly(std::chrono::milliseconds(20));
+    }
+    constexpr std::string_view prefix = "problem ";
+    std::vector<std::string> problems;
+    std::istringstream lines(text_of_file(options.output));
+    for (std::string line; std::getline(lines, line);) {
+        if (line == "done") {
+            return problems;
+        }
+        if (line.starts_with(prefix)) {
+            problems.emplace_back(trimmed(std::string_view(line).substr(prefix.size())));
+        }
+    }
+    return std::nullopt;
+}
+
+}  // namespace
+
+SettingsFiles find_settings_files(NodeInquiry* node) {
+    const auto script = environment_script();
+    const auto directory = environment_value("SYS_PREFIX").value_or("") + "/etc/rabbitmq/";
+    const auto locate = [&](const char* key, const std::string& variable, std::string fallback) {
+        for (const auto& value : {node != nullptr ? node->boot_path(key) : std::string(),
+                                  environment_value(("RABBITMQ_" + variable).c_str()).value_or(""),
+                                  assigned(script, variable)}) {
+            if (!value.empty()) {
+                return value;
+            }
+        }
+        return fallback;
+    };
+    SettingsFiles files;
+    const auto main = locate("main_config_file", "CONFIG_FILE", directory + "rabbitmq");
+    // RabbitMQ prefers the older format.
+    for (const char* extension : {"", ".config", ".conf"}) {
+        if (const Path file = main + extension; may_exist(file)) {
+            (file.extension() == ".config" ? files.terms : files.conf)
+                .push_back(std::filesystem::absolute(file));
+            break;
+        }
+    }
+    for (const auto& file : files_matching(
+             locate("additional_config_files", "CONFIG_FILES", directory + "conf.d/*.conf"))) {
+        files.conf.push_back(std::filesystem::absolute(file));
+    }
+    const auto advanced =
+        locate("advanced_config_file", "ADVANCED_CONFIG_FILE", directory + "advanced.config");
+    if (files.terms.empty() && may_exist(advanced)) {
+        files.terms.push_back(std::filesystem::absolute(advanced));
+    }
+    files.plugins_path = locate("plugins_path", "PLUGINS_DIR", "");
+    return files;
+}
+
+EffectiveSettings read_settings(const SettingsFiles& files) {
+    EffectiveSettings settings;
+    for (std::string name :
+         {"copy_to", "hook.before", "hook.after", "min_free_space", "standby.repository"}) {
+        auto& value = settings.values[name];
+        const auto override_with = [&](const std::string& found) {
+            value = found.empty() ? value : found;
+        };
+        for (const auto& file : files.conf) {
+            override_with(value_in_settings(text_of_file(file), "hot_backup." + name));
+        }
+        std::ranges::replace(name, '.', '_');
+        for (const auto& file : files.terms) {
+            override_with(value_in_terms(text_of_file(file), name));
+        }
+    }
+    return settings;
+}
+
+CheckResult check_settings_files(const SettingsFiles& files,
+                                 const std::optional<std::string>& rabbitmq_home) {
+    std::vector<std::string> names(files.conf.begin(), files.conf.end());
+    names.insert(names.end(), files.terms.begin(), files.terms.end());
+    if (names.empty()) {
+        return {CheckResult::skipped, "no RabbitMQ configuration file on this machine"};
+    }
+    const auto unchecked = [](const std::string& reason, const std::string& fix) {
+        return CheckResult{CheckResult::warning, "not checked: " + reason, fix};
+    };
+    const std::string as_rabbitmq = "Run the check as the user that RabbitMQ runs as.";
+    for (const auto& name : names) {
+        if (!own_access(name).readable) {
+            return unchecked("cannot read " + name, as_rabbitmq);
+        }
+    }
+    RabbitmqInstallation rabbitmq;
+    try {
+        rabbitmq = find_rabbitmq(rabbitmq_home, "");
+    } catch (const Error& error) {
+        return unchecked(error.what(),
+                         "Put Erlang in PATH, and name RabbitMQ's directory with --rabbitmq-home.");
+    }
+    const auto plugins_path = files.plugins_path.empty() ? "/usr/lib/rabbitmq/plugins:" +
+                                                               (rabbitmq.home / "plugins").string()
+                                                         : files.plugins_path;
+    if (const auto directory = directory_unsafe_for_root(plugins_path)) {
+        return unchecked("users other than root can change the plugins in " + *directory,
+                         as_rabbitmq);
+    }
+    const auto problems = run_settings_parser(rabbitmq.erl, files, plugins_path);
+    if (!problems) {
+        return unchecked("RabbitMQ's configuration parser in " + plugins_path +
+                             " did not run with " + rabbitmq.erl.string(),
+                         "Put the Erlang that RabbitMQ uses first in PATH.");
+    }
+    if (!problems->empty()) {
+        return {CheckResult::failed, "RabbitMQ would not boot: " + joined(*problems, "; "),
+                "Correct this in " + joined(names, " or ") + " before you restart the node."};
+    }
+    return {CheckResult::ok, "RabbitMQ accepts " + joined(names, ", ")};
+}
+
+}  // namespace hot_backup

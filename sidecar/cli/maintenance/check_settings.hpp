@@ -1,0 +1,27 @@
+// Settings check: tests whether RabbitMQ would accept its configuration files at the next boot.
+//
+// RabbitMQ's own parser does that, with the schemas of all installed plugins, in a separate Erlang
+// VM that opens no port. A running node only tells where its files are.
+#pragma once
+
+#include "sidecar/cli/maintenance/check_report.hpp"
+#include "sidecar/cli/maintenance/node_inquiry.hpp"
+
+namespace hot_backup {
+
+struct SettingsFiles {
+    std::vector<Path> conf;    // rabbitmq.conf, then conf.d
+    std::vector<Path> terms;   // advanced.config, or the older rabbitmq.config
+    std::string plugins_path;  // directories, separated by colons; empty: the default
+};
+
+// Those that exist. `node`: null if it is unavailable; then the environment names them.
+SettingsFiles find_settings_files(NodeInquiry* node);
+
+// The settings that `check` needs, for a node that cannot be asked.
+EffectiveSettings read_settings(const SettingsFiles& files);
+
+CheckResult check_settings_files(const SettingsFiles& files,
+                                 const std::optional<std::string>& rabbitmq_home);
+
+}  // namespace hot_backup

@@ -1,0 +1,93 @@
+#include "sidecar/cli/maintenance/check_storage.hpp"
+
+#include "sidecar/base/random_uuid.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/open.hpp"
+#include "sidecar/storage/object_store.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+void write_read_list_delete(FileSystem& file_system, const Path& directory) {
+    const auto name = "probe-" + random_uuid();
+    const auto path = directory / name;
+    const auto expect = [&](bool holds, const char* problem) {
+        if (!holds) {
+            throw Error(ErrorCode::failed, "the test file " + path.string() + ' ' + problem,
+                        "Backups need storage with read-after-write consistency. Check for a "
+                        "cache or proxy in front of it.");
+        }
+    };
+    try {
+        const auto file = file_system.new_file(path);
+        file->append(name);
+        file->commit();
+        expect(file_system.read_current(path) == name, "has different content when read back");
+        file_system.refresh_listing(directory);
+        expect(std::ranges::count(file_system.list(directory), name) == 1, "is not listed");
+    } catch (const Error&) {
+        try {
+            file_system.remove(path);
+        } catch (const Error&) {
+            // The first error is the cause.
+        }
+        throw;
+    }
+    file_system.remove(path);
+    expect(!file_system.probe(path), "still exists after it was deleted");
+}
+
+void require_writable(const Path& directory, NodeInquiry* node) {
+    const auto require = [&](const FileAccess& access, const std::string& who) {
+        if (!access.readable || !access.writable) {
+            throw Error(ErrorCode::failed, who + " cannot write to " + directory.string(),
+                        "Make the user that RabbitMQ runs as its owner, and run the check as that "
+                        "user. Make sure that the file system is not mounted read-only.");
+        }
+    };
+    require(own_access(directory), "this user");
+    if (node != nullptr) {
+        require(node->access(directory), "the node " + node->name());
+    }
+}
+
+}  // namespace
+
+Path nearest_existing(Path location) {
+    while (location.has_relative_path() && !storage_of(location).status(location)) {
+        location = location.parent_path();
+    }
+    return location;
+}
+
+std::string check_storage(const Path& location, NodeInquiry* node) {
+    const std::string tested = "write, read, list and delete work";
+    auto& file_system = storage_of(location);
+    if (is_in_store(location)) {
+        write_read_list_delete(file_system, location / probe_directory);
+        return tested + (file_system.object_lock().count() > 0
+                             ? "; object lock is tested by each backup"
+                             : "");
+    }
+    // In a directory that is not a repository yet, a probe would make the first backup fail.
+    if (!file_system.status(location / "repository.json")) {
+        const auto directory = nearest_existing(location);
+        if (directory != location && directory != location.parent_path()) {
+            throw Error(
+                ErrorCode::failed,
+                "the parent directory " + location.parent_path().string() + " does not exist",
+                "Create it, or mount its disk.");
+        }
+        require_writable(directory, node);
+        return directory.string() + " is writable";
+    }
+    for (const auto& directory : {location, location / "manifests", location / "packs"}) {
+        require_writable(directory, node);
+    }
+    write_read_list_delete(file_system, location);
+    return tested;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,93 @@
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance/newest_backup.hpp"
+#include "sidecar/cli/maintenance/node_inquiry.hpp"
+#include "sidecar/cli/moment.hpp"
+#include "sidecar/repository/open.hpp"
+
+namespace hot_backup {
+namespace {
+
+void status_line(const char* label, const std::string& text, Output& output) {
+    output.line(pad(label, 13) + printable(text));
+}
+
+OrderedJson report_repository_status(const Repository& repository, Output& output) {
+    auto& file_system = repository.file_system();
+    const HeldListing held(file_system);
+    const bool encrypted = repository.master_keys() != nullptr;
+    const auto count = repository.list().size();
+    const auto used = file_system.used(repository.packs());
+    const auto space = file_system.space(repository.directory());
+    const auto newest = find_newest_backup(repository, {});
+
+    status_line("repository", repository.directory().string(), output);
+    status_line("encryption", encrypted ? std::string(encryption_name) : "none", output);
+    status_line("backups",
+                std::to_string(count) + ", using " + format_bytes(used) +
+                    (space.total > 0 ? "; " + format_bytes(space.available) + " free" : ""),
+                output);
+    status_line("last good", newest.good ? describe_newest(newest) : "none", output);
+    if (!newest.bad.empty()) {
+        status_line("corrupt", joined(newest.bad, ", "), output);
+    }
+    OrderedJson json{{"repository", repository.directory().string()},
+                     {"encrypted", encrypted},
+                     {"backups", count},
+                     {"used_bytes", used},
+                     {"last_good", nullptr},
+                     {"newer_corrupt", newest.bad}};
+    if (space.total > 0) {
+        json["free_bytes"] = space.available;
+    }
+    if (const auto& good = newest.good) {
+        json["last_good"] = {
+            {"backup", good->id},
+            {"instant", to_text(good->instant)},
+            {"age_seconds",
+             std::chrono::floor<std::chrono::seconds>(now() - good->instant).count()},
+            {"verified", newest.verified}};
+    }
+    return json;
+}
+
+// A node that is down is a state to report, not a failure of the command.
+OrderedJson report_node_status(const Arguments& arguments, Output& output) {
+    try {
+        NodeInquiry node(node_access(arguments.credentials, arguments.node));
+        if (!node.runs_plugin()) {
+            throw Error(ErrorCode::unreachable, "the plugin is not running on " + node.name());
+        }
+        const auto settings = node.settings();
+        const auto jobs = node.running_jobs();
+        const auto& next = settings.next_backups;
+        status_line("node",
+                    node.name() + ", " + (jobs.empty() ? "idle" : "running: " + joined(jobs, ", ")),
+                    output);
+        status_line("schedule",
+                    next.empty()
+                        ? "none"
+                        : settings.value("schedule") + ", next at " + moment_text(next.front()),
+                    output);
+        return {{"name", node.name()},
+                {"reachable", true},
+                {"jobs", jobs},
+                {"next_backup", next.empty() ? OrderedJson() : OrderedJson(to_text(next.front()))}};
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::unreachable) {
+            throw;
+        }
+        status_line("node", "unavailable: " + std::string(error.what()), output);
+        return {{"name", arguments.node}, {"reachable", false}, {"reason", error.what()}};
+    }
+}
+
+}  // namespace
+
+ExitCode status_command(const Arguments& arguments, Output& output) {
+    auto json = report_repository_status(open_repository(arguments.repository), output);
+    json["node"] = report_node_status(arguments, output);
+    output.summary(std::move(json));
+    return exit_done;
+}
+
+}  // namespace hot_backup

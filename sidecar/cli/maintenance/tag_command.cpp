@@ -1,0 +1,28 @@
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/repository/open.hpp"
+#include "sidecar/repository/tags.hpp"
+
+namespace hot_backup {
+
+ExitCode tag_command(const Arguments& arguments, Output& output) {
+    if (arguments.tags.empty() && arguments.removed_tags.empty()) {
+        throw Error(ErrorCode::usage, "tag needs --add or --remove",
+                    "To see the tags of a backup, use `list` or `show`.");
+    }
+    const auto repository = open_repository(arguments.repository);
+    // A mistyped ID changes no backup.
+    std::vector<std::string> ids;
+    for (const auto& text : arguments.backups) {
+        ids.push_back(resolve_whole(repository, text));
+    }
+    for (const auto& id : ids) {
+        const auto tags = change_tags(repository, id, arguments.tags, arguments.removed_tags);
+        output.line(id +
+                    (tags.empty() ? " has no tags" : " tags: " + printable(joined(tags, ", "))));
+        output.summary({{"backup", id}, {"tags", tags}});
+    }
+    return exit_done;
+}
+
+}  // namespace hot_backup

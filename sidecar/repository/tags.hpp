@@ -1,0 +1,37 @@
+// Tags: labels that the operator puts on backups to find them again.
+//
+// They are an annotation, `ID.tags` (docs/internals/format.md), so older versions ignore them. They
+// have no effect on retention.
+#pragma once
+
+#include "sidecar/repository/repository.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace hot_backup {
+
+inline constexpr std::string_view tags_annotation = "tags";
+inline constexpr std::size_t max_tag_length = 64;  // in characters
+inline constexpr std::size_t max_tags = 32;        // of one backup
+
+// Why the text is not a valid tag; empty if it is one.
+std::string tag_problem(const std::string& text);
+// Error usage: one is invalid, or there are too many.
+void validate_tags(const std::vector<std::string>& tags);
+
+// Sorted. Errors as of read_annotation(), or BadField.
+std::vector<std::string> read_tags(const Repository& repository, std::string_view backup_id);
+
+// Removes and adds in one atomic step, and returns the resulting tags. A corrupt annotation is
+// replaced. Errors as of validate_tags() and write_annotation().
+std::vector<std::string> change_tags(const Repository& repository, std::string_view backup_id,
+                                     const std::vector<std::string>& add,
+                                     const std::vector<std::string>& remove = {});
+
+// For a backup that was just published, which a failure must not undo: it becomes a warning.
+void tag_new_backup(const Repository& repository, std::string_view backup_id,
+                    const std::vector<std::string>& tags, std::vector<std::string>& warnings);
+
+}  // namespace hot_backup

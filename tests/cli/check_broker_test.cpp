@@ -1,0 +1,102 @@
+// `check`, `status` and `create --tag` with a real broker, and with real object storage.
+#include "tests/cli/check_items.hpp"
+#include "tests/harness/s3_server.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <fstream>
+
+namespace check_broker_cases {
+
+using namespace harness;
+using Catch::Contains;
+using Catch::StartsWith;
+using cli_test::check_item;
+
+TEST_CASE("check follows a broker from its first backup to a restart that would fail") {
+    const TempDir files;
+    const auto hook = files / "hook";
+    std::ofstream(hook) << "#!/bin/sh\n";
+    std::filesystem::permissions(hook, std::filesystem::perms::owner_all);
+    Broker broker({.configuration = "hot_backup.schedule = @yearly\nhot_backup.hook.before = " +
+                                    hook.string() + "\n"});
+    auto environment = broker.client_environment();
+    environment.merge(
+        Environment{{"RABBITMQ_NODENAME", broker.node()}, {"SYS_PREFIX", files.path()}});
+    const auto run = [&](std::vector<std::string> arguments) {
+        arguments.emplace_back("--json");
+        auto result = run_cli(arguments, {.environment = environment});
+        UNSCOPED_INFO(result.output);
+        return result;
+    };
+    const auto check = [&] { return run({"check", "--rabbitmq-home", rabbitmq_home()}); };
+
+    const auto first = check();
+    CHECK(first.exit_code == 0);
+    CHECK_THAT(check_item(first, "backup"), StartsWith("warning"));
+
+    const auto created = run({"create", "--tag", "nightly", "--tag", "audit"}).line("summary");
+    CHECK(created["tags"] == std::vector<std::string>{"audit", "nightly"});
+    CHECK(run({"list", "--tag", "audit"}).line("summary")["backup"] == created["backup"]);
+    const auto good = check();
+    CHECK(good.exit_code == 0);
+    for (const char* name : {"node", "cookie", "plugin", "settings", "repository", "storage",
+                             "hooks", "space", "backup"}) {
+        INFO(name);
+        CHECK_THAT(check_item(good, name), StartsWith("ok"));
+    }
+    const auto status = run({"status"}).line("summary");
+    CHECK(status["node"]["reachable"] == true);
+    CHECK(status["node"]["next_backup"].is_string());
+
+    std::ofstream(files / "cookie") << "wrong";
+    const auto rejected =
+        run({"check", "--cookie-file", files / "cookie", "-r", broker.repository()});
+    CHECK_THAT(check_item(rejected, "node"), StartsWith("ok"));
+    CHECK_THAT(check_item(rejected, "cookie"), StartsWith("failed"));
+
+    std::filesystem::rename(broker.repository(), files / "unmounted");
+    std::filesystem::permissions(hook, std::filesystem::perms::owner_read);
+    std::ofstream(broker.directory() / "rabbitmq.conf", std::ios::app)
+        << "hot_backup.shedule = @daily\n";
+    const auto bad = check();
+    CHECK(bad.exit_code == 1);
+    CHECK_THAT(check_item(bad, "settings"), StartsWith("failed") && Contains("hot_backup.shedule"));
+    CHECK_THAT(check_item(bad, "repository"), StartsWith("failed") && Contains("is missing"));
+    CHECK_THAT(check_item(bad, "hooks"), StartsWith("failed"));
+
+    broker.stop();
+    std::ofstream(files / "rabbitmq.conf")
+        << "hot_backup.repository = " << (files / "unmounted").string() << '\n';
+    std::ofstream(files / "advanced.config") << "[{rabbit, []}\n";
+    environment.merge(Environment{{"RABBITMQ_CONFIG_FILE", files / "rabbitmq.conf"},
+                                  {"RABBITMQ_ADVANCED_CONFIG_FILE", files / "advanced.config"}});
+    const auto down = check();
+    CHECK_THAT(check_item(down, "node"), StartsWith("failed"));
+    CHECK_THAT(check_item(down, "settings"), StartsWith("failed") && Contains("advanced.config"));
+    CHECK_THAT(check_item(down, "backup"), StartsWith("ok"));
+}
+
+TEST_CASE("check probes object storage, which stays empty") {
+    S3Server::skip_unless_installed(S3Product::minio);
+    const S3Server server(S3Product::minio);
+    const TempDir files;
+    auto environment = server.environment();
+    environment["SYS_PREFIX"] = files.path();
+    const auto run = [&](std::vector<std::string> arguments) {
+        arguments.insert(arguments.end(), {"--json", "-r", "s3://backups/r"});
+        return run_cli(arguments, {.environment = environment});
+    };
+    CHECK(check_item(run({"check", "--offline"}), "storage") ==
+          "ok: write, read, list and delete work");
+    CHECK(server.administer({"ls", "--recursive", "store/backups"}).empty());
+
+    REQUIRE(run({"key", "create", "--key-file", files / "key"}).exit_code == 0);
+    CHECK(run({"check", "--offline", "--key-file", files / "key"}).exit_code == 0);
+    CHECK(run({"unlock"}).line("summary")["removed"] == 0);
+
+    environment["AWS_SECRET_ACCESS_KEY"] = "wrong";
+    CHECK(run({"check", "--offline"}).exit_code == 1);
+}
+
+}  // namespace check_broker_cases
