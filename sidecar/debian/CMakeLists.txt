@@ -117,6 +117,8 @@ set(CPACK_DEBIAN_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS
     "libc6, rabbitmq-server, erlang-base (>= 1:${oldest_erlang}) | esl-erlang (>= 1:${oldest_erlang}), erlang-base (<< 1:${beyond}) | esl-erlang (<< 1:${beyond})")
+# For named time zones.
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS tzdata)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
     ${scripts}/preinst ${scripts}/postinst ${scripts}/prerm ${scripts}/postrm ${CMAKE_CURRENT_SOURCE_DIR}/triggers)

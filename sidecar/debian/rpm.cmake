@@ -20,7 +20,7 @@ set(CPACK_RPM_PACKAGE_RELOCATABLE OFF)
 set(CPACK_PACKAGE_RELOCATABLE OFF)
 # The program is static. The scripts need RabbitMQ's user and its tools.
 set(CPACK_RPM_PACKAGE_AUTOREQPROV no)
-set(CPACK_RPM_PACKAGE_REQUIRES rabbitmq-server)
+set(CPACK_RPM_PACKAGE_REQUIRES "rabbitmq-server, tzdata")
 set(CPACK_RPM_PACKAGE_REQUIRES_POST "rabbitmq-server, findutils")
 set(CPACK_RPM_PACKAGE_REQUIRES_PREUN "rabbitmq-server, findutils")
 # The files are stripped already, and may be for another architecture.

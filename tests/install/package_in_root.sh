@@ -19,7 +19,7 @@ purge_and_restore rabbitmq-hot-backup
 stop_node
 echo "hot_backup.max_pause = 200ms" >> /etc/rabbitmq/conf.d/hot-backup.conf
 start_node
-rabbitmqctl eval 'application:get_env(rabbitmq_hot_backup, max_pause).' | grep -q '{ok,200}' || fail "the setting is not read"
+rabbitmqctl eval 'rabbit_hot_backup_settings:max_pause().' | grep -qx 200 || fail "the setting is not read"
 
 # Installed over itself, as an upgrade does: what the operator wrote stays.
 dpkg -i /tmp/package.deb > /tmp/dpkg.log 2>&1 || { cat /tmp/dpkg.log >&2; fail "dpkg -i, again"; }
