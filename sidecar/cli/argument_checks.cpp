@@ -61,12 +61,6 @@ std::string text_problem(const std::string& text) {
     return text.size() <= longest ? "" : "the text is longer than 1000 bytes";
 }
 
-std::string time_problem(const std::string& text) {
-    return parse_timestamp(text)
-               ? ""
-               : "\"" + text + "\" is not a time: write it as 2026-11-22T07:32:41Z";
-}
-
 void set_time_zone(PruneArguments& prune, const std::string& zone) {
     prune.utc = ::strcasecmp(zone.c_str(), "utc") == 0;
     if (!prune.utc && ::strcasecmp(zone.c_str(), "local") != 0) {

@@ -28,7 +28,6 @@ std::string count_problem(const std::string& text);
 std::string numbers_problem(const std::string& text);
 // Of what becomes a line of JSON and of a table.
 std::string text_problem(const std::string& text);
-std::string time_problem(const std::string& text);
 
 // From local, UTC or a name such as Europe/Berlin. Error usage.
 void set_time_zone(PruneArguments& prune, const std::string& zone);

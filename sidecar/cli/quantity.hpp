@@ -1,4 +1,0 @@
-// Durations and sizes of options.
-#pragma once
-
-#include "sidecar/base/quantity.hpp"
