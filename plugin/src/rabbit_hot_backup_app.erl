@@ -39,7 +39,8 @@ load_nap() ->
         ok -> ok;
         {error, Reason} ->
             rabbit_hot_backup_compat:log(
-              info, "pauses will use busy waiting, because the native library could not be loaded: ~ts", [Reason])
+              info, "pauses will use busy waiting, because the native library could not be loaded: ~ts",
+              [Reason])
     end.
 
 -spec prep_stop(State) -> State.

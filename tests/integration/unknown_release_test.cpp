@@ -44,7 +44,7 @@ TEST_CASE("a release that nobody has tried is backed up with a warning, or refus
     const auto made = create_backup(broker, repository);
     INFO(made.output << made.error_output);
     REQUIRE(made.exit_code == 0);
-    CHECK_THAT(made.output, Catch::Contains("RabbitMQ 9.8.7 is none of the releases"));
+    CHECK_THAT(made.output, Catch::Contains("RabbitMQ 9.8.7 is not a tested version"));
     CHECK(check_listed_is_whole(repository) == 1);
 
     add_strange_user(broker);

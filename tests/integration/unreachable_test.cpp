@@ -52,7 +52,7 @@ TEST_CASE("a node that cannot be reached") {
     }
     SECTION("because it is not registered") {
         target.node = "nobody@localhost";
-        CHECK_THAT(refusal(target), Catch::Contains("no node nobody runs on localhost"));
+        CHECK_THAT(refusal(target), Catch::Contains("node nobody is not running on localhost"));
     }
     SECTION("because its host is unknown") {
         target.node = "rabbit@no-such-host.invalid";

@@ -237,6 +237,7 @@ given_up(silent, {Node, _}, Count) ->
       "Check that node's load and network.");
 given_up(_, {Node, Time}, Count) ->
     rabbit_hot_backup_protocol:error(
-      failed, "the cluster's nodes could not be paused together in ~b attempts: ~ts took ~b ms to pause", [Count, Node, Time div 1000],
+      failed, "the cluster's nodes could not be paused together in ~b attempts: ~ts took ~b ms to pause",
+      [Count, Node, Time div 1000],
       lists:concat(["Allow a longer pause (max_pause), or back up when the disk of ", Node,
                     " is less busy."])).

@@ -230,7 +230,8 @@ handle_call({close, Session}, _, #state{session = {Session, _}} = State) ->
     {stop, normal, ok, State};
 handle_call(_, _, #state{key = {_, VHost, Queue}} = State) ->
     {reply, {error, rabbit_hot_backup_protocol:error(
-                      busy, "another session is delivering this transfer to queue ~ts in vhost ~ts", [Queue, VHost], "Wait until it has finished.")}, State}.
+                      busy, "another session is delivering this transfer to queue ~ts in vhost ~ts",
+                      [Queue, VHost], "Wait until it has finished.")}, State}.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast(Event, State) ->
@@ -401,7 +402,8 @@ said({error, no_leader}, #state{key = {_, VHost, Queue}} = State) ->
     %% No confirm will come: a later engine need not wait for any.
     #{confirmed := Confirmed, uncertain := Uncertain} = memory(State),
     fail(rabbit_hot_backup_protocol:error(
-           failed, "stream ~ts in vhost ~ts was deleted, or its leader stopped, during the delivery", [Queue, VHost], "Run the command again to resume."),
+           failed, "stream ~ts in vhost ~ts was deleted, or its leader stopped, during the delivery",
+           [Queue, VHost], "Run the command again to resume."),
          State#state{unconfirmed = #{}, uncertain_end = Confirmed + Uncertain});
 said({error, Reason}, #state{key = {_, _, <<>>}} = State) ->
     fail(rabbit_hot_backup_protocol:error(

@@ -606,7 +606,8 @@ silent(parting, _, #state{phase = {parting, Error}}) ->
     end_session(Error);
 silent(greeting, Milliseconds, _) ->
     end_session(rabbit_hot_backup_protocol:error(
-                  failed, "the backup process did not complete the handshake within ~b s", [Milliseconds div 1000],
+                  failed, "the backup process did not complete the handshake within ~b s",
+                  [Milliseconds div 1000],
                   "Check that the setting `executable` of rabbitmq_hot_backup names the program "
                   "rabbitmq-hot-backup."));
 silent(greeted, Milliseconds, _) ->
