@@ -34,6 +34,10 @@ ExitCode delete_command(const Arguments& arguments, Output& output);
 ExitCode protect_command(const Arguments& arguments, Output& output);
 ExitCode unprotect_command(const Arguments& arguments, Output& output);
 ExitCode note_command(const Arguments& arguments, Output& output);
+ExitCode tag_command(const Arguments& arguments, Output& output);
+ExitCode check_command(const Arguments& arguments, Output& output);
+ExitCode status_command(const Arguments& arguments, Output& output);
+ExitCode unlock_command(const Arguments& arguments, Output& output);
 ExitCode prune_command(const Arguments& arguments, Output& output);
 // `key ACTION`: of encrypted repositories.
 ExitCode key_command(const Arguments& arguments, Output& output);

@@ -54,7 +54,11 @@ add_hot_backup_test(cli.released_messages
     LABEL integration
     SOURCES released_messages_test.cpp)
 
-foreach(name IN ITEMS archive at cluster copy diff history identity key list annotations prune relative_paths released dry_run terminal)
+add_hot_backup_test(cli.check_broker
+    LABEL integration
+    SOURCES check_broker_test.cpp)
+
+foreach(name IN ITEMS archive at check tag cluster copy diff history identity key list annotations prune relative_paths released dry_run terminal)
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp
