@@ -75,7 +75,7 @@ TEST_CASE(
         const auto attempt = back_up_node(node_with(version));
         CHECK(attempt.error.empty());
         REQUIRE(attempt.warnings.size() == 1);
-        CHECK_THAT(attempt.warnings[0], Catch::Contains("none of the releases"));
+        CHECK_THAT(attempt.warnings[0], Catch::Contains("is not a tested version"));
         CHECK(attempt.backups == 1);
     }
 }

@@ -186,7 +186,7 @@ TEST_CASE("what cannot be backed up is said before anything is made") {
 
     CHECK(error_of(create_from(dead.directory(), files / "repository", dead.directory() / "quorum"),
                    2)
-              .find("in which nothing is changed") != std::string::npos);
+              .find("which must not be modified") != std::string::npos);
 
     Broker running;
     refused(running.data_directory(), 1, "a running node uses");
