@@ -71,7 +71,7 @@ inside rabbitmq-hot-backup restore latest --target-dir /var/lib/rabbitmq/mnesia/
 
 # Where no modules are for the Erlang, or none that load, a node starts all the same, and says so.
 mount -o remount,rw,bind /
-is_without() { grep 'runs without hot backups' /var/log/rabbitmq/*.log; }
+is_without() { grep 'Backups are disabled: rabbitmq_hot_backup has no modules' /var/log/rabbitmq/*.log; }
 plugin=/opt/rabbitmq/plugins/rabbitmq_hot_backup
 for beam in "$plugin"/ebin-*/*; do echo garbage > "$beam"; done
 start_node
