@@ -74,7 +74,7 @@ void add_standby(Parser& parser) {
     auto* at = standby->add_option_function<std::string>(
         "--at", [&wanted](const std::string& text) { wanted.at = parse_moment(text, now()); },
         "promote: use the last backup at or before this time, such as 14:05.");
-    at->type_name("MOMENT");
+    at->type_name("TIME");
     standby->add_flag("--as-is", wanted.as_is, "promote: apply nothing more. Needs no repository.")
         ->excludes(at);
     standby->add_flag(

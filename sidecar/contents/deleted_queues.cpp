@@ -70,7 +70,7 @@ DeletedQueues find_deleted_queues(const BackupSeries& series, bool with_newest) 
         const auto& id = series.backups[index]->id;
         if (!deadline.has_passed() &&
             (sampler.count(index, queues) || was_found_damaged(series.repositories.front(), id))) {
-            deleted.unreadable.push_back({id, "some of its files are damaged; see `verify`"});
+            deleted.unreadable.push_back({id, "some of its files are corrupt; see `verify`"});
         }
         for (auto* queue : queues) {
             deleted.queues.push_back({std::move(*queue), series.backups[index]});

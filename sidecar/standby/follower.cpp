@@ -179,7 +179,7 @@ Round promote_standby(PluginTarget& target, const std::vector<Repository>& repos
     auto round = replica.apply(backup->id, false);
     replica.release_held_back();
     if (!until && !damaged.empty()) {
-        state.problems.push_back("the later backup " + damaged.front() + " is damaged");
+        state.problems.push_back("the later backup " + damaged.front() + " is corrupt");
     }
     state.phase = StandbyState::Phase::promoted;
     state.reason.clear();

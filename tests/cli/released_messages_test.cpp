@@ -62,7 +62,7 @@ TEST_CASE("a damaged file fails the queues that need it, and no others") {
     CHECK(read("//stream").exit_code == 0);
     const auto damaged = read("//quorum");
     CHECK(damaged.exit_code == 3);
-    CHECK_THAT(damaged.error_output, Catch::Contains("0001.wal is damaged"));
+    CHECK_THAT(damaged.error_output, Catch::Contains("0001.wal is corrupt"));
 
     const auto shown = harness::run_cli({"show", "--json", "--repository", repository.path()});
     CHECK(shown.exit_code == 0);
@@ -72,7 +72,7 @@ TEST_CASE("a damaged file fails the queues that need it, and no others") {
         CAPTURE(queue);
         CHECK(queue.at("estimated") == (queue.at("type") == "quorum"));
         if (queue.at("type") == "quorum") {
-            CHECK_THAT(queue.value("estimate_reason", ""), Catch::Contains("0001.wal is damaged"));
+            CHECK_THAT(queue.value("estimate_reason", ""), Catch::Contains("0001.wal is corrupt"));
         }
     }
 }

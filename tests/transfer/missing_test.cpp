@@ -190,7 +190,8 @@ TEST_CASE("--missing continues after a kill without a journal, and never beside 
         const auto second =
             harness::run_cli(backup.arguments("killed"), {broker.client_environment()});
         CHECK(second.exit_code == 11);
-        CHECK_THAT(second.output, Catch::Contains("another restore is at work on queue killed"));
+        CHECK_THAT(second.output,
+                   Catch::Contains("another restore is in progress for queue killed"));
         slow.signal(SIGKILL);
         slow.wait(10s);
     }

@@ -233,7 +233,7 @@ TEST_CASE("what the target refuses concerns that queue alone") {
     target.declare_queue("refused.taken", {.durable = false, .exclusive = true});
     CHECK_THROWS_WITH(transfer({"//refused.*"}),
                       Catch::Contains("queue refused.taken in vhost / was refused by ") &&
-                          Catch::Contains("something else has its name there"));
+                          Catch::Contains("the name is already used by a different object"));
     CHECK(consume_all(target_broker(), "/", "refused.free").size() == 10);
 }
 

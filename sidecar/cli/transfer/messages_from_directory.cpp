@@ -161,7 +161,7 @@ ExitCode messages_from_directory_command(const Arguments& arguments, Output& out
                     {"warnings", output.warnings()}});
     if (loss.known > 0 || loss.possible) {
         throw Error(ErrorCode::damaged,
-                    describe(queue.name) + " is damaged: " + describe_loss(loss),
+                    describe(queue.name) + " is corrupt: " + describe_loss(loss),
                     "All readable messages were printed. A backup, or another member of the queue, "
                     "may have the others.");
     }

@@ -173,9 +173,9 @@ void EncryptedFile::decrypt(Fetched& fetched, std::uint64_t number, std::string_
     }
     if (mode_ != Mode::salvage) {
         throw Error(ErrorCode::damaged,
-                    path_.string() + " is damaged in its stored block " + std::to_string(number) +
+                    path_.string() + " is corrupt in its stored block " + std::to_string(number) +
                         ": " + problem,
-                    "Run `verify` to list all damaged files, and use another backup.");
+                    "Run `verify` to list all corrupt files, and use another backup.");
     }
     std::fill_n(content, size, '\0');
 }
