@@ -96,6 +96,7 @@ for n in 0 1 2; do
 done
 sh /tmp/pod.sh hot-server-0 hot-backup-restore || fail "the init container, where there is data"
 back_up 2
+rabbitmq-hot-backup list --repository /volumes/hot-backups | grep -c "cluster of 3" | grep -qx 2 || fail "these are no backups of three nodes"
 
 # One queue, in a pod: with rabbitmqctl and with the program.
 in_pod() { sh /tmp/pod.sh hot-server-0 rabbitmq "$@" || fail "$*"; }
@@ -106,7 +107,6 @@ for restore in "rabbitmqctl restore_queue classic-0 --missing" \
     in_pod $restore
     has_message 0 classic || fail "the message is missing after: $restore"
 done
-rabbitmq-hot-backup list --repository /volumes/hot-backups | grep -c "cluster of 3" | grep -qx 2 || fail "these are no backups of three nodes"
 delete_cluster
 
 rm -r /volumes/hot-backups

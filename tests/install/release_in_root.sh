@@ -17,7 +17,7 @@ mount -t tmpfs -o ro tmpfs "$project"
 for directory in "$cache" "$compiler_cache"; do
     while [ "$directory" != / ]; do chmod o+rx "$directory"; directory=$(dirname "$directory"); done
 done
-chown nobody "$cache"/*.lock
+chown nobody "$cache" "$cache"/*.lock
 install -d -o nobody /tmp/builder
 chown -R nobody /tmp/origin.git
 as_builder() {
