@@ -9,19 +9,16 @@ add_executable(bench
     backups.cpp
     changes.cpp
     cluster.cpp
-    compression.cpp
     copies.cpp
-    copy.cpp
     encryption.cpp
+    full.cpp
     increments.cpp
     indexes.cpp
     latency.cpp
     metadata.cpp
-    minutes.cpp
     pause.cpp
     plan.cpp
     readers.cpp
-    restore.cpp
     standby.cpp
     store.cpp
     transfer.cpp

@@ -1,6 +1,5 @@
 // All benchmarks are one program: bench NAME [OPTION...]. Exit code 1: a goal is missed; 2: nothing
 // was measured.
-#include <cstdlib>
 #include <exception>
 #include <iostream>
 #include <map>
@@ -12,19 +11,16 @@ using Command = int(int argc, char** argv);
 namespace backups_bench { Command command; }
 namespace changes_bench { Command command; }
 namespace cluster_bench { Command command; }
-namespace compression_bench { Command command; }
 namespace copies_bench { Command command; }
-namespace copy_bench { Command command; }
 namespace encryption_bench { Command command; }
+namespace full_bench { Command command; }
 namespace increments_bench { Command command; }
 namespace indexes_bench { Command command; }
 namespace latency_bench { Command command; }
 namespace metadata_bench { Command command; }
-namespace minutes_bench { Command command; }
 namespace pause_bench { Command command; }
 namespace plan_bench { Command command; }
 namespace readers_bench { Command command; }
-namespace restore_bench { Command command; }
 namespace standby_bench { Command command; }
 namespace store_bench { Command command; }
 namespace transfer_bench { Command command; }
@@ -33,15 +29,13 @@ namespace transfer_bench { Command command; }
 int main(int argc, char** argv) {
     const std::map<std::string_view, Command*> commands{
         {"backups", backups_bench::command},       {"changes", changes_bench::command},
-        {"cluster", cluster_bench::command},       {"compression", compression_bench::command},
-        {"copies", copies_bench::command},         {"copy", copy_bench::command},
-        {"encryption", encryption_bench::command}, {"increments", increments_bench::command},
-        {"indexes", indexes_bench::command},       {"latency", latency_bench::command},
-        {"metadata", metadata_bench::command},     {"minutes", minutes_bench::command},
+        {"cluster", cluster_bench::command},       {"copies", copies_bench::command},
+        {"encryption", encryption_bench::command}, {"full", full_bench::command},
+        {"increments", increments_bench::command}, {"indexes", indexes_bench::command},
+        {"latency", latency_bench::command},       {"metadata", metadata_bench::command},
         {"pause", pause_bench::command},           {"plan", plan_bench::command},
-        {"readers", readers_bench::command},       {"restore", restore_bench::command},
-        {"standby", standby_bench::command},       {"store", store_bench::command},
-        {"transfer", transfer_bench::command},
+        {"readers", readers_bench::command},       {"standby", standby_bench::command},
+        {"store", store_bench::command},           {"transfer", transfer_bench::command},
     };
     const auto found = commands.find(argc > 1 ? argv[1] : "");
     if (found == commands.end()) {
@@ -51,8 +45,6 @@ int main(int argc, char** argv) {
         }
         return 2;
     }
-    // The figures in docs/benchmarks.md are measured on Debian's package.
-    ::setenv("HOT_BACKUP_TEST_RABBITMQ", "debian", 0);
     try {
         return found->second(argc - 1, argv + 1);
     } catch (const std::exception& error) {

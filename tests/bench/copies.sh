@@ -1,9 +1,0 @@
-#!/bin/sh
-# Builds and runs the benchmark of copies into another repository (about a minute): sh tests/bench/copies.sh [--megabytes N] [--rounds N]
-set -eu
-export LC_ALL=C.UTF-8
-cd "$(dirname "$0")/../.."
-sh tests/packages.sh
-cmake --preset release > /dev/null
-cmake --build --preset release --target bench -j "$(nproc)"
-exec build/release/tests/bench/bench copies "$@"

@@ -1,0 +1,212 @@
+// Measures a first backup with default settings beside the alternatives, in turns on one broker:
+// `tar | zstd`, restic, and the official procedure (stop the node, archive, start it). Also
+// measures its restore beside `cp -r`. The messages are JSON orders, no two alike.
+//
+// Exits with status 1 when the backup is slower than restic, or needs 256 MiB.
+#include "tests/bench/publisher.hpp"
+#include "tests/bench/statistics.hpp"
+#include "tests/bench/steps.hpp"
+#include "tests/harness/cli.hpp"
+#include "tests/harness/temp_dir.hpp"
+
+#include <CLI/CLI.hpp>
+
+#include <array>
+#include <csignal>
+#include <cstdio>
+#include <filesystem>
+#include <functional>
+#include <random>
+#include <string>
+#include <vector>
+
+namespace full_bench {
+
+namespace {
+
+using bench::checked;
+using harness::Broker;
+namespace fs = std::filesystem;
+
+struct Options {
+    std::size_t megabytes = 1000;
+    int rounds = 5;
+};
+
+// Writes orders. Its words are made of syllables: some thousands, a few of them frequent.
+class Shop {
+public:
+    std::string order() {
+        std::string text = R"({"event":"order.created","id":")" + digits(32) + R"(","trace":")" +
+                           digits(32) + R"(","customer":{"id":)" + std::to_string(random_()) +
+                           R"(,"name":")" + word() + ' ' + word() + R"(","email":")" + word() +
+                           std::to_string(random_() % 10'000) + R"(@example.org"},"items":[)";
+        for (auto item = 1 + random_() % 8; item > 0; --item) {
+            text += R"({"sku":")" + digits(8) + R"(","text":")" + word();
+            for (auto words = random_() % 12; words > 0; --words) {
+                text += ' ' + word();
+            }
+            text += R"(","price":)" + std::to_string(random_() % 500) + '.' +
+                    std::to_string(10 + random_() % 90) + R"(,"count":)" +
+                    std::to_string(1 + random_() % 9) + (item > 1 ? "}," : "}");
+        }
+        return text + "]}";
+    }
+
+private:
+    std::string digits(unsigned count) {
+        std::string text;
+        while (text.size() < count) {
+            text += "0123456789abcdef"[random_() % 16];
+        }
+        return text;
+    }
+    std::string word() {
+        constexpr std::array syllables{"ba", "ler", "tin", "so",  "ra",   "men", "ku",  "del",
+                                       "vi", "nor", "pa",  "est", "lith", "o",   "gra", "shu"};
+        // The product of two numbers: small ones come more often.
+        auto choice = (random_() % 64) * (random_() % 64);
+        std::string text;
+        do {
+            text += syllables[choice % syllables.size()];
+            choice /= syllables.size();
+        } while (choice > 0);
+        return text;
+    }
+
+    std::mt19937 random_{19};
+};
+
+// Returns when all is confirmed.
+void fill(const Broker& broker, const std::string& type, std::size_t bytes) {
+    const std::string queue = "full." + type;
+    harness::AmqpClient(broker.amqp_port())
+        .declare_queue(queue, {.arguments = {{"x-queue-type", {type}}}});
+    bench::Publisher publisher(broker.amqp_port(), 0);
+    Shop shop;
+    for (std::size_t sent = 0; sent < bytes;) {
+        while (publisher.is_full()) {
+            publisher.take_confirms(std::chrono::milliseconds(100));
+        }
+        auto order = shop.order();
+        sent += order.size();
+        publisher.set_body(std::move(order));
+        publisher.send("", queue);
+    }
+    publisher.wait();
+}
+
+double megabytes_in(const fs::path& path) {
+    return std::stod(checked("du", {"-sb", path}).output) / 1e6;
+}
+
+// One way to copy the node. `action` writes to the path that it is given, which does not exist yet.
+struct Method {
+    const char* name;
+    std::function<harness::Result(const fs::path&)> action;
+    std::vector<double> seconds{};
+    double megabytes = 0;
+    long peak_rss_kib = 0;
+};
+
+harness::Result archive(const Broker& broker, const fs::path& target) {
+    return checked("sh", {"-c", R"(tar -cf - -C "$1" . | zstd -q -1 -T2 -o "$2" && sync "$2")",
+                          "sh", broker.data_directory(), target});
+}
+
+// The other tools need a directory that does not change.
+harness::Result while_suspended(const Broker& broker,
+                                const std::function<harness::Result()>& step) {
+    ::kill(broker.pid(), SIGSTOP);
+    auto result = step();
+    ::kill(broker.pid(), SIGCONT);
+    return result;
+}
+
+harness::Result restic(const fs::path& repository, const std::vector<std::string>& arguments) {
+    const harness::Environment environment{{"RESTIC_REPOSITORY", repository},
+                                           {"RESTIC_CACHE_DIR", repository / "cache"},
+                                           {"RESTIC_PASSWORD", "benchmark"}};
+    return harness::run("restic", arguments, {environment}, std::chrono::hours(1));
+}
+
+std::vector<Method> methods(Broker& broker, const fs::path& source_repository) {
+    return {
+        {"create", [&](const fs::path& target) { return harness::create_backup(broker, target); }},
+        {"restic backup",
+         [&](const fs::path& target) {
+             bench::check(restic(target, {"init"}), "restic init");
+             return while_suspended(broker, [&] {
+                 return restic(target, {"backup", "--quiet", broker.data_directory()});
+             });
+         }},
+        {"create --compression none",
+         [&](const fs::path& target) {
+             return harness::create_backup(broker, target, {"--compression", "none"});
+         }},
+        {"tar | zstd -1 -T2",
+         [&](const fs::path& target) {
+             return while_suspended(broker, [&] { return archive(broker, target); });
+         }},
+        {"restore",
+         [&](const fs::path& target) {
+             return checked(harness::cli_path(),
+                            {"restore", "--target-dir", target, "--repository", source_repository});
+         }},
+        {"cp -r, sync",
+         [&](const fs::path& target) {
+             return checked("sh", {"-c", R"(cp -r "$1" "$2" && sync -f "$2")", "sh",
+                                   broker.data_directory(), target});
+         }},
+    };
+}
+
+int run(const Options& options) {
+    Broker broker;
+    for (const std::string type : {"classic", "quorum", "stream"}) {
+        fill(broker, type, options.megabytes * 1'000'000 / 3);
+    }
+    const harness::TempDir source;
+    const auto repository = source / "repository";
+    bench::check(harness::create_backup(broker, repository), "the backup to restore");
+    auto all = methods(broker, repository);
+    for (int round = 0; round < options.rounds; ++round) {
+        for (auto& method : all) {
+            const harness::TempDir files;
+            bench::settle(broker, 2 * options.megabytes);
+            const auto result = method.action(files / "target");
+            bench::check(result, method.name);
+            method.seconds.push_back(result.wall.count());
+            method.megabytes = megabytes_in(files / "target");
+            method.peak_rss_kib = std::max(method.peak_rss_kib, result.peak_rss_kib);
+        }
+    }
+    std::printf("%.0f MB, median of %d rounds\n", megabytes_in(broker.data_directory()),
+                options.rounds);
+    for (const auto& method : all) {
+        std::printf("  %-26s %6.2f s %6.0f MB written, peak memory %.0f MiB\n", method.name,
+                    bench::median(method.seconds), method.megabytes,
+                    static_cast<double>(method.peak_rss_kib) / 1024);
+    }
+    std::printf("  stop, tar | zstd, start    %6.2f s (once)\n", bench::seconds([&] {
+                    broker.stop();
+                    archive(broker, source / "stopped.tar.zst");
+                    broker.start();
+                }));
+    const auto& ours = all.at(0);
+    const bool fast = bench::median(ours.seconds) <= bench::median(all.at(1).seconds);
+    return fast && ours.peak_rss_kib < 256 * 1024 ? 0 : 1;
+}
+
+}  // namespace
+
+int command(int argc, char** argv) {
+    Options options;
+    CLI::App app("Measures a first backup and its restore");
+    app.add_option("--megabytes", options.megabytes)->capture_default_str();
+    app.add_option("--rounds", options.rounds)->capture_default_str();
+    CLI11_PARSE(app, argc, argv);
+    return run(options);
+}
+
+}  // namespace full_bench
