@@ -1,5 +1,5 @@
 // Cluster manifest assembly: builds it from the nodes' reports of their parts.
-// docs/internals/protocol.md, "Parts".
+// docs/internals/protocol.md, "Backups of a cluster".
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

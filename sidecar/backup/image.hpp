@@ -19,7 +19,7 @@ namespace hot_backup {
 using ImageListener =
     std::function<void(const std::string& phase, std::uint64_t done, std::uint64_t total)>;
 
-// Whether the other nodes of a cluster are as far: docs/internals/protocol.md, "Parts".
+// Whether the other nodes are ready: docs/internals/protocol.md, "Backups of a cluster".
 struct Readiness {
     bool go = true;
     bool lock = false;  // whoever wants to change metadata has to wait for the stop

@@ -1,5 +1,5 @@
 // Part: this node's share of a cluster backup, coordinated with the other nodes through the plugin.
-// docs/internals/protocol.md, "Parts".
+// docs/internals/protocol.md, "Backups of a cluster".
 //
 // The plugin decides when all nodes are paused and whether their pauses overlapped. The
 // coordinator's program writes the cluster manifest and the others copy it; until then no part is a

@@ -49,8 +49,8 @@ struct CaptureRoot {
 using StoreBlock = std::function<Extent(std::string_view bytes)>;
 
 // What an earlier backup of the node has of its files. A file that is still as it was then is not
-// read, and of others only what differs is stored: docs/internals/consistency.md, "What has not
-// changed". Called by the conducting thread, when everything has been listed for the first time.
+// read, and of others only what differs is stored: docs/internals/consistency.md, "Incremental
+// backups". Called by the conducting thread, when everything has been listed for the first time.
 struct EarlierFiles {
     // By the place in the image; null where there was none. An extent whose digest is that of
     // nothing, Digest{}, is not to be used any more: it only says where one was.

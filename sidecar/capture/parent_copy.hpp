@@ -1,7 +1,7 @@
 // Parent copy: the parent backup's version of a file, from which the next copy starts.
 //
 // A file whose state matches the one the parent recorded is not read:
-// docs/internals/consistency.md, "What has not changed". For other files the parent's extents show
+// docs/internals/consistency.md, "Incremental backups". For other files the parent's extents show
 // which data need not be stored again and, for append-only files, where to resume.
 #pragma once
 

@@ -1,5 +1,5 @@
 %% What RabbitMQ keeps in memory and writes to the node's files later, or not at all while it
-%% changes: docs/internals/consistency.md, "What is written late". Before a stop it has to be in the files.
+%% changes: docs/internals/consistency.md, "Deferred writes". It must be in the files before a pause.
 -module(rabbit_hot_backup_late_writes).
 
 -export([flush/0]).

@@ -2,7 +2,7 @@
 %%
 %% Nodes that stand still together wait for each other. Were they awake meanwhile, those on one
 %% machine, or on one with few processors, would take from each other, and from the engines, the
-%% time that they wait for (docs/benchmarks.md, "Pauses of a cluster").
+%% time that they wait for: the pause of three nodes on two cores was five times as long.
 %%
 %% This is native code (plugin/native/nap.c). Where it does not load, nothing is missing but that.
 -module(rabbit_hot_backup_nap).

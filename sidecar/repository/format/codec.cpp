@@ -10,7 +10,7 @@
 namespace hot_backup {
 namespace {
 
-// docs/benchmarks.md, "Compression", compares levels.
+// docs/benchmarks.md, "Compression level and extent size", compares levels.
 constexpr int level = 1;
 
 // The line of a compressed extent in the manifest is longer by this, and reading it takes time.

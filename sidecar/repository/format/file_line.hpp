@@ -1,5 +1,5 @@
-// File line: encodes one file of a backup as a line of JSON. docs/internals/format.md, "Lines of
-// files".
+// File line: encodes one file of a backup as a line of JSON. docs/internals/format.md,
+// "ID.manifest".
 #pragma once
 
 #include "sidecar/base/json_fields.hpp"

@@ -1,5 +1,5 @@
 // Object file system: presents object storage as a FileSystem, for one repository.
-// docs/internals/format.md, "In a store".
+// docs/internals/format.md, "Object storage".
 //
 // A path below the root is a key. A directory is a common prefix; make_directory() puts an empty
 // object that stands for it. A file becomes an object atomically: one of create() when it is

@@ -1,5 +1,5 @@
 // Store lock: mutual exclusion on object storage, which has no locks. docs/internals/format.md,
-// "Locks in a store".
+// "Locks in object storage".
 //
 // Each contender puts its own object beside those of the others, then lists them. A listing
 // includes all earlier writes, so the second of two contenders sees the first: both may give up,
