@@ -123,8 +123,11 @@ TEST_CASE("a copy that does not fit ends in one clear error and leaves nothing")
                 copy.add(id);
                 return verify_backup(target, id).whole() ? 0 : 2;
             } catch (const Error& error) {
-                const bool clear =
-                    has(error.what(), target.directory().string()) && has(error.hint(), "Free s");
+                // By these words the schedule knows that the retention of copies may help.
+                const bool clear = (has(error.what(), "not enough space") ||
+                                    has(error.what(), "No space left on device")) &&
+                                   has(error.what(), target.directory().string()) &&
+                                   has(error.hint(), "Free space");
                 return clear && target.list().empty() && disk.list(target.packs()).empty() ? 1 : 3;
             }
         });

@@ -451,10 +451,10 @@ void BackupCopy::require_room(std::uint64_t bytes) const {
     const auto space = target_.file_system().space(target_.directory());
     if (bytes > space.available) {
         throw Error(ErrorCode::failed,
-                    "the copy needs " + megabytes(bytes) + " more in " +
-                        target_.directory().string() + ", but only " + megabytes(space.available) +
+                    "not enough space in " + target_.directory().string() + ": the copy needs " +
+                        megabytes(bytes) + " more, but only " + megabytes(space.available) +
                         " are free",
-                    "Free disk space there, for example with `prune`.");
+                    "Free space there, for example with `prune`.");
     }
 }
 
