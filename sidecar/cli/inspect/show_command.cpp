@@ -16,7 +16,7 @@ namespace hot_backup {
 namespace {
 
 void show_summary(const std::string& id, const Summary& summary, Output& output) {
-    output.line("backup      " + id + " (" + printable(summary.kind) + ")");
+    output.line("backup      " + id);
     output.line("node        " + printable(summary.node) + ", cluster " +
                 printable(summary.cluster));
     if (summary.part) {

@@ -8,10 +8,11 @@ std::string source_name(const BackupOrigin& origin) {
     return (origin.of_cluster ? "cluster " : "") + origin.name;
 }
 
+// The count comes from the broker's statistics, which lag by seconds.
 std::string describe_origin(const BackupOrigin& origin) {
     return "backup " + origin.id + " of " + source_name(origin) + ": " +
            plural(origin.queues, "queue", "queues") + ", " +
-           (origin.messages ? plural(*origin.messages, "message", "messages")
+           (origin.messages ? "~" + plural(*origin.messages, "message", "messages")
                             : "messages not counted");
 }
 

@@ -67,7 +67,7 @@ void Output::progress(std::string_view phase, std::uint64_t done, std::uint64_t 
     }
     const auto now = std::chrono::steady_clock::now();
     if (phase != phase_) {
-        detail(phase);
+        detail("phase: " + std::string(phase));
         phase_ = phase;
         pace_.begin(now, done);
     } else if (done != total && now - shown_at_ < std::chrono::milliseconds(200)) {

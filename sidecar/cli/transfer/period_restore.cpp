@@ -26,9 +26,10 @@ PeriodRestore::PeriodRestore(const std::vector<Repository>& repositories, Period
 
 void PeriodRestore::print() const {
     const auto& until = period_.until;
-    output_.line("the period from " + moment_text(*period_.since) +
-                 (until ? " to " + moment_text(*until) : " on") + " has " +
-                 plural(period_.backups.size(), "backup", "backups") + "; definitions come from");
+    output_.line("period from " + moment_text(*period_.since) +
+                 (until ? " to " + moment_text(*until) : " until now") + ": " +
+                 plural(period_.backups.size(), "backup", "backups") +
+                 ", with the definitions of this one:");
     output_.message({{"message_type", "period"},
                      {"since", to_text(*period_.since)},
                      {"until", until ? OrderedJson(to_text(*until)) : OrderedJson()},
