@@ -14,6 +14,8 @@ add_hot_backup_test(tools.image LABEL unit SOURCES ra_log_test.cpp image_test.cp
 add_watched_test(tools.changed script 300 sh ${CMAKE_CURRENT_SOURCE_DIR}/changed.sh ${CMAKE_BINARY_DIR})
 add_watched_test(tools.layers script 60 sh ${CMAKE_CURRENT_SOURCE_DIR}/layers.sh)
 add_custom_target(tools.layers)  # tests/run.sh builds the target of a suite; this one needs nothing
+add_watched_test(tools.manual script 60 sh ${CMAKE_CURRENT_SOURCE_DIR}/manual.sh)
+add_custom_target(tools.manual)
 
 add_executable(summary_sample summary_sample.cpp)
 target_link_libraries(summary_sample PRIVATE test_main)
