@@ -169,7 +169,7 @@ TEST_CASE("a mark that cannot be written is a warning of verify, a mark of booti
     std::filesystem::create_symlink("/proc/self/nothing", repository / "marks");
     const auto plain = run_cli({"verify", id, "-r", repository});
     CHECK(plain.exit_code == 0);
-    CHECK_THAT(plain.output, Contains("whole"));
+    CHECK_THAT(plain.output, Contains("intact"));
     CHECK_THAT(plain.error_output, Contains("WARNING: ") && Contains("marks"));
     const auto json = run_cli({"verify", id, "-r", repository, "--json"});
     CHECK(json.exit_code == 0);

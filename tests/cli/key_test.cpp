@@ -137,7 +137,8 @@ TEST_CASE("keys are added, printed, typed in again and removed, but never the la
     harness::write_file(place.files / "typed", printed.output);
     CHECK(place.run({"show"}, "typed").exit_code == 0);
 
-    CHECK_THAT(message(place.run({"key", "remove", "12345678"})), Contains("is called 12345678"));
+    CHECK_THAT(message(place.run({"key", "remove", "12345678"})),
+               Contains("no key named 12345678"));
     CHECK_THAT(message(place.run({"key", "remove", place.first_key})),
                Contains("is in use by this command"));
     CHECK(place.run({"key", "remove", place.first_key}, "second").exit_code == 0);

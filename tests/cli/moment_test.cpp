@@ -124,7 +124,8 @@ TEST_CASE("random sequences of the grammar's words give a time or a usage error"
         }
         CAPTURE(text);
         try {
-            REQUIRE(parse_time(text, now).time_since_epoch() > -std::chrono::years{2000});
+            const auto time = parse_time(text, now);
+            REQUIRE(time.time_since_epoch() > -std::chrono::years{2000});
             ++accepted;
         } catch (const Error& error) {
             REQUIRE(error.code() == ErrorCode::usage);

@@ -21,13 +21,14 @@ void add_file(BackupWriter& writer, std::string_view path, const char* kind,
     file.close();
 }
 
-void add_metadata(BackupWriter& writer, const std::string& internal_cluster_id = {}) {
+void add_metadata(BackupWriter& writer, const Sample& sample = {}) {
     namespace build = snapshot_builder;
-    std::vector items{build::in_table("rabbit_vhost", build::vhost("/"))};
-    if (!internal_cluster_id.empty()) {
-        items.push_back(build::in_table(
-            "rabbit_runtime_parameters",
-            build::global_parameter("internal_cluster_id", erlang::binary(internal_cluster_id))));
+    std::vector items{build::in_table("rabbit_vhost", build::vhost(sample.vhost))};
+    if (!sample.internal_cluster_id.empty()) {
+        items.push_back(
+            build::in_table("rabbit_runtime_parameters",
+                            build::global_parameter("internal_cluster_id",
+                                                    erlang::binary(sample.internal_cluster_id))));
     }
     add_file(writer, snapshot_path, "metadata", build::chunk(items));
 }
@@ -59,7 +60,7 @@ std::string make_backup(const std::filesystem::path& directory, const Sample& sa
     const Lock lock(posix_file_system(), directory, "create");
     const auto instant = *parse_timestamp(sample.instant);
     BackupWriter writer(repository, lock, instant);
-    add_metadata(writer, sample.internal_cluster_id);
+    add_metadata(writer, sample);
     add_data(writer, sample.content, instant);
     auto summary = summary_of(sample.node, instant);
     summary.identity = sample.identity;

@@ -16,6 +16,7 @@ struct Sample {
     hot_backup::DataIdentity identity = {};  // in the manifest
     std::string internal_cluster_id = {};    // in the metadata; empty: none
     std::uint64_t queues = 2;
+    std::string vhost = "/";
 };
 
 // Makes a backup in the repository, and that first where need be. Returns its ID.

@@ -205,7 +205,7 @@ TEST_CASE("the log tells the making and what came later") {
     CHECK_THAT(shown.items[5]["text"].get<std::string>(), Contains("intact"));
     CHECK_THAT(run_cli({"show", "-r", r, "--list", "log"}).output, Contains("6.1 ms\\x1b\n"));
     CHECK(run_cli({"note", id, "-r", r}).exit_code == 2);
-    CHECK(run_cli({"note", id, "-r", r, "--text", "x", "--when", "yesterday"}).exit_code == 2);
+    CHECK(run_cli({"note", id, "-r", r, "--text", "x", "--when", "someday"}).exit_code == 2);
     CHECK(run_cli({"note", "2019", "-r", r, "--text", "x"}).exit_code == 10);
 }
 

@@ -49,7 +49,7 @@ TEST_CASE("--quiet prints warnings, and the whole report of a failure") {
     flip_last_bit(repository / "packs" / (id + ".0001.pack"));
     const auto failed = run_cli({"verify", "-q", "-r", repository});
     CHECK(failed.exit_code == 3);
-    CHECK_THAT(failed.output, Contains(id) && Contains("data/0.rdq"));
+    CHECK_THAT(failed.output, Contains(id) && Contains("0001.pack is corrupt"));
 
     flip_last_bit(repository / "manifests" / (make_backup(repository) + ".manifest"));
     CHECK_THAT(run_cli({"show", "-q", "-r", repository}).error_output, Contains("WARNING: "));
@@ -73,7 +73,7 @@ TEST_CASE("no command prints a control character or bidirectional override of us
     const harness::TempDir files;
     const std::string repository = files / text;
     make_backup(repository, {.node = "rabbit@" + text});
-    make_backup(repository, {.node = "rabbit@" + text, .internal_cluster_id = text});
+    make_backup(repository, {.node = "rabbit@" + text, .internal_cluster_id = text, .vhost = text});
     int round = 0;
     for (const Words& command :
          std::vector<Words>{{"note", "latest", "--text", text},

@@ -156,8 +156,8 @@ TEST_CASE("a time or a size that is none is answered with an example") {
     CHECK_THAT(refuse({"prune", "--keep-last", "1", "--retry-lock", "-1"}).message,
                Contains("30s or 5min"));
     CHECK_THAT(refuse({"verify", "--boot", "--boot-timeout", "2d"}).message, Contains("10min"));
-    CHECK_THAT(refuse({"note", "latest", "--text", "a", "--when", "yesterday"}).message,
-               Contains("2026-11-22T07:32:41Z"));
+    CHECK_THAT(refuse({"note", "latest", "--text", "a", "--when", "someday"}).message,
+               Contains("invalid time \"someday\""));
 }
 
 TEST_CASE("times may have a unit, and need none") {

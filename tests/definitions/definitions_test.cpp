@@ -391,7 +391,7 @@ TEST_CASE("settings that RabbitMQ 4 rejects are reported, and left out on reques
     };
     const auto mirrored = tuple({binary("ha-mode"), binary("all")});
     const auto limited = tuple({binary("max-length"), integer(5)});
-    const auto versioned = [](const char* name, int version) {
+    const auto versioned = [](const char* name, unsigned version) {
         return durable_queue(
             queue("v", name, list({argument("x-queue-version", "long", integer(version))})));
     };

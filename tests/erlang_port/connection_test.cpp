@@ -433,7 +433,7 @@ TEST_CASE("the plugin's errors and the handlers' own do not break a session") {
 TEST_CASE("the errors of waits have hints") {
     Session session;
     CHECK_THAT(error_of([&] { session.connection.call("describe", {}, 10ms); }).hint(),
-               Catch::Contains("broker's log"));
+               Catch::Contains("broker's load and log"));
     session.plugin.incoming = {data(1, 1, "x")};
     const auto receive = [&] { session.connection.receive_stream(1, 1s, [](std::string_view) {}); };
     CHECK_THAT(error_of(receive).hint(), Catch::Contains("same version"));

@@ -155,7 +155,7 @@ TEST_CASE("a published part can be withdrawn until the cluster manifest is there
             sample_cluster({write_part(repository, "rabbit@b", true, cid, &lock)}).parts.front();
         repository.publish_cluster(lock, cid, to_text(sample_cluster({part}), cid));
         const Error error = error_of([&] { writer.withdraw(); });
-        CHECK(has(error.what(), "is already published"));
+        CHECK(has(error.what(), "which is published"));
         CHECK(repository.parts_here(cid).size() == 2);
     }
 }

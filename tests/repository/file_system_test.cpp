@@ -220,7 +220,7 @@ TEST_CASE("every error of the system has a hint") {
         CAPTURE(number);
         CHECK_FALSE(SystemError(number, "open", "/r/x").hint().empty());
     }
-    CHECK(has(SystemError(EEXIST, "create", "/r/x").hint(), "move /r/x away"));
+    CHECK(has(SystemError(EEXIST, "create", "/r/x").hint(), "Move /r/x away"));
     CHECK(has(SystemError(ELOOP, "create", "/r/x").hint(), "symbolic link /r/x"));
     CHECK(has(SystemError(EFBIG, "write to", "/r/x").hint(), "ulimit -f"));
 }
