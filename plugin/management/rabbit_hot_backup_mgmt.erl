@@ -7,6 +7,7 @@
 -export([dispatcher/0, web_ui/0]).
 
 -define(BACKUP, "/hot-backup/backups/:id").
+-define(COPY, "/hot-backup/copies/:id").
 
 -spec dispatcher() -> [{string(), module(), term()}].
 %% All paths are below /api.
@@ -37,6 +38,11 @@ dispatcher() ->
      resource(?BACKUP "/drill", jobs, drill),
      resource(?BACKUP "/restore", jobs, restore),
      resource(?BACKUP "/restore/plan", jobs, plan),
+     resource("/hot-backup/copies", copies, copies),
+     resource(?COPY, copies, copy),
+     resource(?COPY "/queues", copies, queues),
+     resource(?COPY "/restore", copies, restore),
+     resource(?COPY "/restore/plan", copies, plan),
      {?BACKUP "/download", rabbit_hot_backup_mgmt_download, []}].
 
 -spec web_ui() -> [{javascript, binary()}].
@@ -44,7 +50,7 @@ dispatcher() ->
 web_ui() ->
     [{javascript, <<"hot-backup.js">>}].
 
--spec resource(string(), node | settings | jobs | history | backups, atom()) ->
+-spec resource(string(), node | settings | jobs | history | copies | backups, atom()) ->
           {string(), module(), term()}.
 resource(Path, node, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_node, Name}};
@@ -54,5 +60,7 @@ resource(Path, jobs, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_jobs, Name}};
 resource(Path, history, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_history, Name}};
+resource(Path, copies, Name) ->
+    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_copies, Name}};
 resource(Path, backups, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_backups, Name}}.

@@ -2,7 +2,7 @@
 -module(rabbit_hot_backup_mgmt_backups).
 
 -export([methods/1, answer/3]).
--export([find/1, find/2]).
+-export([find/1, find/2, find/3, backups/2, page/2]).
 
 -type name() :: backups | timeline | backup | queues | files | configuration | log | findings | definitions
               | protection | messages.
@@ -19,7 +19,7 @@ methods(_) -> [<<"HEAD">>, <<"GET">>].
 -spec answer(get | post | put | delete, name(), rabbit_hot_backup_mgmt_resource:request()) ->
           reply().
 answer(get, backups, #{query := Query}) ->
-    shown(rabbit_hot_backup_catalogue:view(fun(Listing) -> select(Listing, Query) end));
+    backups(repository, Query);
 answer(get, timeline, #{query := Query}) ->
     Known = rabbit_hot_backup_mgmt_page:text(<<"unless">>, Query, <<>>),
     case rabbit_hot_backup_catalogue:timeline(Known) of
@@ -54,7 +54,7 @@ of_one(get, backup, Backup, _) ->
 of_one(delete, backup, Backup, #{actor := Actor}) ->
     done(rabbit_hot_backup:delete(Backup, Actor));
 of_one(get, queues, Backup, #{query := Query}) ->
-    page(Backup, "queues", metadata, Query);
+    page(fun(Options) -> rabbit_hot_backup_contents:list(Backup, "queues", metadata, Options) end, Query);
 of_one(post, messages, Backup, #{body := Body, actor := Actor}) ->
     case rabbit_hot_backup_mgmt_body:fields(Body, #{queue => text, from => positive,
                                                     count => positive, grep => text}) of
@@ -69,7 +69,8 @@ of_one(post, messages, Backup, #{body := Body, actor := Actor}) ->
             {error, Error}
     end;
 of_one(get, files, Backup, #{query := Query}) ->
-    page(Backup, "files", files_of(Query), Query);
+    page(fun(Options) -> rabbit_hot_backup_contents:list(Backup, "files", files_of(Query), Options) end,
+         Query);
 of_one(get, configuration, Backup, #{query := Query}) ->
     list(Backup, "configuration", files_of(Query));
 of_one(get, log, Backup, _) ->
@@ -97,13 +98,15 @@ of_one(delete, protection, Backup, #{actor := Actor}) ->
 files_of(Query) ->
     {files, rabbit_hot_backup_mgmt_page:text(<<"node">>, Query, atom_to_binary(node()))}.
 
--spec page(Backup :: binary(), List :: string(), rabbit_hot_backup_contents:whose(),
+-spec page(fun((Options :: [iodata()]) ->
+                   {ok, [rabbit_hot_backup_program:object()], Counts :: rabbit_hot_backup_program:object()}
+                 | {error, rabbit_hot_backup_protocol:error()}),
            [{binary(), binary() | true}]) -> reply().
 %% The program sorts, filters and cuts: the broker never holds more than the page.
-page(Backup, List, Whose, Query) ->
+page(Read, Query) ->
     case rabbit_hot_backup_mgmt_page:options(Query) of
         {ok, Range, Options} ->
-            case rabbit_hot_backup_contents:list(Backup, List, Whose, Options) of
+            case Read(Options) of
                 {ok, Items, Counts} ->
                     rabbit_hot_backup_mgmt_page:of_part(
                       Range, rabbit_hot_backup_json:items(Items), Counts);
@@ -123,6 +126,10 @@ list(Backup, List, Whose) ->
     end.
 
 -type objects() :: [#{atom() | binary() => term()}].
+
+-spec backups(rabbit_hot_backup_catalogue:place(), [{binary(), binary() | true}]) -> reply().
+backups(Place, Query) ->
+    shown(rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> select(Listing, Query) end)).
 
 -spec select(rabbit_hot_backup_catalogue:listing(), [{binary(), binary() | true}]) ->
           {ok, objects() | #{atom() => term()}} | {error, rabbit_hot_backup_protocol:error()}.
@@ -158,14 +165,19 @@ find(Id) ->
 
 -spec find(Id :: binary(), [{binary(), binary() | true}]) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
+find(Id, Query) ->
+    find(repository, Id, Query).
+
+-spec find(rabbit_hot_backup_catalogue:place(), Id :: binary(), [{binary(), binary() | true}]) ->
+          {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
 %% With `at` in the query `latest` is the last one whose instant is not after that moment.
-find(<<"latest">>, Query) ->
+find(Place, <<"latest">>, Query) ->
     case rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>) of
-        <<>> -> rabbit_hot_backup_catalogue:view(fun newest/1);
-        Text -> find_at(moment(Text))
+        <<>> -> rabbit_hot_backup_catalogue:view(Place, fun newest/1);
+        Text -> find_at(Place, moment(Text))
     end;
-find(Id, _) ->
-    rabbit_hot_backup_catalogue:view(fun(Listing) -> known(Id, Listing) end).
+find(Place, Id, _) ->
+    rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> known(Id, Listing) end).
 
 -spec known(Id :: binary(), rabbit_hot_backup_catalogue:listing()) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
@@ -180,11 +192,12 @@ known(Id, Listing) ->
             {error, Error}
     end.
 
--spec find_at({ok, float()} | {error, rabbit_hot_backup_protocol:error()}) ->
+-spec find_at(rabbit_hot_backup_catalogue:place(),
+              {ok, float()} | {error, rabbit_hot_backup_protocol:error()}) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
-find_at({ok, Moment}) ->
-    rabbit_hot_backup_catalogue:view(fun(Listing) -> newest(Listing, Moment) end);
-find_at({error, Error}) ->
+find_at(Place, {ok, Moment}) ->
+    rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> newest(Listing, Moment) end);
+find_at(_, {error, Error}) ->
     {error, Error}.
 
 -spec is_called(binary(), rabbit_hot_backup_program:object()) -> boolean().

@@ -2,6 +2,7 @@
 -module(rabbit_hot_backup_mgmt_jobs).
 
 -export([methods/1, answer/3]).
+-export([restore/4]).
 
 -type name() :: jobs | job | verification | drill | restore | plan.
 
@@ -44,20 +45,23 @@ of_backup(verification, Backup, #{actor := Actor}) ->
     rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_verification(Backup, Actor));
 of_backup(drill, Backup, #{actor := Actor}) ->
     rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_drill(Backup, Actor));
-of_backup(plan, Backup, #{body := Body}) ->
-    case selection(Body) of
-        {ok, Selection} ->
-            case rabbit_hot_backup:plan_restore(Backup, Selection) of
+of_backup(Name, Backup, Request) ->
+    restore(Name, rabbit_hot_backup_settings:repository(), Backup, Request).
+
+-spec restore(plan | restore, Repository :: binary(), Backup :: binary(),
+              rabbit_hot_backup_mgmt_resource:request()) -> reply().
+restore(Name, Repository, Backup, #{body := Body, actor := Actor}) ->
+    case {Name, selection(Body)} of
+        {plan, {ok, Selection}} ->
+            case rabbit_hot_backup:plan_restore(Backup, Selection#{repository => Repository}) of
                 {ok, Objects} -> {ok, rabbit_hot_backup_json:report(Objects)};
                 {error, Error} -> {error, Error}
             end;
-        {error, Error} ->
+        {restore, {ok, Selection}} ->
+            rabbit_hot_backup_mgmt_reply:started(
+              rabbit_hot_backup:start_restore(Backup, Selection#{repository => Repository}, Actor));
+        {_, {error, Error}} ->
             {error, Error}
-    end;
-of_backup(restore, Backup, #{body := Body, actor := Actor}) ->
-    case selection(Body) of
-        {ok, Selection} -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_restore(Backup, Selection, Actor));
-        {error, Error} -> {error, Error}
     end.
 
 -spec selection(map()) ->

@@ -33,6 +33,12 @@ var actions = {
     open_restore: function(button) {
         location.hash = '#/hot-backup' + path_of(id_of(button), '/restore');
     },
+    restore_copy: function(button) {
+        location.hash = '#/hot-backup' + path_of_copy(id_of(button)) + '/restore';
+    },
+    refresh_copies: function() {
+        forget_copies(page);
+    },
     verify: function(button) {
         return send('POST', path_of(id_of(button), '/verification'));
     },

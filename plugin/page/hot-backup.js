@@ -19,6 +19,9 @@ dispatcher_add(function(sammy) {
     sammy.get('#/hot-backup/backups/:id/restore/:vhost/:queue', function() {
         open_restore(this.params.id, this.params.vhost, this.params.queue);
     });
+    sammy.get('#/hot-backup/copies/:id/restore', function() {
+        open_restore_page({id: this.params.id, copy: true, which: 'chosen', chosen: []});
+    });
     sammy.get('#/hot-backup/backups/:id/messages/:vhost/:queue', function() {
         open_messages(this.params.id, this.params.vhost, this.params.queue);
     });

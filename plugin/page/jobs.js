@@ -57,6 +57,7 @@ function standing_text(status, settings) {
         next ? 'The next backup is scheduled for ' + next_backup_text(next, settings) + '.' :
             status.schedule.suspended ? 'The schedule is suspended until the standby is promoted.' :
             'No backup is scheduled.',
+        last_copy_text(status),
         is_number(space.free_bytes) ? fmt_size(space.free_bytes) + ' of ' +
             fmt_size(space.total_bytes) + ' free' +
             (is_number(status.backups_left) ? ', enough for ' +

@@ -103,7 +103,9 @@ function report_connection(view) {
 function open_list() {
     var backups = make_listing('backups', '/backups', 'instant');
     var deleted = Object.assign(make_listing('deleted', '/deleted-queues', 'instant'), {page_size: 10});
-    open_page('list', {listings: {backups: backups, deleted: deleted}, range: 'all'}, load_list);
+    var copies = Object.assign(make_listing('copies', '/copies', 'instant'), {page_size: 10});
+    open_page('list', {listings: {backups: backups, deleted: deleted, copies: copies},
+                       range: 'all', opened: {}}, load_list);
 }
 
 // All that is to be said of the backups: in groups, or as the page of a list.
@@ -126,6 +128,7 @@ function load_list(list) {
         var status = answers[0].status;
         if (items_of(answers[0].jobs).some(is_news_to(list.timeline))) expire_timeline();
         if (list.timeline.backups.length > 0) load_deleted_queues(list);
+        load_copies(list, status);
         return with_status(status, {
             jobs: items_of(answers[0].jobs),
             latest: items_of(answers[0].latest).filter(function(backup) {
@@ -135,7 +138,7 @@ function load_list(list) {
             groups: answers[1][0], backups: answers[1][1] || answers[0].latest,
             moment: list.moment, then: answers[1][2],
             timeline: list.timeline.backups, range: list.range,
-            prune: list.prune, pruned: list.pruned, deleted: list.deleted,
+            prune: list.prune, pruned: list.pruned, deleted: list.deleted, copies: list.copies,
             settings: answers[0].settings, checked: list.checked,
             settings_notice: list.settings_notice
         });

@@ -1,28 +1,38 @@
 // The page that restores queues: which of them, how, first as a dry run.
 
-// `vhost` and `queue` where the user has come from one. `plan` and `job` appear as the user goes on:
-// first what would happen, then what does.
+// `vhost` and `queue` where the user has come from one.
 function open_restore(id, vhost, queue) {
-    open_page('restore', {
+    open_restore_page({
         id: id, vhost: vhost, which: vhost !== undefined && queue === undefined ? 'vhost' : 'chosen',
-        chosen: queue === undefined ? [] : [{vhost: vhost, name: queue}],
-        listings: {queues: Object.assign(make_listing('queues', path_of(id, '/queues'), 'messages'),
-                                         {page_size: 10})},
-        plan: undefined, job: undefined
-    }, load_restore).then(function() {
+        chosen: queue === undefined ? [] : [{vhost: vhost, name: queue}]
+    });
+}
+
+// `plan` and `job` appear as the user proceeds: first the dry run, then the restore.
+function open_restore_page(restore) {
+    var queues = make_listing('queues', source_path(restore, '/queues'), 'messages');
+    open_page('restore', Object.assign(restore, {
+        listings: {queues: Object.assign(queues, {page_size: 10})}, plan: undefined, job: undefined
+    }), load_restore).then(function() {
         plan_if_chosen(page);
     });
+}
+
+// The source is a backup in the repository or, with `copy`, its off-site copy.
+function source_path(restore, rest) {
+    return (restore.copy ? path_of_copy(restore.id) : path_of(restore.id)) + rest;
 }
 
 function load_restore(restore) {
     var paths = {status: '/status'};
     if (restore.job) paths.job = '/jobs/' + restore.job;
     return Promise.all([
-        get_all(paths), load_once(restore, 'description', path_of(restore.id)),
+        get_all(paths), load_once(restore, 'description', source_path(restore, '')),
         load_part(restore.listings.queues)
     ]).then(function(answers) {
         return with_status(answers[0].status, {
-            id: restore.id, vhost: restore.vhost, which: restore.which, chosen: restore.chosen,
+            id: restore.id, copy: restore.copy,
+            vhost: restore.vhost, which: restore.which, chosen: restore.chosen,
             backup: answers[1], queues: answers[2], listings: restore.listings,
             plan: restore.plan, selection: restore.selection, target: restore.target,
             source: restore.source, duplicates: restore.duplicates,
@@ -113,7 +123,7 @@ function plan_selection(restore, selection) {
     restore.plan = undefined;
     restore.job = undefined;
     restore.duplicates = false;
-    return send('POST', path_of(restore.id, '/restore/plan'), selection).then(function(answer) {
+    return send('POST', source_path(restore, '/restore/plan'), selection).then(function(answer) {
         if (!answer.ok) return;
         restore.plan = answer.body.findings;
         restore.selection = selection;
@@ -150,7 +160,7 @@ function start_restore(restore) {
                                        'can create duplicates. Restore anyway?')) {
         return undefined;
     }
-    return send('POST', path_of(restore.id, '/restore'), selection).then(function(answer) {
+    return send('POST', source_path(restore, '/restore'), selection).then(function(answer) {
         if (!answer.ok) return;
         restore.job = answer.body.id;
         restore.target = only_target(restore);

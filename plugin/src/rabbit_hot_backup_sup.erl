@@ -33,6 +33,8 @@ init([]) ->
                            {rabbit_hot_backup_session, [rabbit_hot_backup_operations]}),
                 supervisor(rabbit_hot_backup_task_sup, {rabbit_hot_backup_task, []}),
                 worker(rabbit_hot_backup_catalogue),
+                (worker(rabbit_hot_backup_catalogue, [rabbit_hot_backup_copy_catalogue]))#{
+                  id := rabbit_hot_backup_copy_catalogue},
                 worker(rabbit_hot_backup_read_limiter),
                 worker(rabbit_hot_backup_history),
                 worker(rabbit_hot_backup_tickets),

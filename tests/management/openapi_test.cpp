@@ -1,6 +1,7 @@
 // docs/openapi.json against the running API: every route is in it, every operation in it answers,
 // and the answers are as it says.
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
@@ -136,6 +137,29 @@ private:
     std::set<std::string> answered_;
 };
 
+void check_copies(Checked& api, const harness::Broker& broker, const Json& selection) {
+    const harness::TempDir files;
+    const std::string copies = files / "copies";
+    const std::string copy = "/copies/{id}";
+    api.check({"GET", "/copies", 404});
+    api.check({"PUT", "/settings", 200, "", {{"copy_to", copies}}});
+    api.check({"GET", "/copies", 200});
+    api.check({"GET", copy, 404});
+    REQUIRE(harness::run_cli({"copy", "-r", broker.repository(), "--to", copies}).exit_code == 0);
+    for (const Call& call : std::vector<Call>{
+             {"GET", "/copies", 200, "?page=1"},
+             {"GET", copy, 200},
+             {"GET", copy, 200, "?at=2126-01-01T00:00:00Z", nullptr, "latest"},
+             {"GET", copy + "/queues", 200},
+             {"POST", copy + "/restore/plan", 200, "", selection},
+             {"POST", copy + "/restore", 400, "", {{"all", true}, {"repository", "/"}}},
+             {"POST", copy + "/restore", 201, "", selection}}) {
+        api.check(call);
+    }
+    wait_until_idle(administrator(broker));
+    api.check({"PUT", "/settings", 200, "", {{"copy_to", nullptr}}});
+}
+
 TEST_CASE("the document has every route and every method, and no other") {
     auto& broker = managed_broker();
     const auto client = administrator(broker);
@@ -253,6 +277,7 @@ TEST_CASE("every operation answers as the document says") {
     running_job.check({"GET", "/jobs/{job}", 200});
     running_job.check({"DELETE", "/jobs/{job}", 202});
     wait_until_idle(client);
+    check_copies(api, broker, orders);
     api.check({"POST", backup + "/verification", 201});
     api.check({"POST", "/backups", 201});
     wait_until_idle(client);

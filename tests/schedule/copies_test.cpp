@@ -147,6 +147,16 @@ TEST_CASE("a directory that does not answer is a failure soon") {
         return broker.log().find("the scheduled copy failed: " + copies) != std::string::npos;
     });
     CHECK_FALSE(std::filesystem::exists(copies));
+
+    // A request for the list of copies fails, too. The repository's own list is unaffected.
+    CHECK(broker
+              .eval(R"(
+        Place = {copies, rabbit_hot_backup_settings:copy_to()},
+        {Pid, Watch} = spawn_monitor(fun() ->
+            exit(rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> Listing end)) end),
+        {[_], undefined} = rabbit_hot_backup_catalogue:list(),
+        receive {'DOWN', Watch, process, Pid, {[], #{code := Code}}} -> Code end.)")
+              .is_atom("stalled"));
 }
 
 }  // namespace copies_cases

@@ -43,10 +43,10 @@
                        to_vhost => binary(), queue_type => binary(), users => boolean(),
                        permissions => boolean(), parameters => boolean(),
                        everything => boolean(), messages => binary(), grep => binary(),
-                       source => binary()}.
+                       source => binary(), repository => binary()}.
 %% What of a backup comes back, as `restore --into` takes it, whose options have these names:
 %% `queues` as `VHOST/NAME`, patterns allowed; `as` is another name for the one queue; `messages`
-%% is `--message`.
+%% is `--message`; `repository` defaults to the node's own.
 
 -type job_id() :: rabbit_hot_backup_jobs:id().
 %% A number that rises with every job since the plugin was started.
@@ -157,7 +157,7 @@ start_cluster_backup(Given) ->
 %% backups share read only once in a period.
 start_verification(Backup, Actor) ->
     New = rabbit_hot_backup_settings:verify_new_options(rabbit_hot_backup_settings:repository()),
-    start_task(verify, Backup, Actor,
+    start_task(verify, repository(#{}), Backup, Actor,
                ["verify", Backup | [Option || Actor =:= rabbit_hot_backup_jobs:scheduler(), Option <- New]]).
 
 -spec start_drill(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
@@ -166,14 +166,14 @@ start_verification(Backup, Actor) ->
 %% messages has taken.
 start_drill(Backup, Actor) ->
     ok = rabbit_hot_backup_message_browser:close(),
-    start_task(drill, Backup, Actor, ["verify", Backup, "--boot"]).
+    start_task(drill, repository(#{}), Backup, Actor, ["verify", Backup, "--boot"]).
 
 -spec start_restore(Backup :: binary(), selection(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
 %% Brings queues of a backup into this node. Its sandbox gets that room, too.
 start_restore(Backup, Selection, Actor) ->
     ok = rabbit_hot_backup_message_browser:close(),
-    start_task(restore, Backup, Actor, restore_arguments(Backup, Selection)).
+    start_task(restore, repository(Selection), Backup, Actor, restore_arguments(Backup, Selection)).
 
 -spec plan_restore(Backup :: binary(), selection()) ->
           {ok, [rabbit_hot_backup_program:object()]} | {error, error()}.
@@ -181,24 +181,21 @@ start_restore(Backup, Selection, Actor) ->
 plan_restore(Backup, Selection) ->
     case rabbit_hot_backup_program:check_id(Backup) of
         ok -> rabbit_hot_backup_program:run(
-                in_repository(restore_arguments(Backup, Selection)) ++ ["--dry-run"], ?PLAN);
+                restore_arguments(Backup, Selection)
+                ++ ["--repository", repository(Selection), "--dry-run"], ?PLAN);
         {error, Error} -> {error, Error}
     end.
 
--spec start_task(verify | drill | restore, binary(), rabbit_hot_backup_jobs:actor(), [iodata()]) ->
-          {ok, job_id()} | {error, error()}.
-start_task(Kind, Backup, Actor, Arguments) ->
-    Order = #{kind => Kind, backup => Backup, actor => Actor,
-              repository => rabbit_hot_backup_settings:repository()},
+-spec start_task(verify | drill | restore, Repository :: binary(), Backup :: binary(),
+                 rabbit_hot_backup_jobs:actor(), [iodata()]) -> {ok, job_id()} | {error, error()}.
+start_task(Kind, Repository, Backup, Actor, Arguments) ->
+    Order = #{kind => Kind, backup => Backup, actor => Actor, repository => Repository},
     Started = case rabbit_hot_backup_program:check_id(Backup) of
-                  ok -> rabbit_hot_backup_task:start(Order, in_repository(Arguments));
+                  ok -> rabbit_hot_backup_task:start(Order, Arguments ++ ["--repository", Repository]);
                   {error, Error} -> {error, Error}
               end,
-    rabbit_hot_backup_audit:record(Kind, Actor, #{backup => Backup}, Started).
-
--spec in_repository([iodata()]) -> [iodata()].
-in_repository(Arguments) ->
-    Arguments ++ ["--repository", rabbit_hot_backup_settings:repository()].
+    Details = [{backup, Backup} | [{repository, Repository} || Repository =/= repository(#{})]],
+    rabbit_hot_backup_audit:record(Kind, Actor, maps:from_list(Details), Started).
 
 -spec restore_arguments(binary(), selection()) -> [iodata()].
 restore_arguments(Backup, Selection) ->
@@ -337,7 +334,7 @@ job(Id) ->
         error -> error
     end.
 
--spec repository(options()) -> binary().
+-spec repository(options() | selection()) -> binary().
 repository(#{repository := Repository}) ->
     rabbit_hot_backup_compat:path(Repository);
 repository(#{}) ->

@@ -5,17 +5,24 @@
 %%
 %% Object storage bills even that question. There the program is asked only after changed/0: the
 %% plugin calls it for what it does itself, and every few minutes for what others have done.
+%%
+%% A second process keeps the list of the off-site copies, so that a destination that hangs delays
+%% nothing else. It checks for changes on every request, and never otherwise.
 -module(rabbit_hot_backup_catalogue).
 
 -behaviour(gen_server).
 
--export([start_link/0]).
--export([list/0, view/1, timeline/1, space/0, is_encrypted/0, show/1, part/3, definitions/1]).
+-export([start_link/0, start_link/1]).
+-export([list/0, view/1, view/2, timeline/1, space/0, is_encrypted/0]).
+-export([show/1, show/2, part/3, part/4, definitions/1]).
 -export([protect/2, unprotect/1, note/3, delete/1, prune/2, own_backups/0]).
 -export([changed/0, changed_on_all/0, expire/1]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
--export_type([listing/0, space/0, pruning/0]).
+-export_type([place/0, listing/0, space/0, pruning/0]).
+
+-type place() :: repository | {copies, Destination :: binary()}.
+%% Functions without this argument use the repository.
 
 -type listing() :: {[rabbit_hot_backup_program:object()],
                     rabbit_hot_backup_protocol:error() | undefined}.
@@ -31,7 +38,7 @@
 %% How long another writer of the repository is waited for, in milliseconds.
 
 -type question() :: list | space | encrypted
-                  | {view, fun((listing()) -> term())} | {timeline, binary()}.
+                  | {view, place(), fun((listing()) -> term())} | {timeline, binary()}.
 
 %% How long the program may take to say whether the list has changed, to read manifests, and to
 %% remove packs, in milliseconds.
@@ -42,6 +49,7 @@
 -define(AGE, 30).
 %% With it the program always reads the list.
 -define(NO_STAMP, <<"none">>).
+-define(COPIES, rabbit_hot_backup_copy_catalogue).
 
 -record(state, {stamp = ?NO_STAMP :: binary(),  % of the list: docs/json.md, "list --unless"
                 listing = {[], undefined} :: listing(),
@@ -56,23 +64,31 @@
 
 -spec start_link() -> {ok, pid()} | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
+    start_link(?MODULE).
+
+-spec start_link(?MODULE | ?COPIES) -> {ok, pid()} | {error, term()}.
+start_link(Name) ->
+    case gen_server:start_link({local, Name}, ?MODULE, [], []) of
         ignore -> {error, ignore};
         Started -> Started
     end.
 
 -spec list() -> listing().
 list() ->
-    ask(list, {[], stalled()}).
+    ask(list, {[], stalled(location(repository))}).
 
 -spec view(fun((listing()) -> Result)) -> Result.
+view(Function) ->
+    view(repository, Function).
+
+-spec view(place(), fun((listing()) -> Result)) -> Result.
 %% What the function makes of the list, where the list is: ten thousand backups are not copied for
 %% each question. The function must not ask this process anything.
-view(Function) ->
-    case ask({view, Function}, stalled) of
+view(Place, Function) ->
+    case ask({view, Place, Function}, stalled) of
         {viewed, Result} -> Result;
         {raised, Class, Reason} -> erlang:raise(Class, Reason, []);
-        stalled -> Function({[], stalled()})
+        stalled -> Function({[], stalled(location(Place))})
     end.
 
 -spec timeline(Known :: binary()) ->
@@ -110,23 +126,35 @@ expire(Seconds) ->
 
 -spec ask(question(), Otherwise :: term()) -> term().
 ask(What, Otherwise) ->
+    Server = case What of
+                 {view, {copies, _}, _} -> ?COPIES;
+                 _ -> ?MODULE
+             end,
     try
-        gen_server:call(?MODULE, What, ?LOOK + 2 * ?GLANCE)
+        gen_server:call(Server, What, ?LOOK + 2 * ?GLANCE)
     catch
         exit:{timeout, _} -> Otherwise
     end.
 
--spec stalled() -> rabbit_hot_backup_protocol:error().
-stalled() ->
+-spec location(place()) -> binary().
+location(repository) -> rabbit_hot_backup_settings:repository();
+location({copies, Destination}) -> Destination.
+
+-spec stalled(Location :: binary()) -> rabbit_hot_backup_protocol:error().
+stalled(Location) ->
     rabbit_hot_backup_protocol:error(
-      stalled, "the repository ~ts is not responding", [rabbit_hot_backup_settings:repository()],
-      "Check its disk or network.").
+      stalled, "the repository ~ts is not responding", [Location], "Check its disk or network.").
 
 -spec show(Backup :: binary()) ->
           {ok, rabbit_hot_backup_program:object()} | {error, rabbit_hot_backup_protocol:error()}.
-%% What `show` prints of it, without what may be long.
 show(Backup) ->
-    case look_into(Backup, ["--without=queues,files"]) of
+    show(repository, Backup).
+
+-spec show(place(), Backup :: binary()) ->
+          {ok, rabbit_hot_backup_program:object()} | {error, rabbit_hot_backup_protocol:error()}.
+%% What `show` prints of it, without what may be long.
+show(Place, Backup) ->
+    case look_into(Place, Backup, ["--without=queues,files"]) of
         {ok, Objects} -> {ok, summary(Objects)};
         {error, Error} -> {error, Error}
     end.
@@ -134,10 +162,16 @@ show(Backup) ->
 -spec part(Backup :: binary(), List :: string(), Options :: [iodata()]) ->
           {ok, [rabbit_hot_backup_program:object()], Counts :: rabbit_hot_backup_program:object()}
         | {error, rabbit_hot_backup_protocol:error()}.
+part(Backup, List, Options) ->
+    part(repository, Backup, List, Options).
+
+-spec part(place(), Backup :: binary(), List :: string(), Options :: [iodata()]) ->
+          {ok, [rabbit_hot_backup_program:object()], Counts :: rabbit_hot_backup_program:object()}
+        | {error, rabbit_hot_backup_protocol:error()}.
 %% A part of one of its lists, as `show --list` prints it. The caller limits it by options: there
 %% may be a hundred thousand queues.
-part(Backup, List, Options) ->
-    case look_into(Backup, ["--list", List | Options]) of
+part(Place, Backup, List, Options) ->
+    case look_into(Place, Backup, ["--list", List | Options]) of
         {ok, Objects} ->
             Items = [Object || #{<<"message_type">> := Type} = Object <- Objects,
                                Type =/= <<"summary">>, Type =/= <<"skipped">>],
@@ -146,13 +180,13 @@ part(Backup, List, Options) ->
             {error, Error}
     end.
 
--spec look_into(Backup :: binary(), [iodata()]) ->
+-spec look_into(place(), Backup :: binary(), [iodata()]) ->
           {ok, [rabbit_hot_backup_program:object()]}
         | {error, rabbit_hot_backup_protocol:error()}.
-look_into(Backup, Options) ->
+look_into(Place, Backup, Options) ->
     case rabbit_hot_backup_program:check_id(Backup) of
         ok ->
-            Arguments = in_repository("show") ++ [Backup | Options],
+            Arguments = ["show", "--repository", location(Place), Backup | Options],
             rabbit_hot_backup_read_limiter:pass(
               fun() -> rabbit_hot_backup_program:run(Arguments, ?LOOK) end);
         {error, Error} ->
@@ -254,8 +288,11 @@ init([]) ->
 handle_call(list, _, State) ->
     Looked = current(State),
     {reply, Looked#state.listing, Looked};
-handle_call({view, Function}, _, State) ->
-    Looked = current(State),
+handle_call({view, Place, Function}, _, State) ->
+    Looked = case Place of
+                 repository -> current(State);
+                 {copies, Destination} -> look(Destination, State)
+             end,
     Answer = try
                  {viewed, Function(Looked#state.listing)}
              catch
@@ -298,7 +335,7 @@ current(#state{believed = Believed} = State) ->
         Believed ->
             State;
         Repository ->
-            Looked = look(State#state{believed = undefined}),
+            Looked = look(Repository, State#state{believed = undefined}),
             case filename:pathtype(Repository) =/= absolute andalso has_answered(Looked#state.listing) of
                 true -> Looked#state{believed = Repository};
                 false -> Looked
@@ -314,20 +351,20 @@ has_answered({_, #{code := Code}}) -> Code =:= damaged.
 age(#state{read = undefined}) -> infinity;
 age(#state{read = Read}) -> erlang:monotonic_time(second) - Read.
 
--spec look(#state{}) -> #state{}.
+-spec look(Location :: binary(), #state{}) -> #state{}.
 %% A look that hangs is not followed by a second.
-look(#state{stuck = undefined} = State) ->
-    Arguments = in_repository("list") ++ ["--changes", "--unless", known(State)],
+look(Location, #state{stuck = undefined} = State) ->
+    Arguments = ["list", "--repository", Location, "--changes", "--unless", known(State)],
     case rabbit_hot_backup_program:run_all(Arguments, ?GLANCE, ?LOOK) of
         {ok, [#{<<"changed">> := false} | Objects]} ->
             unchanged(State#state{space = space(Objects, State)});
-        {ok, Objects} -> listed(Objects, undefined, State);
-        {error, Error, Objects} -> listed(Objects, Error, State);
-        {late, Process} -> #state{listing = {[], stalled()}, stuck = Process}
+        {ok, Objects} -> listed(Location, Objects, undefined, State);
+        {error, Error, Objects} -> listed(Location, Objects, Error, State);
+        {late, Process} -> #state{listing = {[], stalled(Location)}, stuck = Process}
     end;
-look(#state{stuck = Process} = State) ->
+look(Location, #state{stuck = Process} = State) ->
     case rabbit_hot_backup_os_process:wait(Process, 0) of
-        gone -> look(State#state{stuck = undefined});
+        gone -> look(Location, State#state{stuck = undefined});
         running -> State
     end.
 
@@ -345,10 +382,10 @@ known(#state{stamp = Stamp, listing = {_, Error}} = State) ->
         false -> ?NO_STAMP
     end.
 
--spec listed([rabbit_hot_backup_program:object()],
+-spec listed(Location :: binary(), [rabbit_hot_backup_program:object()],
              rabbit_hot_backup_protocol:error() | undefined, #state{}) -> #state{}.
 %% A part in doubt is no backup.
-listed(Objects, Error, #state{listing = {Known, KnownError}} = State) ->
+listed(Location, Objects, Error, #state{listing = {Known, KnownError}} = State) ->
     Told = [Object || #{<<"message_type">> := <<"summary">>} = Object <- Objects],
     Names = [Ids || #{<<"message_type">> := <<"names">>, <<"backups">> := Ids} <- Objects],
     case listing(Names, Told, Known) of
@@ -362,7 +399,7 @@ listed(Objects, Error, #state{listing = {Known, KnownError}} = State) ->
                    encrypted = encrypted(Objects),
                    read = erlang:monotonic_time(second)};
         _ ->
-            look(#state{})
+            look(Location, #state{})
     end.
 
 -spec listing(Names :: [[binary()]], Told, Known) -> {ok, Backups} | unknown

@@ -1,0 +1,32 @@
+// The section of the off-site copies. Their storage may be slow or billed by request, so it is read
+// only while the section is open, and the page does not wait for it.
+
+function path_of_copy(id) {
+    return '/copies/' + encodeURIComponent(id);
+}
+
+// Requests the list again for another page of it, or after a new copy.
+function load_copies(list, status) {
+    if (!list.opened.copies || !status.ok || !status.body.settings.copy_to) return;
+    var listing = list.listings.copies, last = status.body.last_copy;
+    var request = JSON.stringify([listing_path(listing), status.body.settings.copy_to, last && last.backup]);
+    if (listing.requested === request) return;
+    listing.requested = request;
+    load_listing(listing).then(function(answer) {
+        if (listing.requested !== request) return;
+        list.copies = answer;
+        if (is_shown(list)) refresh();
+    });
+}
+
+function forget_copies(list) {
+    list.copies = list.listings.copies.requested = undefined;
+}
+
+function last_copy_text(status) {
+    if (!status.settings.copy_to) return '';
+    if (status.copied_by) return 'Off-site copies are made by ' + status.copied_by + '.';
+    return status.last_copy ?
+        'The newest off-site copy is ' + fmt_age(seconds_since(status.last_copy.timestamp)) + ' old.' :
+        'There is no off-site copy yet.';
+}

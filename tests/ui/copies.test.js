@@ -1,0 +1,61 @@
+// Off-site copies on the page, in the disaster that they are for: the repository is lost.
+'use strict';
+
+const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const path = require('node:path');
+const {after, before, test} = require('node:test');
+const {Broker} = require('./broker.js');
+const {assert_no_complaints, launch, patience, Session} = require('./browser.js');
+const {until} = require('./until.js');
+
+let broker, browser, admin, copy;
+
+before(async () => {
+    broker = await Broker.start({});
+    await broker.addQueue('/', 'orders', 5, 'quorum');
+    browser = await launch();
+    admin = await Session.open(browser, broker, 'administrator');
+    await admin.page.waitForSelector('#tabs');
+    await admin.openList();
+});
+
+after(async () => {
+    await browser?.close();
+    await broker?.stop();
+});
+
+test('without a destination, the section says so', async () => {
+    await admin.section('Off-site copies').click();
+    await admin.see('Off-site copies are not configured.');
+    assert_no_complaints(admin);
+});
+
+test('a new copy appears in the list, with its age at the top of the page', async () => {
+    await broker.api('PUT', '/hot-backup/settings', {copy_to: path.join(broker.directory, '<b>copies')});
+    await admin.see('There is no off-site copy yet.');
+    await admin.see('... no copies ...');
+    await admin.see('<b>copies');
+
+    await broker.eval('rabbit_hot_backup_schedule:run_now().');
+    copy = await until('the copy', patience, async () =>
+        (await broker.api('GET', '/hot-backup/status')).last_copy?.backup);
+    await admin.see(/The newest off-site copy is .* old\./);
+    await admin.page.locator(`#main [data-copy="${copy}"] .status-green`).waitFor();
+    assert_no_complaints(admin);
+});
+
+test('a queue is restored from its copy after the repository is lost', async () => {
+    fs.renameSync(broker.settings.REPOSITORY, broker.settings.REPOSITORY + '.lost');
+    await broker.api('DELETE', '/queues/%2F/orders');
+    await admin.openList();
+    await admin.button('refresh_copies').click();
+    await admin.button('restore_copy', copy).click();
+    await admin.see(`from the off-site copy of backup ${copy}`);
+    await admin.page.locator('#main [data-choose="%2F/orders"]').check();
+    await admin.button('plan').click();
+    await admin.button('restore').click();
+    await admin.outcome('restore', 'done').waitFor();
+    assert.equal(await broker.messagesIn('/', 'orders'), 5);
+    assert_no_complaints(admin);
+});
