@@ -189,6 +189,7 @@ struct Arguments {
     std::string key_file;
     std::string password_file;
     std::string password_command;
+    std::string password;  // only from the environment: other users can read a command line
     bool allow_unencrypted = false;  // a key is given, and the repository may be read without it
 
     std::optional<std::string> unless;  // list: a stamp that it printed; none: in any case

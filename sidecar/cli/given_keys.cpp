@@ -10,6 +10,8 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <future>
 #include <map>
@@ -76,18 +78,22 @@ std::string ask_terminal(const std::string& question) {
 
 bool names_key(const Arguments& arguments) {
     return !arguments.key_file.empty() || !arguments.password_file.empty() ||
-           !arguments.password_command.empty();
+           !arguments.password_command.empty() || !arguments.password.empty();
 }
 
 void take_key_from_environment(Arguments& arguments) {
     arguments.key_file = environment_value("RABBITMQ_HOT_BACKUP_KEY_FILE").value_or("");
     arguments.password_file = environment_value("RABBITMQ_HOT_BACKUP_PASSWORD_FILE").value_or("");
     arguments.password_command = environment_value(password_command_variable).value_or("");
-    if (!arguments.password_file.empty() && !arguments.password_command.empty()) {
+    arguments.password = environment_value("RABBITMQ_HOT_BACKUP_PASSWORD").value_or("");
+    const std::array unset{arguments.password.empty(), arguments.password_file.empty(),
+                           arguments.password_command.empty()};
+    if (std::ranges::count(unset, false) > 1) {
         throw Error(ErrorCode::usage,
-                    std::string("both RABBITMQ_HOT_BACKUP_PASSWORD_FILE and ") +
-                        password_command_variable + " are set",
-                    "Unset one of them, or choose with --password-file or --password-command.");
+                    std::string("more than one of RABBITMQ_HOT_BACKUP_PASSWORD, "
+                                "RABBITMQ_HOT_BACKUP_PASSWORD_FILE and ") +
+                        password_command_variable + " is set",
+                    "Keep only one of them, or choose with --password-file or --password-command.");
     }
 }
 
@@ -101,6 +107,8 @@ KeySource key_source(const Arguments& arguments, Output& output) {
             read_once([file = arguments.password_file] { return read_password_file(file); });
     } else if (!arguments.password_command.empty()) {
         source.password = read_once(PasswordCommand(arguments.password_command));
+    } else if (!arguments.password.empty()) {
+        source.password = [password = arguments.password] { return password; };
     }
     // Whoever reads JSON, or feeds the program, is no person who could answer.
     if (arguments.json || ::isatty(STDIN_FILENO) == 0) {

@@ -168,7 +168,7 @@ TEST_CASE("a password from a file opens, too") {
     CHECK_THAT(message(show("empty")), Contains("there is no password in"));
 }
 
-TEST_CASE("a password is read from a pipe or a command, once") {
+TEST_CASE("a password is read from a pipe, a command or the environment, once") {
     const Place place;
     check_script(
         place.files.path(),
@@ -180,6 +180,9 @@ TEST_CASE("a password is read from a pipe or a command, once") {
         printf 'correct horse' | "$0" copy -r r --to one --password-file /dev/stdin
         "$0" copy -r r --to one --password-file <(echo 'correct horse')
         RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND="echo 'correct horse'" "$0" show -r r
+        RABBITMQ_HOT_BACKUP_PASSWORD='correct horse' "$0" show -r r
+        if RABBITMQ_HOT_BACKUP_PASSWORD=wrong "$0" show -r r; then exit 1; fi
+        RABBITMQ_HOT_BACKUP_PASSWORD=wrong "$0" show -r r --key-file key
         mkfifo fifo
         printf 'correct horse' > fifo &
         "$0" copy -r r --to one --password-file fifo
