@@ -53,7 +53,8 @@ function standing_text(status, settings) {
     var next = status.schedule.next_backup;
     var space = status.repository;
     return [
-        last ? 'The newest backup is ' + fmt_age(seconds_since(last.instant)) + ' old.' : 'There are no backups yet.',
+        last ? 'The newest backup is ' + fmt_age(seconds_since(last.instant)) + ' old.' :
+            space.error && !awaits_first_backup(space.error) ? '' : 'There are no backups yet.',
         next ? 'The next backup is scheduled for ' + next_backup_text(next, settings) + '.' :
             status.schedule.suspended ? 'The schedule is suspended until the standby is promoted.' :
             'No backup is scheduled.',
