@@ -222,9 +222,13 @@ CheckResult check_settings_files(const SettingsFiles& files,
         return unchecked(error.what(),
                          "Put Erlang in PATH, and name RabbitMQ's directory with --rabbitmq-home.");
     }
-    const auto plugins_path = files.plugins_path.empty() ? "/usr/lib/rabbitmq/plugins:" +
-                                                               (rabbitmq.home / "plugins").string()
-                                                         : files.plugins_path;
+    // RabbitMQ's own directory has the parser, and the node's list of directories may omit it.
+    auto plugins_path =
+        files.plugins_path.empty() ? "/usr/lib/rabbitmq/plugins" : files.plugins_path;
+    if (const auto own = ":" + (rabbitmq.home / "plugins").string();
+        (":" + plugins_path + ":").find(own + ":") == std::string::npos) {
+        plugins_path += own;
+    }
     if (const auto directory = directory_unsafe_for_root(plugins_path)) {
         return unchecked("users other than root can change the plugins in " + *directory,
                          as_rabbitmq);
