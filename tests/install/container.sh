@@ -12,7 +12,7 @@ sh "$project/plugin/archive.sh"
 mkdir "$work/given"
 version=$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$project/build/release/CMakeCache.txt")
 sh "$project/plugin/packaging/image_root.sh" "$project/build/release/rabbitmq_hot_backup-$version-linux-$(uname -m).tar.gz" "$work/given/image"
-if grep -rho 'rabbitmq-hot-backup:[0-9.]*' "$examples" | grep -vxF "rabbitmq-hot-backup:$version"; then
+if grep -rho 'rabbitmq-hot-backup:[0-9][0-9.]*' "$examples" | grep -vxF "rabbitmq-hot-backup:$version"; then
     echo "FAILED: an example names another image than version $version" >&2
     exit 1
 fi

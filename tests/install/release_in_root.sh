@@ -94,6 +94,8 @@ is_removed
 echo "== .rpm"
 rpm -qp --requires /tmp/dist/*.rpm | grep -qx rabbitmq-server || fail "the .rpm does not require RabbitMQ"
 quietly rpm --upgrade --force-debian --nodeps /tmp/dist/*.rpm
+# As docs/install.md says for RabbitMQ before 3.10.12.
+echo ERL_LIBS=/usr/lib/rabbitmq/plugins >> /etc/rabbitmq/rabbitmq-env.conf
 use_package
 quietly rpm --reinstall --force-debian --nodeps /tmp/dist/*.rpm
 grep -q rabbitmq_hot_backup /etc/rabbitmq/enabled_plugins || fail "an upgrade disables the plugin"

@@ -173,7 +173,7 @@ TEST_CASE("nonsense that RabbitMQ has let into the parameter is told, and not ta
     // The settings have been looked at again when another problem is told.
     broker.rabbitmqctl({"set_global_parameter", "hot_backup", R"({"max_pause": "fast", "x": 1})"});
     harness::wait_for("the next problem", 30s, [&] {
-        return settled_log(broker).find("unknown setting x.") != std::string::npos;
+        return settled_log(broker).find("unknown setting x\n") != std::string::npos;
     });
     CHECK(times() == 1);
 

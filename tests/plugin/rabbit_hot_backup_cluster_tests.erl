@@ -325,7 +325,7 @@ a_changed_cluster_is_an_error(_) ->
 only_members_may_be_missing([First | _]) ->
     ?assertMatch({error, #{message := <<"vm9@127.0.0.1 is not a member", _/binary>>}},
                  start_backup(First, #{allow_missing => [<<"vm9@127.0.0.1">>]})),
-    ?assertMatch({error, #{message := <<"job 12345 is no backup of a cluster", _/binary>>}},
+    ?assertMatch({error, #{message := <<"job 12345 is not a cluster backup", _/binary>>}},
                  call(First#node.vm, fun() -> rabbit_hot_backup_cluster:status(12345) end)).
 
 %% With what stands in for RabbitMQ's: integration.cluster has the real one.

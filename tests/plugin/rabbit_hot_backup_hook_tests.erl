@@ -53,7 +53,7 @@ hangs(Directory) ->
     Begin = erlang:monotonic_time(millisecond),
     {error, #{message := Message}} =
         run_hook(hook(Directory, "sleep 1000 & echo $! > $0.child; wait"), 1000),
-    ?assertMatch({match, _}, re:run(Message, "did not end within 1 s and was killed$")),
+    ?assertMatch({match, _}, re:run(Message, "timed out after 1 s and was killed$")),
     ?assert(erlang:monotonic_time(millisecond) - Begin < 5000),
     eventually(fun() -> not is_running(child(Directory)) end).
 

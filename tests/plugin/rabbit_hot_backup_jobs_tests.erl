@@ -52,7 +52,7 @@ only_one_job_at_a_time() ->
     {ok, _} = rabbit_hot_backup_jobs:begin_job(self(), backup()),
     {error, #{code := busy, message := Message}} =
         rabbit_hot_backup_jobs:begin_job(session(), backup()),
-    ?assertMatch({match, _}, re:run(Message, "^another backup is running since 2.*Z \\(job 1\\)$")),
+    ?assertMatch({match, _}, re:run(Message, "^another backup is running \\(started at 2.*Z, job 1\\)$")),
     ?assertMatch({error, #{code := busy}},
                  rabbit_hot_backup_jobs:request(session(), backup(), 10000)).
 

@@ -205,7 +205,7 @@ dies_during_a_job(Directory) ->
         ok = file:write_file(Go, <<>>),
         eventually(fun() -> rabbit_hot_backup:history() =/= [] end),
         [#{state := failed, error := #{message := Message}}] = rabbit_hot_backup:history(),
-        ?assertMatch({match, _}, re:run(Message, "exit code 7$"))
+        ?assertMatch({match, _}, re:run(Message, "exited with status 7$"))
     end).
 
 refuses_a_backup(Directory) ->

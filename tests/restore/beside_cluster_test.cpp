@@ -55,8 +55,9 @@ void declare(const Broker& broker, const std::string& name, const std::string& t
 }
 
 void check_refused(const CliResult& refused, const Broker& running, const Broker& node) {
-    CHECK_THAT(check_one_error(refused, 1),
-               Catch::Contains(running.node() + ", ") || Catch::Contains(running.node() + " run"));
+    CHECK_THAT(check_one_error(refused, 1), Catch::Contains(running.node() + ", ") ||
+                                                Catch::Contains(running.node() + " is running") ||
+                                                Catch::Contains(running.node() + " are running"));
     CHECK_THAT(std::string(refused.line("error").at("hint")),
                Catch::Contains("forget_cluster_node " + node.node()) &&
                    Catch::Contains("One node of a cluster is lost"));

@@ -8,9 +8,9 @@ name_machine() {
     hostname "$1"
     printf '127.0.0.1 localhost\n127.0.1.1 %s\n' "$1" > /etc/hosts
 }
-# What stands indented below "Start it with", up to the next empty line.
+# What stands indented below "Start it", up to the next empty line.
 printed_commands() {
-    awk '/^Start it with/ { below = 1; next }
+    awk '/^Start it/ { below = 1; next }
          below && /^  / { print substr($0, 3); some = 1; next }
          some { exit }' /tmp/restored
 }

@@ -345,7 +345,7 @@ TEST_CASE("a queue that was declared in a node's last seconds is never left out 
         INFO(created.output << created.error_output);
         REQUIRE(created.exit_code == 0);
         CHECK_THAT(created.line("summary").at("warnings").dump(),
-                   Catch::Contains("add --salvage to get them back: stream in virtual host /"));
+                   Catch::Contains("add --salvage to recover them: stream in virtual host /"));
     }
     CHECK_THAT(error_of(create_as_before("quorum"), 3),
                Catch::Contains("1 queue cannot be started from it: quorum in virtual host /") &&

@@ -306,6 +306,7 @@ test('a restore of one queue leads through a dry run', async () => {
     await admin.page.fill('#hb-rate', 'much');
     await admin.button('plan').click();
     await admin.page.locator('.form-popup-warn').getByText(/much/).waitFor();
+    assert_no_complaints(admin, refused(400));
     await admin.page.fill('#hb-rate', '50');
     const [planning] = await Promise.all([admin.page.waitForRequest(/\/restore\/plan$/),
                                           admin.button('plan').click()]);
