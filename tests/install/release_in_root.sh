@@ -64,7 +64,8 @@ releases=${1:-23 25 27}
 back_up_and_restore() {
     quietly rabbitmq-plugins enable rabbitmq_hot_backup
     fill_queue rabbitmq-hot-backup
-    rabbitmqctl hot_backup || fail "rabbitmqctl hot_backup"
+    # The node remembers the repository that is_removed has deleted.
+    rabbitmqctl hot_backup --new-repository || fail "rabbitmqctl hot_backup"
     purge_and_restore rabbitmq-hot-backup
 }
 use_package() {
