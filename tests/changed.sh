@@ -49,7 +49,7 @@ tests_of() {
         sidecar/transfer/*) echo 'transfer[.](parts|messages)' ;;
         sidecar/standby/* | sidecar/cli/standby/* | plugin/src/standby/*) echo standby ;;
         sidecar/debian/rpm.cmake | plugin/release.sh | plugin/packaging/*) echo 'install[.]release' ;;
-        sidecar/debian/* | docs/man/*) echo 'install[.](layout|package)' ;;
+        sidecar/debian/*) echo 'install[.](layout|package)' ;;
         sidecar/*) echo cli 'integration[.]backup' ;;
         plugin/src/schedule/* | plugin/src/monitoring/*) echo plugin 'schedule[.](runs|copies|settings|metrics)' ;;
         plugin/src/offline/*) echo plugin 'sandbox[.](renaming|drill|from_directory)' ;;
@@ -76,7 +76,7 @@ tests_of() {
         docs/grafana/* | docs/prometheus-alerts.yml) echo 'schedule[.](metrics|alerts)' ;;
         docs/monitoring.md) echo 'schedule[.](metrics|alerts)' 'install[.]documents' ;;
         docs/restore.md) echo 'restore[.]beside_cluster' 'install[.]documents' ;;
-        docs/man/*) echo 'cli[.]help' 'install[.]layout' ;;
+        docs/man/*) echo 'cli[.]help' 'install[.](layout|package)' ;;
         *.md) echo 'install[.]documents' ;;
         *) echo harness 'plugin[.]xref' 'integration[.]backup' ;;
     esac

@@ -132,11 +132,16 @@ if [ "$changed" = yes ]; then
     echo "Tests that the change can touch: $filter"
 elif [ -z "$filter" ]; then
     # Beside the first build: alone they keep only one core busy.
-    { sh tests/lint.sh && took "the linters"; } &
+    mkdir -p build
+    { sh tests/lint.sh > build/lint.log 2>&1 && took "the linters"; } &
     linters=$!
     trap wait EXIT
 fi
 run_tests debug unit_tests -L '^unit$'
-[ -z "$linters" ] || wait "$linters"
+if [ -n "$linters" ] && ! wait "$linters"; then
+    # Last, so that the end of a long log shows why the run failed.
+    cat build/lint.log >&2
+    exit 1
+fi
 [ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$' ${repetitions:+-E "$repetitions"}
 finish 0
