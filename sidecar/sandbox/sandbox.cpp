@@ -190,8 +190,13 @@ void Sandbox::start(const ScratchDirectory& scratch) {
         const auto of_host = std::ranges::find_if(plans_, [&](const SandboxPlan& plan) {
             return host_of(plan.restored.node) == host.name;
         });
-        epmds_.emplace_back(child(*of_host, of_host->rabbitmq.epmd,
-                                  {"-port", std::to_string(host.epmd), "-address", "127.0.0.1"}));
+        auto epmd = child(*of_host, of_host->rabbitmq.epmd,
+                          {"-port", std::to_string(host.epmd), "-address", "127.0.0.1"});
+        // epmd derives a node's creation, which is part of each pid, from the time. On the
+        // sandbox's clock it could repeat that of the backed-up node: a stored pid would then name
+        // a live process, and RabbitMQ would not restart the stream or queue that it belonged to.
+        epmd.environment.erase("HOT_BACKUP_CLOCK");
+        epmds_.emplace_back(epmd);
     }
     for (const auto& plan : plans_) {
         // RabbitMQ writes to what this is read from.

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <csignal>
 #include <regex>
+#include <set>
 
 namespace from_directory_cases {
 
@@ -102,6 +103,24 @@ std::map<std::string, std::uint64_t> messages_of(const nlohmann::json& summary) 
     return messages;
 }
 
+// The "creation" of each of the node's pids in a backup's metadata: it tells its boots apart.
+std::set<std::string> creations_in(const fs::path& repository, const nlohmann::json& summary) {
+    const std::string node = summary.at("node");
+    const std::string backup = summary.at("backup");
+    const auto name = static_cast<char>(node.size()) + node;
+    std::set<std::string> creations;
+    for (const auto& path : paths_of(repository, backup, "metadata/", "")) {
+        const auto bytes = content_of(repository, backup, path);
+        // NEW_PID_EXT with either form of an atom, then ID, serial and creation of 4 bytes each.
+        for (const auto& pid : {"Xw" + name, std::string("Xd\0", 3) + name}) {
+            for (auto at = bytes.find(pid); at != std::string::npos; at = bytes.find(pid, at + 1)) {
+                creations.insert(bytes.substr(at + pid.size() + 8, 4));
+            }
+        }
+    }
+    return creations;
+}
+
 }  // namespace
 
 TEST_CASE("a dead node's directory becomes a backup like any other, and stays as it is") {
@@ -144,6 +163,21 @@ TEST_CASE("a dead node's directory becomes a backup like any other, and stays as
         REQUIRE(client.get("classic").has_value());
     }
     CHECK_FALSE(client.get("classic").has_value());
+}
+
+// RabbitMQ never restarts a stream whose stored writer pid happens to name a live process.
+TEST_CASE("no two sandboxes have the same pids, although their clocks show the same time") {
+    auto& dead = dead_node();
+    const TempDir files;
+    const auto creations = [&] {
+        const auto created = create_from(dead.directory(), files / "repository", files.path());
+        INFO(created.output << created.error_output);
+        REQUIRE(created.exit_code == 0);
+        return creations_in(files / "repository", created.line("summary"));
+    };
+    const auto first = creations();
+    REQUIRE_FALSE(first.empty());
+    CHECK(creations() != first);
 }
 
 TEST_CASE("the directory alone, or one around it, is enough") {
