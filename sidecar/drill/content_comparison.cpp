@@ -5,10 +5,32 @@ namespace {
 
 constexpr std::uint64_t keep_alive_every = 64;  // messages
 
+// A stream may restart once more while its coordinator replays its log. It must not escape the
+// comparison by being down at that moment.
+std::vector<QueueName> running_everywhere(const std::vector<ServedNode>& nodes) {
+    std::map<QueueName, bool> running;
+    for (const auto& node : nodes) {
+        for (const auto& queue : node.queues) {
+            if (queue.type != "stream" || ExpectedQueues::is_on(node.node, queue)) {
+                running.try_emplace({queue.vhost, queue.name}, true).first->second &=
+                    queue.running();
+            }
+        }
+    }
+    std::vector<QueueName> queues;
+    for (const auto& [queue, runs] : running) {
+        if (runs) {
+            queues.push_back(queue);
+        }
+    }
+    return queues;
+}
+
 }  // namespace
 
 ContentComparison::ContentComparison(const BackupSet& backup, const std::vector<NodeFiles>& nodes,
-                                     TransferSource source, const std::string& booted_version,
+                                     TransferSource source, const std::vector<ServedNode>& started,
+                                     const std::string& booted_version,
                                      std::function<void()> interrupt, ComparisonProgress progress)
     : nodes_(nodes),
       source_(std::move(source)),
@@ -16,7 +38,7 @@ ContentComparison::ContentComparison(const BackupSet& backup, const std::vector<
       interrupt_(std::move(interrupt)),
       progress_(std::move(progress)),
       files_(backup, [this](std::uint64_t) { keep_alive(); }),
-      served_(list_contents(std::vector<QueueName>(), source_)) {}
+      served_(list_contents(running_everywhere(started), source_)) {}
 
 std::vector<QueueName> ContentComparison::running_queues() const {
     std::vector<QueueName> queues;

@@ -24,11 +24,13 @@ struct ContentVerdict {
 
 class ContentComparison {
 public:
-    // `source` is `backup` booted with RabbitMQ `booted_version`, and its queues have started.
-    // `nodes` are in the order of `source`. Both references outlive it.
+    // `source` is `backup` booted with RabbitMQ `booted_version`; `started` is what its queues
+    // reported after the boot. `nodes` are in the order of `source`. `backup` and `nodes` outlive
+    // it. Error: a queue that had started no longer runs.
     ContentComparison(const BackupSet& backup, const std::vector<NodeFiles>& nodes,
-                      TransferSource source, const std::string& booted_version,
-                      std::function<void()> interrupt, ComparisonProgress progress);
+                      TransferSource source, const std::vector<ServedNode>& started,
+                      const std::string& booted_version, std::function<void()> interrupt,
+                      ComparisonProgress progress);
 
     std::vector<QueueName> running_queues() const;
     // Once for each of them, since it empties the queue. Error: a broker has ended.

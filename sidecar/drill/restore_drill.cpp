@@ -137,7 +137,7 @@ DrillReport hold_drill(const BackupSet& original, const SandboxOptions& options,
         drill.skipped = in_backup.skipped();
         drill.queues = find_queue_differences(expected, served, count);
 
-        ContentComparison contents(original, expected.nodes, source_of(booted, brokers),
+        ContentComparison contents(original, expected.nodes, source_of(booted, brokers), served,
                                    options.rabbitmq.version, callbacks.interrupt, progress);
         verdicts.compare_contents(contents);
     });
