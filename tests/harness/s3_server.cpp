@@ -194,6 +194,17 @@ std::string S3Server::administer(const std::vector<std::string>& arguments) cons
     return result.output;
 }
 
+Environment S3Server::add_user(const std::string& name, const std::string& policy) const {
+    write_file(files_ / "policy", policy);
+    administer({"admin", "policy", "create", "store", name, files_ / "policy"});
+    administer({"admin", "user", "add", "store", name, user_secret});
+    administer({"admin", "policy", "attach", "store", name, "--user", name});
+    Environment of_user = environment();
+    of_user["AWS_ACCESS_KEY_ID"] = name;
+    of_user["AWS_SECRET_ACCESS_KEY"] = user_secret;
+    return of_user;
+}
+
 bool S3Server::make_bucket() const {
     try {
         if (product_ == S3Product::minio) {

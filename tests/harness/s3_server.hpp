@@ -63,6 +63,10 @@ public:
     // MinIO only: runs its client `mc` as the administrator, to whom the server is "store", as in
     // {"mb", "store/other"}. Returns the output; throws Error when it fails.
     std::string administer(const std::vector<std::string>& arguments) const;
+    // MinIO only: adds a user with an IAM policy in JSON. Returns environment() with that user's
+    // key.
+    Environment add_user(const std::string& name, const std::string& policy) const;
+    static constexpr const char* user_secret = "secret-of-a-user";
 
     // To the server, such as SIGSTOP.
     void signal(int number) { process_->signal(number); }

@@ -2,6 +2,7 @@
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/s3_server.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/standby/support.hpp"
@@ -66,6 +67,43 @@ TEST_CASE("disaster recovery to a second site, with failback") {
              [&] { return second.tool("rabbitmqctl", {"hot_backup"}).exit_code == 0; });
     expect_standby(*first, {"promote", "--key-file", key});
     CHECK(drain(*first, "orders") == numbers(2, 13));
+}
+
+TEST_CASE("a standby follows an encrypted repository in object storage with read access only") {
+    skip_without_standby();
+    S3Server::skip_unless_installed(S3Product::minio);
+    const S3Server server(S3Product::minio);
+    auto reader = server.add_user("reader", R"({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::backups/site-a/*"},
+        {"Effect": "Allow", "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::backups",
+         "Condition": {"StringLike": {"s3:prefix": "site-a/*"}}}]})");
+    const TempDir files;
+    const std::string key = files / "key";
+    REQUIRE(run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
+    const auto encrypted = "hot_backup.encryption.key_file = " + key + "\n";
+    Broker primary({.configuration = encrypted + "hot_backup.retention.keep_last = 2\n",
+                    .environment = server.environment()});
+    primary.rabbitmqctl({"set_hot_backup", "repository", "s3://backups/site-a"});
+    primary.rabbitmqctl({"set_hot_backup", "schedule", "@every 10s"});
+    const Broker standby(
+        {.configuration = encrypted + "hot_backup.standby.repository = s3://backups/site-a\n",
+         .environment = reader});
+    {
+        AmqpClient client(primary.amqp_port());
+        declare(client, "orders", "quorum");
+        publish_numbers(client, "orders", 1, 10);
+        wait_for_messages(standby, 10);
+        CHECK(client.get("orders") == "1");
+        publish_numbers(client, "orders", 11, 13);
+        wait_for_messages(standby, 12);
+    }
+    primary.kill9();
+    reader.merge(standby.client_environment());
+    const auto promoted = run_cli(standby_arguments(standby, {"promote", "--key-file", key}),
+                                  {.environment = reader}, 10min);
+    INFO(promoted.output << promoted.error_output);
+    CHECK(promoted.exit_code == 0);
+    CHECK(drain(standby, "orders") == numbers(2, 13));
 }
 
 TEST_CASE("migration from mirrored queues to quorum queues of a later release") {

@@ -25,7 +25,7 @@ using nlohmann::json;
 
 namespace {
 
-constexpr const char* user_secret = "secret-of-a-user";
+constexpr const char* user_secret = S3Server::user_secret;
 
 // Selects the server that all cases share, with its administrator's key.
 const S3Server& use_minio() {
@@ -48,19 +48,6 @@ json policy_of_manual(const std::string& bucket, const std::string& prefix) {
     const std::string text = from_manual("{\n  \"Version\"");
     return json::parse(std::regex_replace(std::regex_replace(text, std::regex("BUCKET"), bucket),
                                           std::regex("PREFIX"), prefix));
-}
-
-// Returns the environment of a program with that user's key.
-Environment add_user(const S3Server& server, const std::string& name, const json& policy) {
-    const TempDir files;
-    write_file(files / "policy", policy.dump());
-    server.administer({"admin", "policy", "create", "store", name, files / "policy"});
-    server.administer({"admin", "user", "add", "store", name, user_secret});
-    server.administer({"admin", "policy", "attach", "store", name, "--user", name});
-    Environment environment = server.environment();
-    environment["AWS_ACCESS_KEY_ID"] = name;
-    environment["AWS_SECRET_ACCESS_KEY"] = user_secret;
-    return environment;
 }
 
 CliResult run_with(const Environment& environment, std::vector<std::string> arguments,
@@ -102,8 +89,8 @@ TEST_CASE("the manual's policy is enough, also after a program was killed") {
     const S3Server& server = use_minio();
     const Broker& broker = integration::loaded_broker();
     const std::string place = "s3://backups/team/mq";
-    const Environment user =
-        with_node(add_user(server, "limited", policy_of_manual("backups", "team/mq")), broker);
+    const Environment user = with_node(
+        server.add_user("limited", policy_of_manual("backups", "team/mq").dump()), broker);
     const auto create = create_arguments(broker, place);
     run_with(user, create);
 
@@ -146,7 +133,7 @@ TEST_CASE("a policy that demands server-side encryption is met") {
         "Effect": "Deny", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::backups/*",
         "Condition": {"Null": {"s3:x-amz-server-side-encryption": "true"}}})"));
     const Broker& broker = shared_broker();
-    Environment user = with_node(add_user(server, "encrypting", policy), broker);
+    Environment user = with_node(server.add_user("encrypting", policy.dump()), broker);
     const auto create = create_arguments(broker, place);
     CHECK_THAT(run_with(user, create, 1).output, Contains("hot_backup.s3.sse"));
     user["HOT_BACKUP_S3_KMS_KEY_ID"] = "absent";
@@ -185,7 +172,7 @@ TEST_CASE("a default retention keeps backups, and stays revocable in governance 
     policy["Statement"][0]["Action"].push_back("s3:PutObjectRetention");
     const Broker& broker = shared_broker();
     const TempDir files;
-    Environment user = with_node(add_user(server, "governed", policy), broker);
+    Environment user = with_node(server.add_user("governed", policy.dump()), broker);
     run_with(user, {"key", "create", "-r", place, "--key-file", files / "key"});
     user["RABBITMQ_HOT_BACKUP_KEY_FILE"] = files / "key";
     run_with(user, create_arguments(broker, place));
@@ -204,7 +191,7 @@ TEST_CASE("a lock that the key cannot read back fails the backup") {
     json policy = policy_of_manual("unseen", "mq");
     policy["Statement"][0]["Action"].push_back("s3:PutObjectRetention");
     const Broker& broker = shared_broker();
-    Environment user = with_node(add_user(server, "blind", policy), broker);
+    Environment user = with_node(server.add_user("blind", policy.dump()), broker);
     user["HOT_BACKUP_S3_LOCK"] = "1d";
     CHECK_THAT(run_with(user, create_arguments(broker, "s3://unseen/mq"), 1).output,
                Contains("GetObjectRetention"));
@@ -218,7 +205,7 @@ TEST_CASE("copies go to another provider, with their own endpoint, role and lock
     json policy = policy_of_manual("offsite", "mq");
     policy["Statement"][0]["Action"].push_back("s3:GetObjectRetention");
     policy["Statement"][0]["Action"].push_back("s3:PutObjectRetention");
-    add_user(far, "offsite", policy);
+    far.add_user("offsite", policy.dump());
     const TempDir files;
     write_file(
         files / "key",
