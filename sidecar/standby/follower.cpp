@@ -118,7 +118,7 @@ std::optional<Round> Follower::step() {
 }
 
 void Follower::stop_if_used() {
-    if (auto activity = look_at_standby(standby_).activity; !activity.empty()) {
+    if (auto activity = activity_on_standby(standby_).clients; !activity.empty()) {
         state_.used_by_clients = true;
         stop(std::move(activity));
     }
@@ -159,7 +159,8 @@ StandbyState take_over_standby(Broker& standby) {
 Round promote_standby(PluginTarget& target, const std::vector<Repository>& repositories,
                       StandbyState& state, std::optional<Timestamp> until) {
     Broker& standby = *target.plugin();
-    const auto activity = state.used_by_clients ? state.reason : look_at_standby(standby).activity;
+    const auto activity =
+        state.used_by_clients ? state.reason : activity_on_standby(standby).clients;
     if (!activity.empty()) {
         throw Error(ErrorCode::usage,
                     "applying a backup would discard changes on the standby: " + activity,
@@ -193,6 +194,15 @@ void promote_standby_as_is(Broker& standby, StandbyState& state) {
                                  " was only partly applied, so queues may lack messages");
     } else if (state.backup.empty()) {
         state.problems.emplace_back("no backup was applied");
+    }
+    try {
+        activity_on_standby(standby);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::failed) {
+            throw;
+        }
+        state.problems.push_back(
+            std::string("queues that depend on one node may be unavailable: ") + error.what());
     }
     if (state.held_back > 0) {
         state.problems.push_back(

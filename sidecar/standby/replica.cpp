@@ -45,7 +45,7 @@ Replica::Replica(PluginTarget& target, const std::vector<Repository>& repositori
       definitions_(target, state.own, state.quorum) {}
 
 Round Replica::apply(const std::string& backup, bool compare) {
-    const auto boots = look_at_standby(standby_).boots;
+    const auto boots = activity_on_standby(standby_).boots;
     // After a crash a classic queue has acknowledged messages again.
     compare = compare || boots != state_.boots || (!recalled_ && !state_.applying.empty());
     if (!compare && !recalled_) {
@@ -176,7 +176,7 @@ void Replica::sync_queues(const std::shared_ptr<OpenBackup>& backup, Round& roun
                 round.queues.emplace(name, change);
             }
         } catch (const Error& error) {
-            if (!concerns_one_queue(error) || !look_at_standby(standby_).activity.empty()) {
+            if (!concerns_one_queue(error) || !activity_on_standby(standby_).clients.empty()) {
                 throw;
             }
             behind.insert(name);

@@ -25,8 +25,13 @@ StandbyView look_at_standby(Broker& standby) {
     const MapFields fields("answer to standby_look", result);
     const auto state = fields.text("state");
     return {state.empty() ? std::nullopt : std::optional(standby_state_of(state)),
-            fields.text("identity"), fields.atom("locked") == "true", fields.text("activity"),
-            fields.text("boots")};
+            fields.text("identity"), fields.atom("locked") == "true"};
+}
+
+StandbyActivity activity_on_standby(Broker& standby) {
+    const auto result = standby.call("standby_activity", make_map({}), standby_answer_time);
+    const MapFields fields("answer to standby_activity", result);
+    return {fields.text("activity"), fields.text("boots")};
 }
 
 void lock_standby(Broker& standby, bool preempt) {

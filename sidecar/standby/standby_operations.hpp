@@ -11,10 +11,15 @@ struct StandbyView {
     std::optional<StandbyState> state;  // none: the broker is no standby
     std::string identity;               // of its own data
     bool locked = false;                // a follower is attached
-    std::string activity;               // what clients have done; empty: nothing
-    std::string boots;                  // changes when one of its nodes restarts
 };
 StandbyView look_at_standby(Broker& standby);
+
+struct StandbyActivity {
+    std::string clients;  // what they have done; empty: nothing
+    std::string boots;    // changes when one of its nodes restarts
+};
+// Error failed: one of the standby's nodes is down.
+StandbyActivity activity_on_standby(Broker& standby);
 
 // Until the session ends. Error locked: another session has it, and `preempt` is false.
 void lock_standby(Broker& standby, bool preempt);

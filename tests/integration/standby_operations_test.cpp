@@ -40,7 +40,7 @@ public:
               erlang::NodeOptions{.node = broker.node(), .cookie = broker.cookie()})) {}
 
     std::string look(const std::string& key) {
-        const auto view = call("standby_look", {});
+        const auto view = call(key == "state" ? "standby_look" : "standby_activity", {});
         return hot_backup::MapFields("view", view).text(key);
     }
     void lock(bool preempt = false) { call("standby_lock", {{"preempt", flag(preempt)}}); }

@@ -1,5 +1,6 @@
 // `standby` between two real brokers: differences, drift, guards and promotion.
 #include "tests/harness/administration.hpp"
+#include "tests/harness/cluster.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/standby/support.hpp"
 
@@ -213,6 +214,37 @@ TEST_CASE("a standby deletes nothing that is not the primary's") {
     CHECK(back_up(primary, {"--new-repository"}).at("counts").at("queues") == 0);
     CHECK_THAT(standby_error(standby, follow, 1), Contains("identity") && Contains("--new-source"));
     expect_standby(standby, {"promote"});
+    CHECK(drain(standby, "orders") == numbers(1, 3));
+}
+
+TEST_CASE("a standby with a node down applies nothing, and can be promoted as it is") {
+    skip_without_standby();
+    const Broker primary;
+    Cluster cluster(3);
+    const Broker& standby = cluster.at(0);
+    const auto down = cluster.at(2).node();
+    const std::vector<std::string> follow{"--once", "-r", primary.repository()};
+    AmqpClient client(primary.amqp_port());
+    declare(client, "orders", "quorum");
+    publish_numbers(client, "orders", 1, 3);
+    const auto applied = back_up(primary).at("backup");
+    expect_standby(standby, follow);
+
+    cluster.at(2).kill9();
+    CHECK(client.get("orders") == "1");
+    back_up(primary);
+    CHECK_THAT(standby_error(standby, follow, 1), Contains(down));
+    const auto status = run_standby(standby, {"status"});
+    CHECK(status.exit_code == 1);
+    CHECK(status.line("summary").at("backup") == applied);
+    CHECK_THAT(standby_error(standby, {"promote"}, 1), Contains(down) && Contains("--as-is"));
+    CHECK_THAT(standby_error(standby, {"promote", "--as-is"}, 1),
+               Contains(down) && Contains("can serve clients"));
+    CHECK(expect_standby(standby, {"status"}).at("state") == "promoted");
+
+    cluster.at(2).start();
+    cluster.wait_until_whole();
+    CHECK(expect_standby(cluster.at(2), {"status"}).at("state") == "promoted");
     CHECK(drain(standby, "orders") == numbers(1, 3));
 }
 

@@ -246,7 +246,8 @@ plan(Operation, Arguments, #{part := Part})
 plan(Operation, Arguments, #{session := Session})
   when Operation =:= standby_look; Operation =:= standby_lock; Operation =:= standby_write;
        Operation =:= standby_count; Operation =:= standby_take; Operation =:= standby_settle;
-       Operation =:= standby_purge; Operation =:= standby_rules; Operation =:= standby_remove ->
+       Operation =:= standby_purge; Operation =:= standby_rules; Operation =:= standby_remove;
+       Operation =:= standby_activity ->
     case rabbit_hot_backup_standby_operations:plan(Operation, Arguments, Session) of
         bad_arguments -> bad_arguments(Operation);
         Plan -> Plan

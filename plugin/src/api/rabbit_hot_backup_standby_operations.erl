@@ -11,7 +11,9 @@
 -spec plan(atom(), rabbit_hot_backup_protocol:details(), Session :: pid()) ->
           rabbit_hot_backup_session:plan() | bad_arguments.
 plan(standby_look, _, _) ->
-    {later, fun() -> answer(rabbit_hot_backup_standby:look()) end};
+    {later, fun() -> answer({ok, rabbit_hot_backup_standby:look()}) end};
+plan(standby_activity, _, _) ->
+    {later, fun() -> answer(rabbit_hot_backup_standby_activity:of_cluster()) end};
 plan(standby_lock, #{preempt := Preempt}, Session) when is_boolean(Preempt) ->
     {later, fun() -> answer(rabbit_hot_backup_standby:lock(Session, Preempt)) end};
 plan(standby_write, #{state := State, reset_activity := Reset}, Session)

@@ -11,19 +11,15 @@
 %% How long the name of a session that is ending may stay registered, in steps of 50 ms.
 -define(RETRIES, 10).
 
--spec look() -> {ok, rabbit_hot_backup_protocol:details()} | {error, error()}.
+-spec look() -> rabbit_hot_backup_protocol:details().
+%% Asks no other node, so it also works while one is down.
 look() ->
-    case rabbit_hot_backup_standby_activity:of_cluster() of
-        {ok, Activity} ->
-            {ok, Activity#{state => rabbit_hot_backup_standby_state:text(),
-                           identity => case rabbit_hot_backup_identity:id() of
-                                           none -> <<>>;
-                                           Id -> Id
-                                       end,
-                           locked => is_pid(global:whereis_name(?MODULE))}};
-        {error, Error} ->
-            {error, Error}
-    end.
+    #{state => rabbit_hot_backup_standby_state:text(),
+      identity => case rabbit_hot_backup_identity:id() of
+                      none -> <<>>;
+                      Id -> Id
+                  end,
+      locked => is_pid(global:whereis_name(?MODULE))}.
 
 -spec lock(Session :: pid(), Preempt :: boolean()) -> ok | {error, error()}.
 %% The lock is a global name of the session, and so ends with it.

@@ -60,7 +60,7 @@ on_all(Function, Arguments) ->
                       failed, "cannot determine whether clients have used the standby's node ~ts: ~ts",
                       [Node, explain(Reason)],
                       "Start that node with the plugin rabbitmq_hot_backup, or remove it from the "
-                      "cluster.")}
+                      "cluster. `standby promote --as-is` works without it.")}
     end.
 
 -spec explain(term()) -> unicode:chardata().

@@ -181,6 +181,9 @@ void show_status(const Arguments& arguments, Output& output) {
     if (state.phase == StandbyState::Phase::stopped) {
         throw StandbyStopped(state);
     }
+    if (state.phase == StandbyState::Phase::following) {
+        activity_on_standby(standby);  // throws if a node is down, since nothing is applied then
+    }
 }
 
 }  // namespace
