@@ -164,4 +164,31 @@ TEST_CASE("a member that lacks space applies its retention, although the backup 
     }
 }
 
+TEST_CASE("a shared repository is copied although the coordinator has no destination") {
+    const TempDir files;
+    const Cluster cluster(2);
+    const Broker& conducts = cluster.at(0);
+    const Broker& follows = cluster.at(1);
+    const auto destination = '"' + (files / "copies").string() + '"';
+    const auto wait_for_record = [](const Broker& node, const std::string& record) {
+        wait_for(record + " at " + node.node(), 120s, [&] {
+            return node
+                .eval("case rabbit_hot_backup_last_copy:read() of " + record +
+                      " -> true; _ -> false end.")
+                .is_atom("true");
+        });
+    };
+    set(follows, "repository", '"' + conducts.repository().string() + '"');
+    set(follows, "copy_to", destination);
+    REQUIRE(run_now(conducts) == "done");
+    wait_for_record(follows, "{copied, _, _}");
+    CHECK(run_cli({"verify", ids(conducts).back(), "-r", files / "copies"}).exit_code == 0);
+
+    set(conducts, "copy_to", destination);
+    REQUIRE(run_now(conducts) == "done");
+    wait_for_record(conducts, "{copied, _, _}");
+    wait_for_record(follows, "{left_to, _}");
+    CHECK(backups(files / "copies").size() == 2);
+}
+
 }  // namespace cluster_cases

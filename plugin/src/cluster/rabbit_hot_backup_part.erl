@@ -35,7 +35,7 @@
                   lock_patience := non_neg_integer(), actor := rabbit_hot_backup_jobs:actor()}.
 
 -type about() :: #{node := node(), version := binary(), members := [node()], sees := [node()],
-                   is_disc := boolean(), schedules_cluster => boolean()}.
+                   is_disc := boolean(), schedules_cluster => boolean(), makes_copies => boolean()}.
 
 -type attempt() :: rabbit_hot_backup_instant:attempt().
 
@@ -213,7 +213,8 @@ about() ->
       members => rabbit_hot_backup_compat:members(),
       sees => [node() | nodes()],
       is_disc => rabbit_hot_backup_compat:is_disc_node(),
-      schedules_cluster => rabbit_hot_backup_settings:schedules_cluster()}.
+      schedules_cluster => rabbit_hot_backup_settings:schedules_cluster(),
+      makes_copies => rabbit_hot_backup_settings:copy_to() =/= none}.
 
 %% ------------------------------------------------------------------
 %% Beginning and end

@@ -85,8 +85,8 @@ run(due, Run) ->
                    {left_to, Node}, "a scheduled cluster backup is due: ~ts runs it", [Node]),
             nothing
     end;
-run({part, _, Coordinator}, #{upkeep := false, sharing := {Coordinator, true}}) ->
-    ok = rabbit_hot_backup_copies:leave_to(Coordinator),
+run({part, Backup, Coordinator}, #{upkeep := false, sharing := {Coordinator, true}}) ->
+    ok = copy_shared(Backup, Coordinator),
     ok = rabbit_hot_backup_catalogue:changed(),
     nothing;
 run({part, Backup, Coordinator}, #{upkeep := false, sharing := {Coordinator, false}} = Run) ->
@@ -97,7 +97,7 @@ run({part, Backup, Coordinator}, #{schedule := Schedule} = Run) ->
     Schedule ! {sharing, Coordinator, IsShared},
     case IsShared of
         true ->
-            ok = rabbit_hot_backup_copies:leave_to(Coordinator),
+            ok = copy_shared(Backup, Coordinator),
             ok = end_upkeep(Began, Run),
             nothing;
         false ->
@@ -464,6 +464,15 @@ verify([Backup | Newer] = Backups, #{schedule := Schedule} = Run) ->
 copy(#{backup := Backup} = Run) ->
     ok = rabbit_hot_backup_copies:copy(Backup),
     {ok, Run}.
+
+-spec copy_shared(Backup :: binary(), Coordinator :: node()) -> ok.
+%% The coordinator copies a backup in a shared repository, unless it has no destination.
+copy_shared(Backup, Coordinator) ->
+    case rabbit_hot_backup_settings:copy_to() =/= none
+        andalso rabbit_hot_backup_part:about([Coordinator]) of
+        [#{makes_copies := false}] -> rabbit_hot_backup_copies:copy(Backup);
+        _ -> rabbit_hot_backup_copies:leave_to(Coordinator)
+    end.
 
 -spec prune(run()) -> result().
 %% Not before it is known that the new backup is good; the next run does it.
