@@ -55,6 +55,11 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     CHECK_THAT(check_item(rejected, "node"), StartsWith("ok"));
     CHECK_THAT(check_item(rejected, "cookie"), StartsWith("failed"));
 
+    std::ofstream(broker.directory() / "rabbitmq.conf", std::ios::app)
+        << "hot_backup.retention.keep_within = 6M\nhot_backup.time_zone = Europe/Berlin\n";
+    CHECK_THAT(check_item(check(), "settings"),
+               StartsWith("failed") && Contains("retention.keep_within") && !Contains("time_zone"));
+
     std::filesystem::rename(broker.repository(), files / "unmounted");
     std::filesystem::permissions(hook, std::filesystem::perms::owner_read);
     std::ofstream(broker.directory() / "rabbitmq.conf", std::ios::app)

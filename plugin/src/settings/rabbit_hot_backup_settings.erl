@@ -7,7 +7,7 @@
 %% lose or expose data, the operation fails instead (replacement/2, retention/1, standby/0).
 -module(rabbit_hot_backup_settings).
 
--export([warn/0, problems/0, log_problems/1]).
+-export([warn/0, problems/0, configuration_problems/1, log_problems/1]).
 
 %% All of them, and where each value comes from.
 -export([all/1, next_runs/2]).
@@ -71,21 +71,29 @@ log_problems(Problems) ->
 -spec problems() -> [rabbit_hot_backup_parameter:problem()].
 %% The values that are not taken, wherever they are written.
 problems() ->
-    rabbit_hot_backup_parameter:problems(rabbit_hot_backup_parameter:read())
+    Parameter = rabbit_hot_backup_parameter:read(),
+    rabbit_hot_backup_parameter:problems(Parameter)
         ++ rabbit_hot_backup_parameter:unconfirmed()
-        ++ [{Name, unicode:characters_to_binary([Name, " in this node's configuration must be ", Must,
-                                                 consequence(Name)])}
-            || {Name, Must} <- misconfigured()]
-        ++ [Problem || Key <- [repository, copy_to], Problem <- unknown_scheme(Key)].
+        ++ configuration_problems(Parameter).
 
--spec unknown_scheme(repository | copy_to) -> [rabbit_hot_backup_parameter:problem()].
+-spec configuration_problems(rabbit_hot_backup_parameter:parameter()) ->
+          [rabbit_hot_backup_parameter:problem()].
+%% Those of the application environment. The program's `check` calls it in a VM without a broker.
+configuration_problems(Parameter) ->
+    [{Name, unicode:characters_to_binary([Name, " in this node's configuration must be ", Must,
+                                          consequence(Name)])}
+     || {Name, Must} <- misconfigured()]
+        ++ [Problem || Key <- [repository, copy_to], Problem <- unknown_scheme(Key, Parameter)].
+
+-spec unknown_scheme(repository | copy_to, rabbit_hot_backup_parameter:parameter()) ->
+          [rabbit_hot_backup_parameter:problem()].
 %% Only this node's configuration can have one: the parameter refuses it.
-unknown_scheme(Key) ->
+unknown_scheme(Key, Parameter) ->
     {ok, #{name := Name} = Setting} = rabbit_hot_backup_setting:find(Key),
     [{Name, iolist_to_binary([Name, " in this node's configuration has an unknown scheme or a malformed "
                               "address, so nothing is stored there: it must be ",
                               rabbit_hot_backup_setting:must(Setting)])}
-     || rabbit_hot_backup_setting:has_unknown_scheme(holds(Key)),
+     || rabbit_hot_backup_setting:has_unknown_scheme(holds(Key, Parameter)),
         element(1, rabbit_hot_backup_setting:from_configuration(Setting, term(Key))) =:= ok].
 
 -spec consequence(Name :: binary()) -> string().

@@ -17,13 +17,17 @@
 namespace hot_backup {
 namespace {
 
-// The steps of rabbit_prelaunch_conf. The arguments are the .conf files, "terms", and the others.
-// Prints a line for each problem, then "done".
+// The steps of rabbit_prelaunch_conf, then the plugin's validation of its own values. The arguments
+// are the .conf files, "terms", and the others. Prints a line for each problem, then "done".
 constexpr const char* settings_parser = R"erlang(
 logger:set_primary_config(level, none),
 io:setopts([{encoding, unicode}]),
-Report = fun(Text) ->
-    io:format("~nproblem ~ts~n", [re:replace(Text, "\\s+", " ", [global, unicode])]) end,
+Print = fun(Kind, Text) ->
+    io:format("~n~s ~ts~n", [Kind, re:replace(Text, "\\s+", " ", [global, unicode])]) end,
+Report = fun(Text) -> Print(fatal, Text) end,
+Load = fun(Config) ->
+    [application:set_env(rabbitmq_hot_backup, Key, Value, [{persistent, true}])
+     || {rabbitmq_hot_backup, [_ | _] = Values} <- Config, {Key, Value} <- Values] end,
 ReportAll = fun(Errors) -> [Report(cuttlefish_error:xlate(Error)) || Error <- Errors] end,
 {Conf, [_ | Terms]} = lists:splitwith(fun(A) -> A =/= "terms" end, init:get_plain_arguments()),
 Schemas = [filename:join(Dir, Name)
@@ -37,14 +41,17 @@ try
          Values ->
              case cuttlefish_generator:map(cuttlefish_schema:files(lists:sort(Schemas)), Values) of
                  {error, _, {errorlist, Errors}} -> ReportAll(Errors);
-                 Config when is_list(Config) -> ok
+                 Config when is_list(Config) -> Load(Config)
              end
      end || Conf =/= []],
     [case file:consult(File) of
-         {ok, [List]} when is_list(List) -> ok;
+         {ok, [List]} when is_list(List) -> Load(List);
          {ok, _} -> Report([File, ": expected one list, followed by a full stop"]);
          {error, Reason} -> Report([File, ": ", file:format_error(Reason)])
      end || File <- Terms],
+    [Print(invalid, Reason)
+     || application:load(rabbitmq_hot_backup) =:= ok, rabbit_hot_backup_loader:open() =:= ok,
+        {_, Reason} <- rabbit_hot_backup_settings:configuration_problems(#{})],
     io:format("~ndone~n")
 catch _:_ -> ok
 end,
@@ -110,10 +117,14 @@ Environment parser_environment(const std::string& plugins_path) {
     return environment;
 }
 
-// The problems that it finds; nothing if it did not finish.
-std::optional<std::vector<std::string>> run_settings_parser(const Path& erl,
-                                                            const SettingsFiles& files,
-                                                            const std::string& plugins_path) {
+struct SettingsProblems {
+    std::vector<std::string> fatal;    // RabbitMQ would not boot
+    std::vector<std::string> invalid;  // values that the plugin would reject
+};
+
+// Nothing if it neither finished nor found a fatal problem.
+std::optional<SettingsProblems> run_settings_parser(const Path& erl, const SettingsFiles& files,
+                                                    const std::string& plugins_path) {
     const ScratchDirectory scratch(default_scratch_parent(), 0);
     ChildOptions options{.program = erl,
                          .arguments = {"+S", "1", "+fnu", "-boot", "no_dot_erlang", "-noinput",
@@ -128,18 +139,18 @@ std::optional<std::vector<std::string>> run_settings_parser(const Path& erl,
     while (parser.running() && std::chrono::steady_clock::now() < deadline) {
         sleep_interruptibly(std::chrono::milliseconds(20));
     }
-    constexpr std::string_view prefix = "problem ";
-    std::vector<std::string> problems;
+    SettingsProblems problems;
     std::istringstream lines(text_of_file(options.output));
     for (std::string line; std::getline(lines, line);) {
         if (line == "done") {
             return problems;
         }
-        if (line.starts_with(prefix)) {
-            problems.emplace_back(trimmed(std::string_view(line).substr(prefix.size())));
+        if (const bool fatal = line.starts_with("fatal "); fatal || line.starts_with("invalid ")) {
+            (fatal ? problems.fatal : problems.invalid)
+                .emplace_back(trimmed(std::string_view(line).substr(line.find(' '))));
         }
     }
-    return std::nullopt;
+    return problems.fatal.empty() ? std::nullopt : std::optional(problems);
 }
 
 }  // namespace
@@ -239,9 +250,13 @@ CheckResult check_settings_files(const SettingsFiles& files,
                              " did not run with " + rabbitmq.erl.string(),
                          "Put the Erlang that RabbitMQ uses first in PATH.");
     }
-    if (!problems->empty()) {
-        return {CheckResult::failed, "RabbitMQ would not boot: " + joined(*problems, "; "),
-                "Correct this in " + joined(names, " or ") + " before you restart the node."};
+    const auto fix = "Correct this in " + joined(names, " or ") + " before you restart the node.";
+    if (!problems->fatal.empty()) {
+        return {CheckResult::failed, "RabbitMQ would not boot: " + joined(problems->fatal, "; "),
+                fix};
+    }
+    if (!problems->invalid.empty()) {
+        return {CheckResult::failed, joined(problems->invalid, "; "), fix};
     }
     return {CheckResult::ok, "RabbitMQ accepts " + joined(names, ", ")};
 }
