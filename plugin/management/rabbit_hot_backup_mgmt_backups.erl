@@ -2,7 +2,7 @@
 -module(rabbit_hot_backup_mgmt_backups).
 
 -export([methods/1, answer/3]).
--export([find/1, find/2, find/3, backups/2, page/2]).
+-export([find/3, backups/2, page/2]).
 
 -type name() :: backups | timeline | backup | queues | files | configuration | log | findings | definitions
               | protection | messages.
@@ -39,7 +39,7 @@ answer(post, backups, #{actor := Actor, body := Body}) ->
             {error, Error}
     end;
 answer(Method, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
-    case find(Id, Query) of
+    case find(repository, Id, Query) of
         {ok, Backup} -> of_one(Method, Name, Backup, Request);
         {error, Error} -> {error, Error}
     end.
@@ -157,20 +157,10 @@ shown({ok, Items}) when is_list(Items) ->
 shown({error, Error}) ->
     {error, Error}.
 
--spec find(Id :: binary()) -> {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
-%% The ID of a backup that there is; `latest` is the newest one that can be read, as it is for the
-%% program. The beginning of an ID, which the program would take, is no name of a resource.
-find(Id) ->
-    find(Id, []).
-
--spec find(Id :: binary(), [{binary(), binary() | true}]) ->
-          {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
-find(Id, Query) ->
-    find(repository, Id, Query).
-
 -spec find(rabbit_hot_backup_catalogue:place(), Id :: binary(), [{binary(), binary() | true}]) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
-%% With `at` in the query `latest` is the last one whose instant is not after that moment.
+%% The ID of an existing backup; unlike the program, it accepts no prefix of an ID. `latest` is the
+%% newest readable backup or, with `at` in the query, the last one at or before that time.
 find(Place, <<"latest">>, Query) ->
     case rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>) of
         <<>> -> rabbit_hot_backup_catalogue:view(Place, fun newest/1);

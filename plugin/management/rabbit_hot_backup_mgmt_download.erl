@@ -71,7 +71,7 @@ content_types_accepted(Req, Context) ->
 -spec issue(map(), context()) -> {stop, map(), context()}.
 issue(Req, Context) ->
     Id = cowboy_req:binding(id, Req),
-    Answer = case rabbit_hot_backup_mgmt_backups:find(Id) of
+    Answer = case rabbit_hot_backup_mgmt_backups:find(repository, Id, []) of
                  {ok, _} -> ticket(Id, rabbit_hot_backup_mgmt_compat:resource(Context));
                  {error, Error} -> {error, Error}
              end,
@@ -89,7 +89,7 @@ ticket(Id, Actor) ->
 -spec download(map(), context()) -> {stop, map(), context()}.
 download(Req, Context) ->
     Actor = rabbit_hot_backup_mgmt_compat:resource(Context),
-    Opened = case rabbit_hot_backup_mgmt_backups:find(cowboy_req:binding(id, Req)) of
+    Opened = case rabbit_hot_backup_mgmt_backups:find(repository, cowboy_req:binding(id, Req), []) of
                  {ok, Backup} -> rabbit_hot_backup:download(Backup, Actor);
                  {error, NotFound} -> {error, NotFound}
              end,

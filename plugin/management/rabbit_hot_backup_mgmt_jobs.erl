@@ -24,7 +24,7 @@ answer(Method, job, #{bindings := #{job := Text}} = Request) ->
         {error, Error} -> {error, Error}
     end;
 answer(post, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
-    case rabbit_hot_backup_mgmt_backups:find(Id, Query) of
+    case rabbit_hot_backup_mgmt_backups:find(repository, Id, Query) of
         {ok, Backup} -> of_backup(Name, Backup, Request);
         {error, Error} -> {error, Error}
     end.

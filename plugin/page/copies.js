@@ -8,19 +8,18 @@ function path_of_copy(id) {
 // Requests the list again for another page of it, or after a new copy.
 function load_copies(list, status) {
     if (!list.opened.copies || !status.ok || !status.body.settings.copy_to) return;
-    var listing = list.listings.copies, last = status.body.last_copy;
-    var request = JSON.stringify([listing_path(listing), status.body.settings.copy_to, last && last.backup]);
-    if (listing.requested === request) return;
-    listing.requested = request;
-    load_listing(listing).then(function(answer) {
-        if (listing.requested !== request) return;
-        list.copies = answer;
-        if (is_shown(list)) refresh();
-    });
+    var last = status.body.last_copy;
+    load_in_background(list, 'copies', [status.body.settings.copy_to, last && last.backup]);
 }
 
 function forget_copies(list) {
     list.copies = list.listings.copies.requested = undefined;
+}
+
+// The repository may no longer have the backup of such a job.
+function is_restore_from_copy(job, status) {
+    return job.kind === 'restore' && Boolean(status) && status.ok &&
+        job.repository === status.body.settings.copy_to;
 }
 
 function last_copy_text(status) {
@@ -28,5 +27,5 @@ function last_copy_text(status) {
     if (status.copied_by) return 'Off-site copies are made by ' + status.copied_by + '.';
     return status.last_copy ?
         'The newest off-site copy is ' + fmt_age(seconds_since(status.last_copy.timestamp)) + ' old.' :
-        'There is no off-site copy yet.';
+        'This node has made no off-site copy yet.';
 }

@@ -28,10 +28,7 @@ function add_queue_section() {
         $('#main').append(section);
     }
     setup_visibility();
-    section.children('h2').each(function() {
-        tell_section(this);
-        if (is_open(this)) open_section(this);
-    });
+    section.children('h2').each(function() { track_section(this); });
 }
 
 function load_history(section) {
@@ -204,18 +201,6 @@ function depth_chart_of(history, chosen) {
 }
 
 // ---------------------------------------------------------------------------------------------
-
-// The list does not wait for this, and asks again only for another part of it.
-function load_deleted_queues(list) {
-    var listing = list.listings.deleted;
-    var path = listing_path(listing);
-    if (listing.requested === path) return;
-    listing.requested = path;
-    load_listing(listing).then(function(answer) {
-        list.deleted = answer;
-        if (is_shown(list)) refresh();
-    });
-}
 
 function listen_to_queue_page() {
     new MutationObserver(function(changes) {

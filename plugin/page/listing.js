@@ -33,6 +33,20 @@ function load_listing(listing) {
     });
 }
 
+// Loads a listing into list[name] without making the page wait, and again only when another part of
+// it is wanted or `version` has changed.
+function load_in_background(list, name, version) {
+    var listing = list.listings[name];
+    var wanted = JSON.stringify([listing_path(listing), version]);
+    if (listing.requested === wanted) return;
+    listing.requested = wanted;
+    load_listing(listing).then(function(answer) {
+        if (listing.requested !== wanted) return;
+        list[name] = answer;
+        if (is_shown(list)) refresh();
+    });
+}
+
 // Nothing to list, and not because of a filter.
 function is_empty(answer) {
     return answer.ok && answer.body.total_count === 0;

@@ -127,7 +127,7 @@ function load_list(list) {
     ]).then(function(answers) {
         var status = answers[0].status;
         if (items_of(answers[0].jobs).some(is_news_to(list.timeline))) expire_timeline();
-        if (list.timeline.backups.length > 0) load_deleted_queues(list);
+        if (list.timeline.backups.length > 0) load_in_background(list, 'deleted');
         load_copies(list, status);
         return with_status(status, {
             jobs: items_of(answers[0].jobs),

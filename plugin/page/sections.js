@@ -10,33 +10,26 @@ function is_open(heading) {
     return $(heading).parent().hasClass('section-visible');
 }
 
-// Says to screen readers what is seen.
-function tell_section(heading) {
+// Tells screen readers whether it is open. The contents of some sections are loaded only then.
+function track_section(heading) {
     $(heading).children('[role=button]').attr('aria-expanded', String(is_open(heading)));
-}
-
-// What some sections hold is only loaded when they are opened.
-function open_section(heading) {
     var name = heading.parentNode.getAttribute('data-opens');
-    if (name && !page.opened[name]) {
-        page.opened[name] = true;
-        refresh();
-    }
+    if (!name || Boolean(page.opened[name]) === is_open(heading)) return;
+    page.opened[name] = is_open(heading);
+    if (page.opened[name]) refresh();
 }
 
 // The UI remembers which were open.
 function look_at_sections() {
     $('#main .section > h2, #main .section-hidden > h2').each(function() {
-        tell_section(this);
-        if (is_open(this)) open_section(this);
+        track_section(this);
     });
 }
 
 // On the document: the UI's own handler, on #main, has done its work then.
 function listen_to_sections() {
     $(document).on('click', '#main .section > h2, #main .section-hidden > h2', function() {
-        tell_section(this);
-        open_section(this);
+        track_section(this);
     });
     $(document).on('keydown', '#main h2 > [role=button]', function(event) {
         if (event.key !== 'Enter' && event.key !== ' ') return;

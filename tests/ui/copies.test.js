@@ -33,7 +33,7 @@ test('without a destination, the section says so', async () => {
 
 test('a new copy appears in the list, with its age at the top of the page', async () => {
     await broker.api('PUT', '/hot-backup/settings', {copy_to: path.join(broker.directory, '<b>copies')});
-    await admin.see('There is no off-site copy yet.');
+    await admin.see('This node has made no off-site copy yet.');
     await admin.see('... no copies ...');
     await admin.see('<b>copies');
 
@@ -42,6 +42,26 @@ test('a new copy appears in the list, with its age at the top of the page', asyn
         (await broker.api('GET', '/hot-backup/status')).last_copy?.backup);
     await admin.see(/The newest off-site copy is .* old\./);
     await admin.page.locator(`#main [data-copy="${copy}"] .status-green`).waitFor();
+    assert_no_complaints(admin);
+});
+
+test('the destination is not read while the section is collapsed', async () => {
+    await admin.section('Off-site copies').click();
+    const reads = [];
+    admin.page.on('request', request => request.url().includes('/hot-backup/copies') && reads.push(request));
+    const first = copy;
+    await until('the end of the first run', patience, async () =>
+        await broker.eval('rabbit_hot_backup_schedule:run_now().') === 'ok');
+    copy = await until('the second copy', patience, async () => {
+        const last = (await broker.api('GET', '/hot-backup/status')).last_copy.backup;
+        return last !== first && last;
+    });
+    // The page has handled one answer when it asks again, and the first may predate the copy.
+    for (let refresh = 0; refresh < 3; refresh++) await admin.page.waitForResponse(/hot-backup\/status/);
+    assert.equal(reads.length, 0);
+
+    await admin.section('Off-site copies').click();
+    await admin.page.locator(`#main [data-copy="${copy}"]`).waitFor();
     assert_no_complaints(admin);
 });
 
@@ -56,6 +76,7 @@ test('a queue is restored from its copy after the repository is lost', async () 
     await admin.button('plan').click();
     await admin.button('restore').click();
     await admin.outcome('restore', 'done').waitFor();
+    assert.equal(await admin.outcome('restore', 'done').locator('a').count(), 0);
     assert.equal(await broker.messagesIn('/', 'orders'), 5);
     assert_no_complaints(admin);
 });
