@@ -1,0 +1,41 @@
+# Like s3.yaml, as values for the RabbitMQ chart of CloudPirates, which runs the official image. Replace registry.example.com with
+# the registry that has your image: see containers.md.
+image:
+  tag: 4.2-management
+resources:
+  requests: {cpu: "1", memory: 4Gi}
+  limits: {memory: 4Gi}
+additionalPlugins: [rabbitmq_hot_backup]
+config:
+  extraConfiguration: |
+    hot_backup.repository = s3://backups/hot
+    hot_backup.schedule = 30 2 * * *
+    hot_backup.retention.keep_daily = 7
+extraEnvVars:
+  - name: AWS_ACCESS_KEY_ID
+    valueFrom: {secretKeyRef: {name: hot-backup-s3, key: AWS_ACCESS_KEY_ID}}
+  - name: AWS_SECRET_ACCESS_KEY
+    valueFrom: {secretKeyRef: {name: hot-backup-s3, key: AWS_SECRET_ACCESS_KEY}}
+  - name: AWS_REGION
+    valueFrom: {secretKeyRef: {name: hot-backup-s3, key: AWS_REGION}}
+  - name: AWS_ENDPOINT_URL_S3
+    valueFrom: {secretKeyRef: {name: hot-backup-s3, key: AWS_ENDPOINT_URL_S3, optional: true}}
+customScripts:
+  initContainers:
+    - name: hot-backup-plugin
+      image: registry.example.com/rabbitmq-hot-backup:1.0.0
+      command: [cp, -R, /opt/hot-backup/., /plugin/]
+      securityContext:
+        allowPrivilegeEscalation: false
+        runAsNonRoot: true
+        capabilities:
+          drop: [ALL]
+      volumeMounts:
+        - name: hot-backup-plugin
+          mountPath: /plugin
+extraVolumeMounts:
+  - name: hot-backup-plugin
+    mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
+extraVolumes:
+  - name: hot-backup-plugin
+    emptyDir: {}
