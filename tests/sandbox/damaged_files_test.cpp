@@ -436,6 +436,11 @@ private:
         ++backups_;
         bootable_ += summary.at("bootable") == true ? 1U : 0U;
         if (summary.at("bootable") != boot_) {
+            for (const auto& kept : fs::directory_iterator(repository.parent_path())) {
+                if (kept.path().extension() == ".log") {
+                    UNSCOPED_INFO(harness::run("tail", {"-n", "400", kept.path()}).output);
+                }
+            }
             FAIL_CHECK("`bootable` is wrong: " << created.output);
         }
         Verdict worst = Verdict::complete;

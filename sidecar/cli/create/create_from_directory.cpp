@@ -132,9 +132,10 @@ public:
         } else if (const auto failure = back_up_with_boot()) {
             warnings_.push_back(std::string(failure->what()) + ". " + failure->hint());
             back_up_without_boot(failure->what(), {});
-            throw Error(ErrorCode::damaged,
-                        "the backup is not bootable, and contains only queue definitions",
-                        "Recover its messages with `restore --into` or `messages`.");
+            throw Error(
+                ErrorCode::damaged,
+                "the backup is not bootable: it has queues and messages, but no other definitions",
+                "Recover its messages with `restore --into` or `messages`.");
         }
     }
 

@@ -366,6 +366,9 @@ private:
                 data.replace(wal.file.path, repaired_wal(wal, without_wal_));
             }
         }
+        // Ra 3 keeps each server's last index there, and fails if the log ends earlier. It starts
+        // without the file.
+        data.remove(remains_.directory + "/writers.snapshot");
         data.replace(remains_.names.path, {ra_names_file(names_)});
         data.replace(remains_.meta.path, {ra_meta_file(progress_)});
     }
