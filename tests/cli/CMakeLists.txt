@@ -57,6 +57,8 @@ add_hot_backup_test(cli.released_messages
 add_hot_backup_test(cli.check_broker
     LABEL integration
     SOURCES check_broker_test.cpp)
+# A packaged node describes its directories differently.
+also_on_debian(cli.check_broker)
 
 foreach(name IN ITEMS archive at check tag cluster copy diff history identity key list annotations prune relative_paths released dry_run terminal)
     add_hot_backup_test(cli.${name}

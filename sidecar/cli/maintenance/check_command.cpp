@@ -70,8 +70,10 @@ public:
     }
 
     CheckResult settings() {
-        // The files of a node on another machine are not here.
-        const bool is_local = node_ && own_access(node_->boot_path("rabbitmq_home")).exists;
+        // The files of a node on another machine are not here. A node in /usr/lib/rabbitmq reports
+        // its home as "/usr/lib/rabbitmq/plugins:HOME".
+        const auto home = node_ ? node_->boot_path("rabbitmq_home") : "";
+        const bool is_local = own_access(home.substr(home.rfind(':') + 1)).exists;
         const auto files = find_settings_files(is_local ? &*node_ : nullptr);
         settings_ = has_plugin_ ? node_->settings() : read_settings(files);
         auto result = check_settings_files(files, arguments_.sandbox.rabbitmq_home);
