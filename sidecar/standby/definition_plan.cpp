@@ -9,10 +9,14 @@ namespace hot_backup {
 namespace {
 
 // Policies come before the queues that they apply to, and limits after those that they could
-// refuse. A shovel declares its queues if they are missing, so it comes last.
+// refuse. A shovel declares its queues if they are missing, so it comes last. From 4.3.2,
+// RabbitMQ rejects a topic permission for an exchange that does not exist.
 int declaration_stage(const DefinitionKey& key) {
     if (key.is_policy()) {
         return static_cast<int>(Category::policies);
+    }
+    if (key.category == Category::topic_permissions) {
+        return static_cast<int>(Category::bindings);
     }
     return static_cast<int>(key.category == Category::parameters ? Category::other : key.category);
 }

@@ -77,6 +77,9 @@ public:
         if (wishes_.everything) {
             collect_everything();
         }
+        if (wishes_.permissions) {
+            collect_restricted_exchanges();
+        }
         follow_exchanges();
         policies();
         exchanges();
@@ -132,8 +135,8 @@ private:
     // What applies to a queue comes before it, what is bound to it after it.
     void sort_missing() {
         constexpr std::array<std::string_view, 11> order{
-            "user",  "vhost",   "permission", "topic permission", "policy",          "exchange",
-            "queue", "binding", "limits",     "parameter",        "global parameter"};
+            "user",  "vhost",   "permission", "policy",    "exchange",        "topic permission",
+            "queue", "binding", "limits",     "parameter", "global parameter"};
         std::ranges::stable_sort(result_.missing, {}, [&](const MissingDefinition& missing) {
             return std::ranges::find(order, result_.findings[missing.finding].kind) - order.begin();
         });
@@ -230,6 +233,21 @@ private:
         for (const auto& [name, exchange] : backup_.exchanges) {
             if (add_exchange(name.vhost, name.name)) {
                 collect_bindings({"exchange", name});
+            }
+        }
+    }
+
+    // From 4.3.2, RabbitMQ rejects a topic permission for an exchange that does not exist.
+    void collect_restricted_exchanges() {
+        const auto permissions = backup_.others.find("topic permission");
+        if (permissions == backup_.others.end()) {
+            return;
+        }
+        for (const auto& [name, permission] : permissions->second) {
+            const auto exchange = text_of(permission.text, "exchange");
+            if (backup_.exchanges.contains({name.vhost, exchange}) &&
+                has_user(text_of(permission.text, "user"))) {
+                add_exchange(name.vhost, exchange);
             }
         }
     }

@@ -61,8 +61,10 @@ void declare_first(const harness::Broker& primary) {
         ok = rabbit_vhost:add(<<"v">>, <<"first">>, [one], <<"test">>),
         ok = rabbit_vhost:add(<<"gone">>, <<"first">>, [], <<"test">>).)");
     harness::allow_guest(primary, "v");
-    harness::import_definitions(primary, first_definitions);
     harness::AmqpClient client(primary.amqp_port(), "v");
+    client.declare_exchange("one", "topic");
+    client.declare_exchange("two", "topic");
+    harness::import_definitions(primary, first_definitions);
     for (const auto* name : {"kept", "retyped", "removed"}) {
         client.declare_queue(name, transfer_tests::of_type("classic"));
     }

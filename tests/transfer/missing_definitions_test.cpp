@@ -416,6 +416,23 @@ TEST_CASE("users, permissions and parameters come on request") {
                 "missing permission of eve"});
 }
 
+TEST_CASE("a topic permission is declared after its exchange") {
+    Builder backup;
+    const Builder target;
+    backup.queue("q").exchange("restricted").exchange("apart");
+    backup.other("user", {"", "ann"}, {{"name", "ann"}});
+    backup.other("topic permission", {"v", "of ann"},
+                 {{"user", "ann"}, {"exchange", "restricted"}});
+    const auto difference =
+        compare_definitions(backup.matched(), target.set, {{{"v", "q"}, {"v", "q"}}}, rules,
+                            {.users = true, .permissions = true});
+    Lines order;
+    for (const auto& missing : difference.missing) {
+        order.push_back(difference.findings[missing.finding].name);
+    }
+    CHECK(order == Lines{"ann", "restricted", "of ann", "q"});
+}
+
 TEST_CASE("state of plugins that a restore leaves behind is named") {
     const std::string shard = "sharding: images - rabbit@old - 0";
     Builder backup;

@@ -366,11 +366,16 @@ TEST_CASE("users, permissions and parameters come when they are asked for") {
     source_broker().rabbitmqctl({"set_permissions", "-p", vhost, "ann", "^a", "", ".*"});
     source_broker().rabbitmqctl({"set_vhost_limits", "-p", vhost, R"({"max-connections":7})"});
     fill(source_broker(), vhost, "q", "classic", 3);
+    AmqpClient(source_broker().amqp_port(), vhost).declare_exchange("unbound", "topic");
+    source_broker().rabbitmqctl(
+        {"set_topic_permissions", "-p", vhost, "ann", "unbound", "^w", "^r"});
     transfer({vhost + "/q"},
              {.definitions = {.users = true, .permissions = true, .parameters = true}});
     target_broker().rabbitmqctl({"authenticate_user", "ann", "her password"});
     CHECK_THAT(target_broker().rabbitmqctl({"list_permissions", "-p", vhost, "-q"}),
                Catch::Contains("ann\t^a\t\t.*"));
+    CHECK_THAT(target_broker().rabbitmqctl({"list_topic_permissions", "-p", vhost, "-q"}),
+               Catch::Contains("ann\tunbound\t^w\t^r"));
     CHECK_THAT(target_broker().rabbitmqctl({"list_vhost_limits", "-p", vhost, "-q"}),
                Catch::Contains("max-connections"));
 }

@@ -216,6 +216,8 @@ reason({no_such_vhost, VHost}, _) ->
     ["there is no vhost ", VHost];
 reason({no_such_user, User}, _) ->
     ["there is no user ", User];
+reason({no_such_exchange, Exchange}, _) ->
+    ["there is no exchange ", Exchange];
 reason({absent, _, _}, _) ->
     "it is on a node that is down";
 reason(Reason, Definition) ->
