@@ -177,7 +177,7 @@ store_if_changed(New, _) -> store(New).
 %% It applies until the plugin stops even if the file cannot be written.
 store(Identity) ->
     true = ets:insert(?MODULE, {identity, Identity}),
-    case read() =:= Identity orelse write(Identity) of
+    case read() =:= Identity orelse rabbit_hot_backup_term_file:write(file(), [Identity]) of
         {error, Reason} ->
             Error = rabbit_hot_backup_protocol:error(
                       failed, "cannot write ~ts, so the identity of this node's data may be lost "
@@ -197,15 +197,6 @@ read() ->
             Identity;
         _ ->
             none
-    end.
-
--spec write(identity()) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
-write(Identity) ->
-    Temporary = <<(file())/binary, "~">>,
-    Text = unicode:characters_to_binary(io_lib:format("~p.~n", [Identity])),
-    case file:write_file(Temporary, Text, [raw, sync]) of
-        ok -> file:rename(Temporary, file());
-        {error, Reason} -> {error, Reason}
     end.
 
 -spec file() -> binary().

@@ -68,23 +68,14 @@ entry(Destination) ->
 
 -spec record(Destination :: binary(), entry()) -> ok.
 record(Destination, Entry) ->
-    case entry(Destination) =:= Entry orelse write({Destination, Entry}) of
+    case entry(Destination) =:= Entry
+        orelse rabbit_hot_backup_term_file:write(file(), [{Destination, Entry}]) of
         {error, Reason} ->
             rabbit_hot_backup_compat:log(
               warning, "cannot write ~ts, so the reported age of the newest copy is too high: ~ts",
               [file(), file:format_error(Reason)]);
         _ ->
             ok
-    end.
-
--spec write({binary(), entry()}) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
-%% Atomically.
-write(Term) ->
-    Temporary = <<(file())/binary, "~">>,
-    Text = unicode:characters_to_binary(io_lib:format("~p.~n", [Term])),
-    case file:write_file(Temporary, Text, [raw, sync]) of
-        ok -> file:rename(Temporary, file());
-        {error, Reason} -> {error, Reason}
     end.
 
 -spec file() -> binary().

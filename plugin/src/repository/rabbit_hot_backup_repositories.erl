@@ -43,8 +43,7 @@ remember(Path, Id, MasterKey) ->
     Known = lists:sublist([{Path, Id, MasterKey} | lists:keydelete(Path, 1, read())], ?KEPT),
     Terms = [{Place, Uuid} || {Place, Uuid, _} <- Known]
         ++ [{master_key, Place, Key} || {Place, _, Key} <- Known, Key =/= none],
-    Text = [io_lib:format("~p.~n", [Term]) || Term <- Terms],
-    case write(unicode:characters_to_binary(Text)) of
+    case rabbit_hot_backup_term_file:write(file(), Terms) of
         ok -> ok;
         {error, Reason} ->
             {error, rabbit_hot_backup_protocol:error(
@@ -65,23 +64,4 @@ read() ->
              || {Path, Id} <- Terms, is_binary(Path), is_binary(Id)];
         {error, _} ->
             []
-    end.
-
--spec write(binary()) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
-%% All of it or nothing.
-write(Text) ->
-    Temporary = <<(file())/binary, "~">>,
-    case file:open(Temporary, [write, raw]) of
-        {ok, Open} ->
-            Written = case file:write(Open, Text) of
-                          ok -> file:sync(Open);
-                          {error, Reason} -> {error, Reason}
-                      end,
-            _ = file:close(Open),
-            case Written of
-                ok -> file:rename(Temporary, file());
-                {error, _} -> Written
-            end;
-        {error, Reason} ->
-            {error, Reason}
     end.

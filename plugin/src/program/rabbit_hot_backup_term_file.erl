@@ -1,0 +1,15 @@
+%% Term files: the small state files that the plugin keeps beside the node's data directory.
+-module(rabbit_hot_backup_term_file).
+
+-export([write/2]).
+
+-spec write(File :: binary(), [term()]) ->
+          ok | {error, file:posix() | badarg | terminated | system_limit}.
+%% Replaces the file atomically. file:consult/1 reads it.
+write(File, Terms) ->
+    Temporary = <<File/binary, "~">>,
+    Text = unicode:characters_to_binary([io_lib:format("~p.~n", [Term]) || Term <- Terms]),
+    case file:write_file(Temporary, Text, [raw, sync]) of
+        ok -> file:rename(Temporary, File);
+        {error, Reason} -> {error, Reason}
+    end.
