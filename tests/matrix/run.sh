@@ -89,10 +89,12 @@ test_debian_release() {
     fi
 
     inside="sh $matrix/in_root.sh $root $project --over $plugin/plugins $build/plugins"
+    # The stream client comes from npm, which a root does not have.
+    run "$version: npm packages" ctest --test-dir "$build" --output-on-failure -R '^ui[.]packages$'
     # The words of $inside have no blanks of their own.
     # shellcheck disable=SC2086
     run_suites "$version: with brokers" "$build" \
-        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -E "^install|[.]debian$" -R "$3"' \
+        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -FS ui_packages -E "^install|[.]debian$" -R "$3"' \
             sh "$build" "$jobs" "$filter"
     # The browser is this machine's, the broker the root's. RabbitMQ's own pages work under the strict policy from 4.3 on; on 3.10.8 the
     # test helps them.

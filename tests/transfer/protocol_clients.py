@@ -56,7 +56,7 @@ class MqttClient:
         self.modern = version == "5"
         self.messages = queue.Queue()
         self.replies = queue.Queue()
-        self.client = mqtt.Client(client_id, protocol=mqtt.MQTTv5 if self.modern else mqtt.MQTTv311)
+        self.client = mqtt.Client(client_id=client_id, protocol=mqtt.MQTTv5 if self.modern else mqtt.MQTTv311)
         self.client.username_pw_set("guest", "guest")
         self.client.on_connect = lambda _client, _data, flags, *_: self.replies.put(flags)
         self.client.on_subscribe = lambda *_: self.replies.put(None)
@@ -87,7 +87,7 @@ class MqttClient:
     def print_next(self):
         message = self.messages.get(timeout=PATIENCE)
         properties = sorted(message.properties.json().items()) if self.modern else []
-        print(message.topic, message.payload.decode(), message.qos, message.retain, properties)
+        print(message.topic, message.payload.decode(), message.qos, int(message.retain), properties)
 
     def close(self):
         self.client.disconnect()
