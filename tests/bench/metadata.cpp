@@ -171,11 +171,11 @@ int run(const Options& options) {
     const tools::TopologySize tenth{options.size.queues / 10, options.size.bindings / 10};
     Memory small;
     {
-        Broker broker;
+        Broker broker({.metadata_store = "mnesia"});
         const tools::Topology topology = make(broker, tenth);
         small = measure_slow_reader(broker);
     }
-    Broker broker;
+    Broker broker({.metadata_store = "mnesia"});
     const tools::Topology topology = make(broker, options.size);
     const Times times = measure(broker, options.rounds);
     const Memory large = measure_slow_reader(broker);
