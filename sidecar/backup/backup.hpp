@@ -46,6 +46,7 @@ struct BackupRequest {
     std::optional<OriginalNode> original = {};  // none: the broker's own node is backed up
     // How long a node is waited for that is too busy for a pause.
     std::chrono::milliseconds busy_patience = std::chrono::minutes(2);
+    bool transient = false;  // back up transient messages, regardless of the node's setting
 };
 
 // Hears how far a backup is, for every message that was written. `total` is 0 when unknown.

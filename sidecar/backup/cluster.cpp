@@ -117,6 +117,7 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
     whole.finished = now();
     whole.started = whole.finished;
     whole.stop = stop_summary(stop);
+    whole.coverage.emplace();
     for (const auto& part : publish.maps("parts")) {
         const auto summary = summary_of(part);
         manifest.parts.push_back(describe(part, summary, held));
@@ -125,6 +126,11 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
         whole.rabbitmq_version = newer(whole.rabbitmq_version, summary.rabbitmq_version);
         whole.plugin_version = newer(whole.plugin_version, summary.plugin_version);
         add(whole.messages, summary.messages);
+        if (whole.coverage && summary.coverage) {
+            whole.coverage->add(*summary.coverage);
+        } else {
+            whole.coverage.reset();
+        }
         if (has_metadata(summary)) {
             whole.metadata_node = summary.node;
             whole.identity = summary.identity;

@@ -84,6 +84,7 @@ struct Job {
     Compression compression = Compression::zstd;
     std::vector<KnownBackup> known = {};
     std::chrono::milliseconds pacing{0};  // over how long the copy may be spread
+    bool transient = false;               // whether transient messages are backed up
 };
 
 // Mnesia's log at a moment when all that was committed was in it.

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t longest_line = std::size_t{64} << 10;
 
 using Number = std::optional<std::uint64_t> QueueStatistics::*;
-constexpr std::array<std::pair<const char*, Number>, 7> numbers{{
+constexpr std::array<std::pair<const char*, Number>, 12> numbers{{
     {"ready", &QueueStatistics::ready},
     {"unacknowledged", &QueueStatistics::unacknowledged},
     {"bytes", &QueueStatistics::bytes},
@@ -23,6 +23,11 @@ constexpr std::array<std::pair<const char*, Number>, 7> numbers{{
     {"idle_since", &QueueStatistics::idle_since},
     {"first_offset", &QueueStatistics::first_offset},
     {"last_offset", &QueueStatistics::last_offset},
+    {"held_persistent", &QueueStatistics::held_persistent},
+    {"expected", &QueueStatistics::expected},
+    {"transient_omitted", &QueueStatistics::transient_omitted},
+    {"transient_included", &QueueStatistics::transient_included},
+    {"expected_transient", &QueueStatistics::expected_transient},
 }};
 
 }  // namespace
@@ -34,6 +39,9 @@ std::string to_line(const QueueStatistics& queue) {
         if (queue.*number) {
             json[key] = *(queue.*number);
         }
+    }
+    if (queue.unflushed) {
+        json["unflushed"] = true;
     }
     return json.dump() + '\n';
 }
@@ -86,6 +94,7 @@ void QueueStatisticsReader::take_line(std::string_view line) {
         }
         queue.*number = found->get<std::uint64_t>();
     }
+    queue.unflushed = json.value("unflushed", Json()) == true;
     ++lines_;
     consume_(std::move(queue));
 }

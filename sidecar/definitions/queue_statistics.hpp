@@ -23,6 +23,14 @@ struct QueueStatistics {
     std::optional<std::uint64_t> idle_since;
     std::optional<std::uint64_t> first_offset;  // of a stream
     std::optional<std::uint64_t> last_offset;   // of a stream
+    // What the queue itself counted at the flush: docs/internals/consistency.md, "Independent
+    // counts". The files must contain at least the `expected` messages.
+    std::optional<std::uint64_t> held_persistent = {};
+    std::optional<std::uint64_t> expected = {};
+    std::optional<std::uint64_t> transient_omitted = {};
+    std::optional<std::uint64_t> transient_included = {};
+    std::optional<std::uint64_t> expected_transient = {};
+    bool unflushed = false;  // it did not respond in time
     bool operator==(const QueueStatistics&) const = default;
 };
 

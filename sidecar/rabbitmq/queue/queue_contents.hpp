@@ -42,6 +42,7 @@ struct QueueCounts {
     std::optional<std::uint64_t> first_offset = {};
     std::optional<std::uint64_t> last_offset = {};
     std::uint64_t end_offset = 0;  // of a stream: after its last chunk, of messages or of tracking
+    std::uint64_t transient = 0;   // of `messages`
 };
 
 struct StoredMessage {

@@ -39,6 +39,9 @@ OrderedJson to_json(const ClusterSummary& summary) {
     if (summary.messages) {
         json["messages"] = hot_backup::to_json(*summary.messages);
     }
+    if (summary.coverage) {
+        json["coverage"] = hot_backup::to_json(*summary.coverage);
+    }
     json["stop"] = to_json(summary.stop);
     json["files"] = summary.files;
     json["bytes"] = summary.bytes;
@@ -125,6 +128,9 @@ ClusterSummary read_summary(const Fields& fields) {
     summary.counts = read_counts(fields.object("counts"));
     if (fields.has("messages")) {
         summary.messages = read_messages(fields.object("messages"));
+    }
+    if (fields.has("coverage")) {
+        summary.coverage = read_coverage(fields.object("coverage"));
     }
     summary.stop = read_stop(fields.object("stop"));
     summary.files = fields.number("files");

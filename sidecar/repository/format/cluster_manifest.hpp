@@ -39,6 +39,7 @@ struct ClusterSummary {
     MetadataSummary metadata;
     Counts counts;
     std::optional<MessageTotals> messages;  // of all nodes
+    std::optional<Coverage> coverage = {};  // of all nodes
     StopSummary stop;
     std::uint64_t files = 0;  // this and the next three are sums of the parts: add_up()
     std::uint64_t bytes = 0;

@@ -61,6 +61,9 @@ OrderedJson to_json(const Summary& summary) {
     if (summary.messages) {
         json["messages"] = to_json(*summary.messages);
     }
+    if (summary.coverage) {
+        json["coverage"] = to_json(*summary.coverage);
+    }
     if (summary.cut) {
         json["cut"] = to_json(*summary.cut);
     }
@@ -169,6 +172,9 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
     }
     if (fields.has("messages")) {
         summary.messages = read_messages(fields.object("messages"));
+    }
+    if (fields.has("coverage")) {
+        summary.coverage = read_coverage(fields.object("coverage"));
     }
     if (fields.has("cut")) {
         summary.cut = read_cut(fields.object("cut"));

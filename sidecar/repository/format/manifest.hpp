@@ -7,6 +7,7 @@
 
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/format/checksummed_text.hpp"
+#include "sidecar/repository/format/coverage.hpp"
 #include "sidecar/repository/format/file_lists.hpp"
 #include "sidecar/repository/format/log_event.hpp"
 
@@ -109,7 +110,8 @@ struct Summary {
     MetadataSummary metadata;         // this and the counts only where has_metadata()
     Counts counts;
     std::optional<MessageTotals> messages;
-    std::optional<CutSummary> cut;  // a bootable backup without one holds no messages
+    std::optional<Coverage> coverage = {};  // none: its queues were not flushed
+    std::optional<CutSummary> cut;          // a bootable backup without one holds no messages
     // Why it was made from a stopped node's files without a boot; its metadata is then synthesized.
     std::optional<std::string> not_bootable = {};
     std::uint64_t files = 0;

@@ -26,6 +26,21 @@ OrderedJson to_json(const MessageTotals& messages) {
             {"counted", to_text(messages.counted)}};
 }
 
+OrderedJson to_json(const Coverage& coverage) {
+    OrderedJson largest = OrderedJson::array();
+    for (const auto& [vhost, name, messages] : coverage.largest_omitted) {
+        largest.push_back({{"vhost", vhost}, {"name", name}, {"messages", messages}});
+    }
+    return {{"transient_requested", coverage.transient_requested},
+            {"transient_included", coverage.transient_included},
+            {"transient_omitted", coverage.transient_omitted},
+            {"transient_omitted_queues", coverage.transient_omitted_queues},
+            {"largest_omitted", largest},
+            {"unflushed_queues", coverage.unflushed_queues},
+            {"uncounted_queues", coverage.uncounted_queues},
+            {"dead_letters_at_risk", coverage.dead_letters_at_risk}};
+}
+
 OrderedJson to_json(const CutSummary& cut) {
     return {{"acquisition_us", cut.acquisition_us},
             {"hold_us", cut.hold_us},
@@ -79,6 +94,23 @@ Counts read_counts(const Fields& fields) {
 MessageTotals read_messages(const Fields& fields) {
     return {fields.number("queues"), fields.number("ready"), fields.number("unacknowledged"),
             fields.number("bytes"), fields.time("counted")};
+}
+
+Coverage read_coverage(const Fields& fields) {
+    Coverage coverage;
+    coverage.transient_requested = fields.boolean("transient_requested");
+    coverage.transient_included = fields.number("transient_included");
+    coverage.transient_omitted = fields.number("transient_omitted");
+    coverage.transient_omitted_queues = fields.number("transient_omitted_queues");
+    for (const JsonValue& value : fields.array("largest_omitted")) {
+        const Fields queue(value);
+        coverage.largest_omitted.push_back(
+            {queue.text("vhost"), queue.text("name"), queue.number("messages")});
+    }
+    coverage.unflushed_queues = fields.number("unflushed_queues");
+    coverage.uncounted_queues = fields.number("uncounted_queues");
+    coverage.dead_letters_at_risk = fields.number("dead_letters_at_risk");
+    return coverage;
 }
 
 CutSummary read_cut(const Fields& fields) {

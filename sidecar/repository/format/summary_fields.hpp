@@ -12,6 +12,7 @@ namespace hot_backup {
 OrderedJson to_json(const MetadataSummary& metadata);
 OrderedJson to_json(const Counts& counts);
 OrderedJson to_json(const MessageTotals& messages);
+OrderedJson to_json(const Coverage& coverage);
 OrderedJson to_json(const CutSummary& cut);
 // Adds "identity" and "supersedes" to a summary, each unless it is empty.
 void add_identity(OrderedJson& summary, const DataIdentity& identity);
@@ -20,6 +21,7 @@ void add_identity(OrderedJson& summary, const DataIdentity& identity);
 MetadataSummary read_metadata(const Fields& fields);
 Counts read_counts(const Fields& fields);
 MessageTotals read_messages(const Fields& fields);
+Coverage read_coverage(const Fields& fields);
 CutSummary read_cut(const Fields& fields);
 DataIdentity read_identity(const Fields& summary);
 

@@ -1,0 +1,36 @@
+// Coverage: which messages of durable queues a backup lacks or may lack, by the queues' own counts.
+// docs/internals/format.md, "coverage". statistics/queues has the details of every queue.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+struct TransientBacklog {
+    std::string vhost;
+    std::string name;
+    std::uint64_t messages = 0;
+    bool operator==(const TransientBacklog&) const = default;
+};
+
+struct Coverage {
+    bool transient_requested = false;      // by --transient or its setting
+    std::uint64_t transient_included = 0;  // messages
+    std::uint64_t transient_omitted = 0;   // messages
+    std::uint64_t transient_omitted_queues = 0;
+    std::vector<TransientBacklog> largest_omitted = {};  // at most ten, largest first
+    std::uint64_t unflushed_queues = 0;                  // they did not respond in time
+    // Hibernating queues on a node that collects no statistics. They may hold transient messages.
+    std::uint64_t uncounted_queues = 0;
+    // Dead-lettered at most once between the flush and the pause: each may be in neither queue.
+    std::uint64_t dead_letters_at_risk = 0;
+
+    void add_omitted(const TransientBacklog& queue);
+    // Adds another node of the same cluster backup.
+    void add(const Coverage& other);
+    bool operator==(const Coverage&) const = default;
+};
+
+}  // namespace hot_backup
