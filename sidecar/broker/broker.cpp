@@ -243,6 +243,7 @@ Job Broker::begin_job(const std::string& repository, std::optional<std::uint64_t
             begun.known.push_back({backup.text("backup"), backup.text("manifest_xxh3_128")});
         }
     }
+    begun.has_census = fields.find("census") != nullptr;
     return begun;
 }
 
