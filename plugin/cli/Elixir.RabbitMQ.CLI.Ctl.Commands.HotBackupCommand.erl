@@ -10,7 +10,7 @@
 -spec usage() -> binary().
 usage() ->
     <<"hot_backup [--no-wait] [--repository <directory>] [--new-repository] [--this-node] "
-      "[--allow-missing <nodes>] [--full] [--tag <tags>]">>.
+      "[--allow-missing <nodes>] [--full] [--transient] [--tag <tags>]">>.
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
@@ -21,6 +21,7 @@ usage_additional() ->
      {<<"--allow-missing <nodes>">>, <<"comma-separated nodes that are down and may be skipped; "
                                        "data that only they hold is not backed up">>},
      {<<"--full">>, <<"read and store all data again instead of reusing earlier backups">>},
+     {<<"--transient">>, <<"include transient messages; default: hot_backup.transient_messages">>},
      {<<"--tag <tags>">>, <<"comma-separated tags for the backup">>}].
 
 -spec usage_doc_guides() -> [binary()].
@@ -42,7 +43,7 @@ scopes() ->
 -spec switches() -> [{atom(), atom()}].
 switches() ->
     [{wait, boolean}, {repository, string}, {new_repository, boolean}, {this_node, boolean},
-     {allow_missing, string}, {full, boolean}, {tag, string}].
+     {allow_missing, string}, {full, boolean}, {transient, boolean}, {tag, string}].
 
 -spec aliases() -> [{atom(), atom()}].
 aliases() ->
@@ -77,8 +78,10 @@ run(_, Options) ->
     Missing = [{allow_missing, binary:split(Nodes, <<",">>, [global])}
                || #{allow_missing := Nodes} <- [Options]],
     Tags = [{tags, binary:split(Names, <<",">>, [global])} || #{tag := Names} <- [Options]],
+    Transient = [{transient, true} || #{transient := true} <- [Options]],
     Wanted = maps:merge(maps:with([repository, new_repository, this_node, full], Options),
-                        maps:from_list([{actor, rabbit_hot_backup_cli:actor()} | Missing ++ Tags])),
+                        maps:from_list([{actor, rabbit_hot_backup_cli:actor()}
+                                        | Missing ++ Tags ++ Transient])),
     rabbit_hot_backup_cli:start(Options, start_backup, [Wanted]).
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().

@@ -1,6 +1,7 @@
 #include "sidecar/broker/broker.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/rabbitmq/queue/queue_members.hpp"
@@ -234,6 +235,7 @@ Job Broker::begin_job(const std::string& repository, std::optional<std::uint64_t
               fields.find("secrets") && fields.atom("secrets") == "true",
               fields.find("compression") ? compression_of(fields.atom("compression"))
                                          : Compression::zstd};
+    begun.transient = fields.find("transient") && fields.atom("transient") == "true";
     if (fields.find("pacing")) {
         begun.pacing = std::chrono::milliseconds(fields.integer("pacing"));
     }
@@ -259,6 +261,17 @@ void Broker::end_job(std::uint64_t job, const JobOutcome& outcome) {
         arguments.emplace_back("manifest_xxh3_128", erlang::binary(outcome.manifest_digest));
     }
     arguments.emplace_back("bytes", erlang::integer(outcome.bytes));
+    std::vector<Term> notices;
+    for (const auto& notice : outcome.notices) {
+        notices.push_back(
+            erlang::map({{"kind", erlang::binary(notice.kind)},
+                         {"level", erlang::binary(notice.level())},
+                         {"message", erlang::binary(replace_invalid_utf8(notice.message))},
+                         {"hint", erlang::binary(notice.hint)}}));
+    }
+    if (!notices.empty()) {
+        arguments.emplace_back("notices", erlang::list(std::move(notices)));
+    }
     connection_.call("job_end", make_map(std::move(arguments)), quick);
 }
 
@@ -296,6 +309,9 @@ NodeDescription Broker::describe(const std::string& repository) {
     }
     for (const auto& file : fields.maps("configuration")) {
         description.configuration.push_back(configuration_file(file));
+    }
+    if (fields.find("warnings")) {
+        description.warnings = fields.texts("warnings");
     }
     return description;
 }

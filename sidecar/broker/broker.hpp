@@ -6,6 +6,7 @@
 #pragma once
 
 #include "erlang_port/connection.hpp"
+#include "sidecar/base/notice.hpp"
 #include "sidecar/definitions/queue_statistics.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/manifest.hpp"
@@ -66,6 +67,7 @@ struct NodeDescription {
     std::vector<NodePath> directories;  // "quorum", "stream": in data_dir or elsewhere
     std::vector<NodePath> files;        // "feature_flags"
     std::vector<ConfigurationFile> configuration;
+    std::vector<std::string> warnings = {};  // durable state that the node cannot flush
 };
 
 // A backup of the node that was published while the plugin runs. No other one has its digest.
@@ -149,10 +151,11 @@ struct ServedQueue {
 
 // How a job ended, for the plugin's history.
 struct JobOutcome {
-    std::string backup;            // the ID, when it is done
-    std::string manifest_digest;   // of that
-    std::uint64_t bytes = 0;       // content bytes, when it is done
-    const Error* error = nullptr;  // when it is not; code `interrupted` counts as cancelled
+    std::string backup;                // the ID, when it is done
+    std::string manifest_digest;       // of that
+    std::uint64_t bytes = 0;           // content bytes, when it is done
+    const Error* error = nullptr;      // when it is not; code `interrupted` counts as cancelled
+    std::vector<Notice> notices = {};  // when it is done
 };
 
 // A part in the backup of a whole cluster.

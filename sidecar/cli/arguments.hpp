@@ -203,8 +203,9 @@ struct Arguments {
     std::optional<std::uint64_t> rate_limit;  // bytes a second; 0: no limit
     std::optional<Compression> compression;
     bool new_repository = false;
-    bool full = false;     // create: builds upon no earlier backup
-    bool secrets = false;  // create: also keys and the like
+    bool full = false;       // create: builds upon no earlier backup
+    bool secrets = false;    // create: also keys and the like
+    bool transient = false;  // create: also transient messages
     DirectoryArguments directory;
     ClusterArguments cluster;
 

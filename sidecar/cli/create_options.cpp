@@ -31,8 +31,8 @@ void add_from_directory(Parser& parser, CLI::App& create) {
         "contains it. The directory is not modified: a sandbox broker boots a copy.");
     from->type_name("DIR");
     for (const char* of_a_running_node :
-         {"--node", "--longnames", "--cookie-file", "--max-pause", "--secrets", "--new-repository",
-          "--cluster", "--this-node", "--allow-missing"}) {
+         {"--node", "--longnames", "--cookie-file", "--max-pause", "--secrets", "--transient",
+          "--new-repository", "--cluster", "--this-node", "--allow-missing"}) {
         from->excludes(create.get_option(of_a_running_node));
     }
     create
@@ -95,6 +95,9 @@ void add_create(Parser& parser) {
     create->add_flag("--secrets", parser.arguments.secrets,
                      "Also back up the files that the configuration refers to, including private "
                      "keys and password files. Default: hot_backup.secrets.");
+    create->add_flag("--transient", parser.arguments.transient,
+                     "Also back up the transient messages of durable classic queues (RabbitMQ 3.13 "
+                     "or later). Default: hot_backup.transient_messages.");
     parser.add_retry_lock(*create);
     create->add_flag(
         "--new-repository", parser.arguments.new_repository,

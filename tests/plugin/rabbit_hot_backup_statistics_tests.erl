@@ -140,12 +140,12 @@ settings_come_with_the_job() ->
                     maps:without([job, published], Result)
             end,
     Default = #{max_pause => 250, rate_limit => 0, compression => zstd},
-    ?assertEqual(Default#{secrets => false}, Begin()),
+    ?assertEqual(Default#{secrets => false, transient => false}, Begin()),
     Set = #{max_pause => 40, rate_limit => 1000000, compression => none},
     hot_backup_harness:set(Set),
-    ?assertEqual(Set#{secrets => false}, Begin()),
+    ?assertEqual(Set#{secrets => false, transient => false}, Begin()),
     hot_backup_harness:set(#{max_pause => 0, rate_limit => "fast", compression => gzip}),
-    ?assertEqual(Default#{secrets => false}, Begin()),
+    ?assertEqual(Default#{secrets => false, transient => false}, Begin()),
     hot_backup_harness:set(Default).
 
 %% ------------------------------------------------------------------

@@ -30,7 +30,8 @@
                      max_pause => pos_integer(),
                      rate_limit => non_neg_integer(),
                      compression => zstd | none,
-                     secrets => true}.
+                     secrets => true,
+                     transient => true}.
 %% `repository`: the directory that the backup goes to, on each node. The default is the setting
 %% `repository` of the application. `lock_patience`: how long another writer of it is waited for, in
 %% milliseconds. `new_repository`: also where the one that the node had there is gone. `full`: all is
@@ -129,7 +130,7 @@ start_own_backup(Options) ->
 request_backup(Repository, Actor, Options) ->
     case rabbit_hot_backup_order:request(
            #{kind => backup, repository => Repository, actor => Actor,
-             wishes => maps:with([max_pause, rate_limit, compression, secrets], Options)},
+             wishes => rabbit_hot_backup_jobs:wishes(Options)},
            (maps:with([tags], Options))#{
              repository => Repository, lock_patience => maps:get(lock_patience, Options, 0),
              new_repository => maps:get(new_repository, Options, false),

@@ -105,12 +105,12 @@ options([{full, IsFull} | Others], Options) when is_boolean(IsFull) ->
 options([{compression, Compression} | Others], Options)
   when Compression =:= zstd; Compression =:= none ->
     options(Others, Options#{compression => Compression});
-options([{secrets, true} | Others], Options) ->
-    options(Others, Options#{secrets => true});
+options([{Flag, true} | Others], Options) when Flag =:= secrets; Flag =:= transient ->
+    options(Others, Options#{Flag => true});
 options([{Known, _} | _], _)
   when Known =:= repository; Known =:= allow_missing; Known =:= max_pause; Known =:= rate_limit;
        Known =:= lock_patience; Known =:= new_repository; Known =:= tags;
-       Known =:= full; Known =:= compression; Known =:= secrets ->
+       Known =:= full; Known =:= compression; Known =:= secrets; Known =:= transient ->
     error;
 options([_ | Others], Options) ->
     options(Others, Options).

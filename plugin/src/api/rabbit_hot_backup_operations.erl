@@ -60,7 +60,7 @@ unreadable(Reason) ->
 wishes(Id, Part) ->
     case rabbit_hot_backup_jobs:find(Id) of
         {ok, #{wishes := Wishes}} -> Wishes;
-        _ -> maps:with([max_pause, rate_limit, compression, secrets], Part)
+        _ -> rabbit_hot_backup_jobs:wishes(Part)
     end.
 
 -spec with_pacing(rabbit_hot_backup_jobs:id(), Settings) -> Settings
@@ -87,6 +87,7 @@ plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{sessi
                          rate_limit => rabbit_hot_backup_settings:rate_limit(),
                          compression => rabbit_hot_backup_settings:compression(),
                          secrets => rabbit_hot_backup_settings:secrets(),
+                         transient => rabbit_hot_backup_settings:transient_messages(),
                          published => rabbit_hot_backup_jobs:published()},
             {now, {ok, with_pacing(Id, maps:merge(Settings#{job => Id}, wishes(Id, Part))),
                    #{job => Id, part => maps:get(cluster_backup, Part, undefined)}}};

@@ -14,6 +14,7 @@
                      rate_limit => non_neg_integer(),
                      compression => zstd | none,
                      secrets => true,
+                     transient => true,
                      lock_patience => non_neg_integer(),
                      new_repository => boolean(),
                      full => boolean(),

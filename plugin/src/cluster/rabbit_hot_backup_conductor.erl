@@ -228,7 +228,7 @@ names(Nodes) ->
 
 -spec spec(#cluster{}) -> rabbit_hot_backup_part:spec().
 spec(#cluster{id = Id, options = #{actor := Actor} = Options, plan = #{missing := Missing}}) ->
-    Part = maps:with([max_pause, rate_limit, compression, secrets], Options),
+    Part = rabbit_hot_backup_jobs:wishes(Options),
     Spec = maps:with([repository, new_repository, full, tags], Options),
     Spec#{conductor => self(),
           part => Part#{cluster_backup => Id, coordinator => node()},

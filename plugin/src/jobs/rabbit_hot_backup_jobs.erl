@@ -14,7 +14,7 @@
 %% For the session that does it.
 -export([begin_job/2, published/0, progress/3, end_job/4, cancelled_for/2]).
 
--export([scheduler/0, level/1, repeated/3]).
+-export([wishes/1, scheduler/0, level/1, repeated/3]).
 
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
@@ -33,12 +33,12 @@
 %% The user who asked for a job.
 
 -type wishes() :: #{max_pause => pos_integer(), rate_limit => non_neg_integer(),
-                    compression => zstd | none, secrets => true}.
+                    compression => zstd | none, secrets => true, transient => true}.
 %% What a backup has in place of the node's own settings.
 
 -type part() :: #{cluster_backup := binary(), coordinator := node(), max_pause => pos_integer(),
                   rate_limit => non_neg_integer(), compression => zstd | none,
-                  secrets => true}.
+                  secrets => true, transient => true}.
 %% The cluster backup that a backup belongs to, and the wishes of who ordered that.
 
 -type node_progress() :: #{node := binary(), phase := binary(), done := non_neg_integer(),
@@ -157,6 +157,11 @@ end_job(Session, Id, State, Details) ->
 %% cancelled, unless a user asked for it.
 cancelled_for(Id, Error) ->
     gen_server:cast(?MODULE, {cancelled_for, Id, Error}).
+
+-spec wishes(Options :: map()) -> wishes().
+%% The options of a backup that override the node's settings.
+wishes(Options) ->
+    maps:with([max_pause, rate_limit, compression, secrets, transient], Options).
 
 -spec scheduler() -> actor().
 %% The user of jobs that the schedule begins.

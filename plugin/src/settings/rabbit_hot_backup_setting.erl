@@ -48,6 +48,7 @@ all() ->
          setting("max_pause", max_pause, pause, 250),
          setting("rate_limit", rate_limit, bytes, 0),
          setting("compression", compression, {one_of, [zstd, none]}, zstd),
+         setting("transient_messages", transient_messages, Switch, false),
          setting("min_free_space", min_free_space, space, {percent, 5})]
         ++ s3_settings("s3", "s3")
         ++ s3_settings("copy_to.s3", "copy_s3")

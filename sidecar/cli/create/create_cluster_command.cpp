@@ -52,6 +52,9 @@ std::uint64_t begin(Broker& broker, const Arguments& arguments) {
     if (arguments.secrets) {
         order.emplace_back("secrets", erlang::atom("true"));
     }
+    if (arguments.transient) {
+        order.emplace_back("transient", erlang::atom("true"));
+    }
     if (!arguments.tags.empty()) {
         order.emplace_back("tags", binaries(arguments.tags));
     }

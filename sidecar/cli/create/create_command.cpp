@@ -91,7 +91,8 @@ ExitCode create_command(const Arguments& arguments, Output& output) {
                                             .lock_patience = arguments.retry_lock,
                                             .new_repository = arguments.new_repository,
                                             .full = arguments.full,
-                                            .tags = arguments.tags},
+                                            .tags = arguments.tags,
+                                            .transient = arguments.transient},
                                            listener);
 
     print_created(result, repository, !arguments.tags.empty(), OrderedJson::object(), output);

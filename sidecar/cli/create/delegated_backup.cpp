@@ -57,6 +57,9 @@ erlang::Term wishes(const Arguments& arguments, const std::string& repository) {
     if (arguments.secrets) {
         wanted.emplace_back("secrets", erlang::atom("true"));
     }
+    if (arguments.transient) {
+        wanted.emplace_back("transient", erlang::atom("true"));
+    }
     if (!arguments.tags.empty()) {
         wanted.emplace_back("tags", binaries(arguments.tags));
     }
