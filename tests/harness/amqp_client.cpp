@@ -374,7 +374,7 @@ void AmqpClient::publish(const std::string& exchange, const std::string& routing
 std::uint64_t AmqpClient::send(const std::string& exchange, const std::string& routing_key,
                                const std::string& body, const PublishOptions& options) {
     amqp_connection_state_t state = connection_->state;
-    if (!confirms_) {
+    if (wants_confirms_ && !confirms_) {
         amqp_confirm_select(state, channel);
         check(amqp_get_rpc_reply(state), "confirm.select");
         confirms_ = true;
@@ -412,6 +412,22 @@ std::uint64_t AmqpClient::send(const std::string& exchange, const std::string& r
                              &properties, bytes_of(body)),
           "publish");
     return ++published_;
+}
+
+void AmqpClient::use_transactions() {
+    disable_confirms();
+    amqp_tx_select(connection_->state, channel);
+    check(amqp_get_rpc_reply(connection_->state), "tx.select");
+}
+
+void AmqpClient::commit() {
+    amqp_tx_commit(connection_->state, channel);
+    check(amqp_get_rpc_reply(connection_->state), "tx.commit");
+}
+
+void AmqpClient::roll_back() {
+    amqp_tx_rollback(connection_->state, channel);
+    check(amqp_get_rpc_reply(connection_->state), "tx.rollback");
 }
 
 std::optional<std::string> AmqpClient::get(const std::string& queue) {

@@ -136,6 +136,12 @@ public:
     // next_event(). Not to be mixed with publish() while confirms are due.
     std::uint64_t send(const std::string& exchange, const std::string& routing_key,
                        const std::string& body, const PublishOptions& options = {});
+    // Before the first send(): leaves the channel without publisher confirms, as most clients do.
+    void disable_confirms() { wants_confirms_ = false; }
+    // Before the first send(): messages and acknowledgements take effect at commit().
+    void use_transactions();
+    void commit();
+    void roll_back();
     // Takes a message off a queue and acknowledges it; nothing when the queue is empty.
     std::optional<std::string> get(const std::string& queue);
 
@@ -160,6 +166,7 @@ private:
     std::unique_ptr<Connection> connection_;
     std::chrono::milliseconds patience_{};
     bool without_waiting_ = false;
+    bool wants_confirms_ = true;
     bool confirms_ = false;
     std::uint64_t published_ = 0;
     std::string consumer_tag_;
