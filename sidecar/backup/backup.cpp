@@ -7,6 +7,7 @@
 #include "sidecar/backup/node_files.hpp"
 #include "sidecar/backup/parent_backup.hpp"
 #include "sidecar/backup/part.hpp"
+#include "sidecar/backup/queue_capture.hpp"
 #include "sidecar/backup/queue_statistics_file.hpp"
 #include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/base/version.hpp"
@@ -66,6 +67,8 @@ struct Plan {
     std::chrono::milliseconds pacing{};
     Compression compression = Compression::zstd;
     NamedFiles named_files = NamedFiles::definitions;
+    bool has_census = false;
+    bool transient = false;
 };
 
 // The request's word counts, or else the node's.
@@ -78,6 +81,8 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
     plan.rate_limit = request.rate_limit.value_or(job.rate_limit);
     plan.pacing = job.pacing;
     plan.compression = request.compression.value_or(job.compression);
+    plan.has_census = job.has_census;
+    plan.transient = request.transient || job.transient;
     if (request.secrets || job.secrets) {
         plan.named_files = NamedFiles::all;
     }
@@ -221,6 +226,11 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     if (work.part) {
         calls.ready = [&](const Remainder& left) { return work.part->ready(left); };
     }
+    QueueCapture queues(broker, work.writer, work.log, work.plan.transient);
+    if (work.plan.has_census) {
+        calls.flush = [&] { queues.flush(); };
+        calls.after_stop = [&] { queues.count_after_pause(); };
+    }
     const auto image = take_image(broker, copy, pacer, work.plan.max_pause, work.plan.busy_patience,
                                   calls, work.log);
     auto entries = std::async([&copy] { return copy.take_entries(); });
@@ -233,6 +243,14 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
         write_metadata(work, image.checkpoint, summary);
     }
     broker.end_checkpoint();
+    if (work.plan.has_census) {
+        summary.coverage = queues.conclude(counted, work.warnings);
+    } else {
+        work.warnings.emplace_back(
+            "the node runs an older plugin, which cannot flush classic queues: the backup has no "
+            "transient messages, and may lack those published without confirms. Upgrade the "
+            "plugin");
+    }
     counted.write(work.writer, summary);
 
     for (auto& entry : entries.get()) {

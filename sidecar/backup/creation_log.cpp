@@ -62,6 +62,12 @@ void CreationLog::counted(const MessageTotals& totals) {
                           std::to_string(totals.queues) + " queues");
 }
 
+void CreationLog::flushed(Clock::time_point since) {
+    const auto microseconds = (Clock::now() - since) / std::chrono::microseconds(1);
+    log_.add("count", "flushed and counted the queues in " +
+                          milliseconds_text(static_cast<std::uint64_t>(microseconds)));
+}
+
 void CreationLog::checkpoint(const Checkpoint& checkpoint) {
     log_.add("checkpoint", "of " + checkpoint.store + ", activated in " +
                                milliseconds_text(checkpoint.activation_us));

@@ -28,6 +28,7 @@ public:
     void paced(std::uint64_t rate);
     void passed(std::uint64_t number, const Pass& pass, Clock::time_point since);
     void counted(const MessageTotals& totals);
+    void flushed(Clock::time_point since);
     void checkpoint(const Checkpoint& checkpoint);
     // A stop that was of no use, or one that was not even tried.
     void missed(const std::string& reason) { log_.add("stop", "attempt discarded: " + reason); }

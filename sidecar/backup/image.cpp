@@ -36,6 +36,8 @@ constexpr std::uint64_t polite_attempts = 4;
 constexpr auto longest_lock = 1s;
 // How long what is done before a stop serves the next attempts, too.
 constexpr std::chrono::seconds prepared_for{3};
+// The other nodes of a cluster wait for a repeated flush, possibly with the metadata locked.
+constexpr auto longest_repeated_flush = 250ms;
 
 // How long a checkpoint is held for a store that combines files.
 constexpr auto longest_combine_wait = 2s;
@@ -102,7 +104,7 @@ public:
         for (;;) {
             wait_for_store(LiveCopy::Clock::time_point::max());
             prepare_stop();
-            const bool lock = wait_until_ready();
+            const bool lock = flush_and_wait();
             checkpoint_begun_ = LiveCopy::Clock::now();
             image_.checkpoint = broker_.begin_checkpoint(lock);
             catch_up_with_checkpoint();
@@ -113,6 +115,7 @@ public:
                 break;
             }
         }
+        calls_.after_stop();
         copy_.finish([this](const PassProgress& progress) { report("tails", progress); });
         return image_;
     }
@@ -131,6 +134,20 @@ private:
     }
 
     // Returns whether writers of metadata have to wait for the stop.
+    bool flush_and_wait() {
+        const auto begin = LiveCopy::Clock::now();
+        calls_.flush();
+        const auto flush_time = LiveCopy::Clock::now() - begin;
+        catch_up();
+        const auto ready = LiveCopy::Clock::now();
+        const bool lock = wait_until_ready();
+        if (calls_.ready && flush_time < longest_repeated_flush &&
+            LiveCopy::Clock::now() - ready > flush_time) {
+            calls_.flush();
+        }
+        return lock;
+    }
+
     bool wait_until_ready() {
         if (!calls_.ready) {
             return misses_.at(Miss::committed) >= polite_attempts;

@@ -25,7 +25,7 @@ struct Readiness {
     bool lock = false;  // whoever wants to change metadata has to wait for the stop
 };
 
-// What a try is told to, and asks. All but `listener` may be empty.
+// What a try is told to, and asks. `before_stop` and `ready` may be empty.
 struct ImageCalls {
     ImageListener listener;
     // Called before a try, when nothing is held yet; not for one that follows within seconds.
@@ -33,6 +33,10 @@ struct ImageCalls {
     // Called right before each try with what is left to copy; waits for a while. As long as the
     // answer is no, what is new is copied and the question asked again.
     std::function<Readiness(const Remainder& left)> ready;
+    // Called before every attempt; again if the other nodes of a cluster were slow to get ready.
+    std::function<void()> flush = [] {};
+    // Called right after the successful pause.
+    std::function<void()> after_stop = [] {};
 };
 
 struct Image {

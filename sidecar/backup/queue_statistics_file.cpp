@@ -5,17 +5,24 @@
 namespace hot_backup {
 
 void QueueStatisticsFile::add(const QueueStatistics& queue) {
-    lines_.emplace(std::pair(queue.vhost, queue.name), to_line(queue));
+    queues_[{queue.vhost, queue.name}] = queue;
     totals_.queues += queue.ready || queue.unacknowledged ? 1U : 0U;
     totals_.ready += queue.ready.value_or(0);
     totals_.unacknowledged += queue.unacknowledged.value_or(0);
     totals_.bytes += queue.bytes.value_or(0);
 }
 
+QueueStatistics& QueueStatisticsFile::of(const QueueName& name) {
+    auto& queue = queues_[name];
+    queue.vhost = name.vhost;
+    queue.name = name.name;
+    return queue;
+}
+
 void QueueStatisticsFile::write(BackupWriter& writer, Summary& summary) const {
     auto file = writer.add_file(std::string(statistics_path), "statistics");
-    for (const auto& [queue, line] : lines_) {
-        file.append(line);
+    for (const auto& [name, queue] : queues_) {
+        file.append(to_line(queue));
     }
     file.close();
     // Without queues there are no messages; if no queue was counted, the total is unknown.

@@ -20,6 +20,7 @@ struct LiveQueue {
     std::optional<std::int64_t> max_priority;  // of a classic queue
     std::string directory;                     // of a quorum queue's member, or of a stream
     std::uint64_t applied_index = 0;           // of a quorum queue: its log must reach this far
+    std::string transient_export = {};         // of a classic queue
 };
 
 // What decides how a stored message appears to an AMQP 0-9-1 consumer.

@@ -133,9 +133,9 @@ TEST_CASE("a backup holds what the plugin said") {
 
     CHECK(record->outcome == "done");
     CHECK(record->operations ==
-          std::vector<std::string>{"job_begin", "describe", "statistics_stream", "checkpoint_begin",
-                                   "stop", "checkpoint_stream", "checkpoint_end",
-                                   "remember_repository", "job_end"});
+          std::vector<std::string>{"job_begin", "describe", "statistics_stream", "census_stream",
+                                   "checkpoint_begin", "stop", "census_stream", "checkpoint_stream",
+                                   "checkpoint_end", "remember_repository", "job_end"});
     REQUIRE(result.warnings.size() == 1);
     CHECK_THAT(result.warnings[0],
                Catch::Contains("advanced.config") && Catch::Contains("permission denied"));
@@ -402,7 +402,7 @@ TEST_CASE("an interrupt at any message leaves no backup and is told as cancelled
 TEST_CASE("an error of the plugin at any operation is the error of the backup") {
     for (const std::string operation :
          {"job_begin", "describe", "checkpoint_begin", "stop", "checkpoint_stream",
-          "checkpoint_end", "statistics_stream"}) {
+          "checkpoint_end", "statistics_stream", "census_stream"}) {
         INFO(operation);
         MemoryFileSystem files;
         auto behaviour = well_behaved();

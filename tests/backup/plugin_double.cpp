@@ -238,6 +238,7 @@ void PluginDouble::answer(const Term& id, const std::string& operation,
         result = map({{"job", integer(7)},
                       {"max_pause", integer(250)},
                       {"rate_limit", integer(0)},
+                      {"census", atom("true")},
                       {"pacing", integer(behaviour_.pacing)},
                       {"published", list(std::move(published))}});
     } else if (operation == "describe") {
@@ -260,6 +261,8 @@ void PluginDouble::answer(const Term& id, const std::string& operation,
         queue_stream(*arguments.find("stream"), behaviour_.payloads);
     } else if (operation == "statistics_stream") {
         queue_stream(*arguments.find("stream"), behaviour_.statistics);
+    } else if (operation == "census_stream") {
+        queue_stream(*arguments.find("stream"), {});
     }
 }
 

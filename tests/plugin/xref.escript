@@ -28,6 +28,7 @@ knows_releases(Module) ->
                           rabbit_hot_backup_parameter_compat, rabbit_hot_backup_retention,
                           rabbit_hot_backup_hash_ring, rabbit_hot_backup_retained,
                           rabbit_hot_backup_consumer_compat, rabbit_hot_backup_standby_definitions,
+                          rabbit_hot_backup_classic_compat,
                           rabbit_hot_backup_prometheus, rabbit_hot_backup_mgmt_compat]).
 
 is_rabbitmq(Module) ->
@@ -41,6 +42,7 @@ is_rabbitmq(Module) ->
                           rabbit_binary_parser, credit_flow, mc, mc_amqpl, amqp10_framing,
                           rabbit_framing_amqp_0_9_1, prometheus_model_helpers,
                           rabbit_db_ch_exchange, rabbit_policy, rabbit_global_counters, rabbit_db_vhost_defaults,
+                          rabbit_variable_queue, rabbit_vhost_sup_sup, lqueue,
                           rabbit_mgmt_util, rabbit_mgmt_headers]).
 
 is_handler(Module) ->

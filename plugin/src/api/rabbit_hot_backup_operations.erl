@@ -89,7 +89,8 @@ plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{sessi
                          secrets => rabbit_hot_backup_settings:secrets(),
                          transient => rabbit_hot_backup_settings:transient_messages(),
                          published => rabbit_hot_backup_jobs:published()},
-            {now, {ok, with_pacing(Id, maps:merge(Settings#{job => Id}, wishes(Id, Part))),
+            {now, {ok, with_pacing(Id, maps:merge(Settings#{job => Id, census => true},
+                                                  wishes(Id, Part))),
                    #{job => Id, part => maps:get(cluster_backup, Part, undefined)}}};
         {error, Error} -> {now, {error, Error}}
     end;
@@ -156,6 +157,15 @@ plan(inventory_stream, #{stream := Stream, timeout := Timeout}, _)
                              rabbit_hot_backup_inventory:run(min(Timeout, ?LONGEST_INQUIRY),
                                                              HandOver)
                      end};
+plan(census_stream, #{stream := Stream, flush := Flush, timeout := Timeout}, _)
+  when is_integer(Stream), Stream >= 0, is_boolean(Flush), is_integer(Timeout), Timeout > 0 ->
+    {stream, Stream, fun(HandOver) ->
+                             rabbit_hot_backup_census:run(Flush, min(Timeout, ?LONGEST_INQUIRY),
+                                                          HandOver)
+                     end};
+plan(transient_stream, #{stream := Stream, vhost := VHost, queue := Queue}, _)
+  when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue) ->
+    {stream, Stream, fun(HandOver) -> rabbit_hot_backup_transient:run({VHost, Queue}, HandOver) end};
 plan(checkpoint_end, _, #{session := Session, checkpoint := Checkpoint}) ->
     {end_checkpoint, fun() ->
                              _ = [rabbit_hot_backup_instant:release(Checkpoint)
@@ -257,6 +267,7 @@ plan(Operation, _, _)
   when Operation =:= job_begin; Operation =:= job_end; Operation =:= stop;
        Operation =:= checkpoint_stream; Operation =:= statistics_stream;
        Operation =:= inventory_stream; Operation =:= remember_repository;
+       Operation =:= census_stream; Operation =:= transient_stream;
        Operation =:= declare; Operation =:= withdraw_queue;
        Operation =:= lock_queue; Operation =:= fingerprint_stream;
        Operation =:= hash_ring; Operation =:= retain_messages;

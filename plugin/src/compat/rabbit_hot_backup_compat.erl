@@ -4,6 +4,7 @@
 %% (imports definitions), rabbit_hot_backup_delivery_compat (delivers messages to queues),
 %% rabbit_hot_backup_consumer_compat (consumes from the queues of a standby),
 %% rabbit_hot_backup_parameter_compat (finds out who wrote a parameter),
+%% rabbit_hot_backup_classic_compat (flushes and reads classic queues),
 %% rabbit_hot_backup_queue_compat (queries queue contents), rabbit_hot_backup_khepri (the newer
 %% metadata store) and rabbit_hot_backup_sandbox (boots another broker). The functions called here
 %% exist from 3.8 to 4.3 unless a comment says otherwise.

@@ -3,11 +3,11 @@
 -module(rabbit_hot_backup_queue_compat).
 
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
-         member_uid/3, depth/2]).
+         member_uid/3, depth/2, local/0, server/1, leader_count/1]).
 %% Called by Ra in a queue's own process.
 -export([count/1]).
 
--export_type([numbers/0, occupancy/0, files/0]).
+-export_type([numbers/0, occupancy/0, files/0, local/0]).
 
 -type numbers() :: #{state := binary(),
                      ready => non_neg_integer(), unacknowledged => non_neg_integer(),
@@ -27,6 +27,9 @@
                    applied_index => non_neg_integer()}.
 %% What the queue readers need to find a queue's files.
 
+-type local() :: #{name := rabbit_hot_backup_compat:queue(), server := pid() | {atom(), node()},
+                   dead_letters := boolean()}.
+
 -spec durable() -> [term()].
 %% The queues that outlive the node, as their records, whether they serve or not. list_durable/0 is
 %% there from 3.13; before that the metadata is in Mnesia.
@@ -37,6 +40,53 @@ durable() ->
         false ->
             Table = rabbit_durable_queue,
             mnesia:dirty_match_object(Table, mnesia:table_info(Table, wild_pattern))
+    end.
+
+-spec local() -> [local()].
+%% The classic and quorum queues that this node leads, and that survive a restart.
+local() ->
+    [#{name => name(Queue), server => Server, dead_letters => has_dead_letter_exchange(Queue)}
+     || Queue <- rabbit_amqqueue:list(), is_stored(Queue), Server <- [amqqueue:get_pid(Queue)],
+        case type(Queue) of
+            <<"classic">> when node(Server) =:= node() -> true;
+            <<"quorum">> when element(2, Server) =:= node() -> true;
+            _ -> false
+        end].
+
+-spec is_stored(term()) -> boolean().
+is_stored(Queue) ->
+    amqqueue:is_durable(Queue) andalso amqqueue:get_exclusive_owner(Queue) =:= none.
+
+-spec has_dead_letter_exchange(term()) -> boolean().
+has_dead_letter_exchange(Queue) ->
+    lists:keymember(<<"x-dead-letter-exchange">>, 1, amqqueue:get_arguments(Queue))
+        orelse rabbit_policy:get(<<"dead-letter-exchange">>, Queue) =/= undefined.
+
+-spec server(rabbit_hot_backup_compat:queue()) -> pid().
+%% The process of a classic queue. Exits if there is no such queue.
+server({VHost, Name}) ->
+    Found = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
+    case [amqqueue:get_pid(Queue) || {ok, Queue} <- [Found], type(Queue) =:= <<"classic">>] of
+        [Server] -> Server;
+        [] -> exit(noproc)
+    end.
+
+-spec leader_count({atom(), node()}) -> rabbit_hot_backup_classic_compat:count().
+%% Of a quorum queue's local leader, once it has applied all that its log has now. Raises an
+%% exception on a follower and before 3.13. The caller bounds the time.
+leader_count({Name, _} = Server) ->
+    #{state := leader, term := Term, last_index := Last} = ra:key_metrics(Server),
+    {Index, Messages} = count_at(Server, Last),
+    #{process => erlang:phash2({whereis(Name), Term}), messages => Messages, persistent => Messages,
+      arrivals => Index}.
+
+-spec count_at({atom(), node()}, non_neg_integer()) -> {non_neg_integer(), non_neg_integer()}.
+count_at(Server, Least) ->
+    case ra:local_query(Server, {?MODULE, count, []}, infinity) of
+        {ok, {{Index, _}, {Ready, Unacknowledged}}, _} when Index >= Least ->
+            {Index, Ready + Unacknowledged};
+        {ok, {{_, _}, {_, _}}, _} ->
+            receive after 5 -> count_at(Server, Least) end
     end.
 
 -spec exists(rabbit_hot_backup_compat:queue()) -> boolean().
@@ -169,8 +219,7 @@ keep({VHost, Name}, _) ->
 flush({VHost, Name}, Timeout) ->
     case rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)) of
         {ok, Queue} ->
-            IsStored = amqqueue:is_durable(Queue)
-                andalso amqqueue:get_exclusive_owner(Queue) =:= none,
+            IsStored = is_stored(Queue),
             case flush(type(Queue), Queue, amqqueue:get_pid(Queue), Timeout) of
                 empty -> empty;
                 {Node, Files} when IsStored -> {Node, Files#{type => type(Queue)}};
@@ -182,11 +231,7 @@ flush({VHost, Name}, Timeout) ->
 
 -spec flush(Type :: binary(), term(), Leader :: term(), timeout()) -> empty | {node(), files()}.
 flush(<<"classic">>, Queue, Pid, Timeout) ->
-    %% The index buffers acknowledgements until the queue's sync timer fires. That message overtakes
-    %% the mailbox, as most calls do; the news that a stranger's channel has closed does not.
-    ok = rabbit_amqqueue:notify_down_all([Pid], self(), Timeout),
-    Pid ! sync_timeout,
-    ok = rabbit_amqqueue:notify_down_all([Pid], self(), Timeout),
+    ok = rabbit_hot_backup_classic_compat:sync(Pid, Timeout),
     case {classic(Queue), lists:keyfind(<<"x-max-priority">>, 1, amqqueue:get_arguments(Queue))} of
         {#{ready := 0, unacknowledged := 0}, _} -> empty;
         {#{ready := Ready}, false} when is_integer(Ready) -> {node(Pid), #{}};

@@ -111,6 +111,7 @@ read(Relay, Description) ->
     Roots = [{Role, Path} || #{role := Role, path := Path} <- rabbit_hot_backup_compat:directories()],
     case rabbit_hot_backup_program:start(["fingerprint"]) of
         {ok, Program} ->
+            ok = complete_files(Description, Program),
             ok = rabbit_hot_backup_program:tell(
                    Program,
                    Description#{node => atom_to_binary(node()),
@@ -121,6 +122,24 @@ read(Relay, Description) ->
         {error, Error} ->
             send(Relay, {error, Error})
     end.
+
+-spec complete_files(Description :: map(), rabbit_hot_backup_program:program()) -> ok.
+%% A classic queue also has transient messages in memory, and large ones in the shared stores.
+complete_files(#{type := <<"classic">>, vhost := VHost64, queue := Name64}, Program) ->
+    {VHost, _} = Name = {base64:decode(VHost64), base64:decode(Name64)},
+    Write = fun(Bytes, ok) ->
+                    rabbit_hot_backup_program:tell(Program, #{transient => base64:encode(Bytes)})
+            end,
+    case rabbit_hot_backup_transient:export(Name, Write, ok) of
+        {ok, _, ok} ->
+            ok = rabbit_hot_backup_classic_compat:sync(rabbit_hot_backup_queue_compat:server(Name),
+                                                       ?ANSWER);
+        {error, old_release} -> ok;
+        {error, Reason} -> exit({cannot_read_transient_messages, Reason})
+    end,
+    rabbit_hot_backup_classic_compat:sync_stores(VHost, ?ANSWER);
+complete_files(_, _) ->
+    ok.
 
 -spec follow(rabbit_hot_backup_program:program(), Relay :: pid(), reference()) -> ok.
 %% The program ends with this process.

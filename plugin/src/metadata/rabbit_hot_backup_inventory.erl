@@ -4,10 +4,14 @@
 %% or consumes. Each queue has a bounded time to answer, whatever it does; some are asked at once.
 -module(rabbit_hot_backup_inventory).
 
--export([run/2, occupancy/2, keep/2]).
+-export([run/2, occupancy/2, keep/2, ask_all/3]).
 
 %% How many queues are asked at a time.
 -define(AT_ONCE, 100).
+%% How long ask_all/3 waits for them before it asks the next ones, in milliseconds.
+-define(PACE, 50).
+
+-type asking() :: {pid(), reference()} | (Answer :: map()).
 
 -spec run(Timeout :: pos_integer(), rabbit_hot_backup_stream:hand_over()) ->
           ok | {error, term()}.
@@ -38,6 +42,23 @@ keep(Queues, Timeout) ->
     _ = some_at_once(fun rabbit_hot_backup_queue_compat:keep/2, Queues, Timeout),
     ok.
 
+-spec ask_all(fun((Subject, pos_integer()) -> map()), [Subject], Timeout :: pos_integer()) ->
+          [{Subject, map()}].
+%% Waits for the timeout only once, however many do not answer.
+ask_all(Question, Subjects, Timeout) ->
+    Asked = ask_paced(Question, Subjects, Timeout),
+    Deadline = erlang:monotonic_time(millisecond) + Timeout,
+    lists:zip(Subjects, [answer(Asking, Deadline) || Asking <- Asked]).
+
+-spec ask_paced(fun((Subject, pos_integer()) -> map()), [Subject], pos_integer()) -> [asking()].
+ask_paced(_, [], _) ->
+    [];
+ask_paced(Question, Subjects, Timeout) ->
+    {Now, Later} = lists:split(min(?AT_ONCE, length(Subjects)), Subjects),
+    Deadline = erlang:monotonic_time(millisecond) + ?PACE,
+    Asked = [await(Asking, Deadline) || Asking <- start(Question, Now, Timeout)],
+    Asked ++ ask_paced(Question, Later, Timeout).
+
 -spec some_at_once(fun((Queue, pos_integer()) -> Known), [Queue], pos_integer()) ->
           [Known | #{state := binary()}].
 some_at_once(_, [], _) ->
@@ -56,9 +77,18 @@ ask(Queues, Timeout) ->
 %% Asks all of them at once.
 answers(Question, Queues, Timeout) ->
     Deadline = erlang:monotonic_time(millisecond) + Timeout,
-    Asked = [spawn_monitor(fun() -> exit({known, known(Question, Queue, Timeout)}) end)
-             || Queue <- Queues],
-    [answer(Asking, Deadline) || Asking <- Asked].
+    [answer(Asking, Deadline) || Asking <- start(Question, Queues, Timeout)].
+
+-spec start(fun((Queue, pos_integer()) -> term()), [Queue], pos_integer()) -> [asking()].
+%% The askers end with the caller, which is killed when its session ends.
+start(Question, Queues, Timeout) ->
+    Caller = self(),
+    [spawn_opt(fun() ->
+                       Known = known(Question, Queue, Timeout),
+                       true = unlink(Caller),
+                       exit({known, Known})
+               end, [link, monitor])
+     || Queue <- Queues].
 
 -spec named(term()) -> map().
 named(Queue) ->
@@ -76,14 +106,25 @@ known(Question, Queue, Timeout) ->
         _:_ -> #{state => <<"down">>}
     end.
 
--spec answer({pid(), reference()}, Deadline :: integer()) -> map().
-answer({Asker, Monitor}, Deadline) ->
-    Left = max(0, Deadline - erlang:monotonic_time(millisecond)),
+-spec answer(asking(), Deadline :: integer()) -> map().
+answer(Asking, Deadline) ->
+    case await(Asking, Deadline) of
+        {Asker, Monitor} ->
+            true = erlang:demonitor(Monitor, [flush]),
+            true = unlink(Asker),
+            true = exit(Asker, kill),
+            #{state => <<"no_answer">>};
+        Known ->
+            Known
+    end.
+
+-spec await(asking(), Deadline :: integer()) -> asking().
+await({Asker, Monitor} = Asking, Deadline) ->
     receive
         {'DOWN', Monitor, process, Asker, {known, Known}} -> Known;
         {'DOWN', Monitor, process, Asker, _} -> #{state => <<"down">>}
-    after Left ->
-            true = erlang:demonitor(Monitor, [flush]),
-            true = exit(Asker, kill),
-            #{state => <<"no_answer">>}
-    end.
+    after max(0, Deadline - erlang:monotonic_time(millisecond)) ->
+            Asking
+    end;
+await(Known, _) ->
+    Known.

@@ -5,7 +5,7 @@
 %% collect them (the management agent does). Nothing is asked of a queue.
 -module(rabbit_hot_backup_statistics).
 
--export([run/1]).
+-export([run/1, at_hibernation/1]).
 
 %% How many rows are read at a time.
 -define(ROWS, 500).
@@ -18,6 +18,19 @@ run(HandOver) ->
     case counted(Offsets, Sink) of
         {ok, Rest, Counted} -> finish(Rest, Counted);
         {error, Reason} -> {error, Reason}
+    end.
+
+-spec at_hibernation(rabbit_hot_backup_compat:queue()) ->
+          #{messages => non_neg_integer(), persistent => non_neg_integer()}.
+%% The exact counts of a classic queue that hibernates now. Empty if the node collects none.
+at_hibernation({VHost, Name}) ->
+    case {ets:lookup(queue_coarse_metrics, {resource, VHost, queue, Name}),
+          maps:from_list(details(VHost, Name))} of
+        {[{_, _, _, Messages, _}], #{persistent := Persistent, idle_since := Since}}
+          when is_integer(Messages), is_integer(Persistent), is_integer(Since) ->
+            #{messages => Messages, persistent => Persistent};
+        _ ->
+            #{}
     end.
 
 -spec finish([map()], rabbit_hot_backup_metadata:sink()) -> ok | {error, term()}.

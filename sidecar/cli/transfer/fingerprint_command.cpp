@@ -11,14 +11,20 @@ namespace hot_backup {
 
 ExitCode fingerprint_command(Output& output) {
     constexpr std::size_t batch_size = 4096 * Fingerprint::encoded_size;
-    std::string line;
-    std::getline(std::cin, line);
-    const auto request = Json::parse(line);
+    Json request;
     // Names need not be UTF-8.
-    const auto name = [&](const char* key) {
+    const auto decoded = [&](const char* key) {
         return from_base64(request.at(key).get<std::string>()).value();
     };
-    const LiveQueue queue{{name("vhost"), name("queue")},
+    std::string transient;
+    for (std::string line; std::getline(std::cin, line);) {
+        request = Json::parse(line);
+        if (!request.contains("transient")) {
+            break;
+        }
+        transient += decoded("transient");
+    }
+    const LiveQueue queue{{decoded("vhost"), decoded("queue")},
                           request.at("type").get<std::string>(),
                           request.at("node").get<std::string>(),
                           request.at("roots").get<LiveDirectory::Roots>(),
@@ -26,7 +32,8 @@ ExitCode fingerprint_command(Output& output) {
                               ? std::optional(request.at("max_priority").get<std::int64_t>())
                               : std::nullopt,
                           request.value("directory", std::string()),
-                          request.value("applied_index", std::uint64_t{0})};
+                          request.value("applied_index", std::uint64_t{0}),
+                          std::move(transient)};
     const auto version = RabbitmqVersion::of(request.at("source_version").get<std::string>());
 
     std::string batch;
@@ -35,7 +42,7 @@ ExitCode fingerprint_command(Output& output) {
         batch.clear();
     };
     read_live_queue(
-        queue, {version.value_or(RabbitmqVersion{}), name("source_queue")},
+        queue, {version.value_or(RabbitmqVersion{}), decoded("source_queue")},
         [&](Message message) {
             fingerprint_of(message).append_to(batch);
             if (batch.size() >= batch_size) {

@@ -1,0 +1,73 @@
+%% Census: asks the durable queues of this node for their own message counts, and optionally flushes
+%% the classic ones. docs/internals/protocol.md, `census_stream`.
+%%
+%% A hibernating queue is not woken: it flushed, and published its statistics, before it hibernated.
+-module(rabbit_hot_backup_census).
+
+-export([run/3]).
+
+-type queue() :: rabbit_hot_backup_queue_compat:local().
+
+-spec run(Flush :: boolean(), Timeout :: pos_integer(), rabbit_hot_backup_stream:hand_over()) ->
+          ok | {error, term()}.
+run(Flush, Timeout, HandOver) ->
+    DeadLettered = #{dead_lettered => rabbit_hot_backup_classic_compat:dead_lettered()},
+    Queues = rabbit_hot_backup_queue_compat:local(),
+    %% Sources first, so that this flush cannot remove a dead letter from the files of its source
+    %% before its target has written it.
+    {Sources, Others} = lists:partition(fun(#{dead_letters := Is}) -> Is end, Queues),
+    Items = [Item || Group <- [Sources, Others], Item <- survey(Group, Flush, Timeout)],
+    VHosts = lists:usort([VHost || Flush, #{name := {VHost, _}, server := Server} <- Queues,
+                                   is_pid(Server)]),
+    Stores = [#{unflushed_store => VHost}
+              || {VHost, #{state := <<"no_answer">>}}
+                     <- rabbit_hot_backup_inventory:ask_all(fun flush_stores/2, VHosts, Timeout)],
+    send([DeadLettered | Stores ++ Items], rabbit_hot_backup_metadata:sink(HandOver)).
+
+-spec survey([queue()], boolean(), pos_integer()) -> [map()].
+survey(Queues, Flush, Timeout) ->
+    States = [{Queue, peek(Queue)} || Queue <- Queues],
+    Asked = rabbit_hot_backup_inventory:ask_all(fun(Queue, _) -> ask(Queue, Flush) end,
+                                                [Queue || {Queue, awake} <- States], Timeout),
+    [Known#{vhost => VHost, name => Name, classic => is_pid(Server)}
+     || {#{name := {VHost, Name}, server := Server}, #{} = Known} <- Asked ++ States].
+
+-spec peek(queue()) -> map() | awake | empty.
+peek(#{name := Name, server := Server}) ->
+    case is_pid(Server) andalso process_info(Server, [current_function, status, reductions]) of
+        [{_, {erlang, hibernate, 3}}, {_, waiting}, {_, Reductions}] ->
+            case rabbit_hot_backup_statistics:at_hibernation(Name) of
+                #{messages := 0} -> empty;
+                %% The same `process` twice proves that the queue did not run in between.
+                Count -> Count#{process => erlang:phash2({Server, Reductions}), arrivals => 0}
+            end;
+        _ ->
+            awake
+    end.
+
+-spec ask(queue(), Flush :: boolean()) -> map().
+ask(#{server := Queue}, Flush) when is_pid(Queue) ->
+    try rabbit_hot_backup_classic_compat:count(Queue, infinity) of
+        Count ->
+            _ = [ok = rabbit_hot_backup_classic_compat:sync(Queue, infinity) || Flush],
+            Count
+    catch
+        %% A queue of an unknown kind might exit on the flush message.
+        error:unknown_state -> #{state => <<"no_answer">>}
+    end;
+ask(#{server := Server}, _) ->
+    rabbit_hot_backup_queue_compat:leader_count(Server).
+
+-spec flush_stores(binary(), pos_integer()) -> #{}.
+flush_stores(VHost, _) ->
+    ok = rabbit_hot_backup_classic_compat:sync_stores(VHost, infinity),
+    #{}.
+
+-spec send([map()], rabbit_hot_backup_metadata:sink()) -> ok | {error, term()}.
+send([], Sink) ->
+    rabbit_hot_backup_metadata:finish(Sink);
+send([Item | Items], Sink) ->
+    case rabbit_hot_backup_metadata:write(Sink, [Item]) of
+        {ok, Written} -> send(Items, Written);
+        {error, Reason} -> {error, Reason}
+    end.

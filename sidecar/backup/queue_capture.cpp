@@ -1,0 +1,157 @@
+#include "sidecar/backup/queue_capture.hpp"
+
+#include "sidecar/base/text.hpp"
+#include "sidecar/rabbitmq/queue/transient_export.hpp"
+
+namespace hot_backup {
+namespace {
+
+// The guarantee depends on the first flush. The other nodes of a cluster may wait for later ones.
+constexpr std::chrono::seconds first_flush_timeout{5};
+constexpr std::chrono::seconds later_census_timeout{1};
+
+std::string describe_some(const std::vector<QueueName>& queues) {
+    constexpr std::size_t most_named = 5;
+    std::vector<std::string> names;
+    for (std::size_t n = 0; n < std::min(queues.size(), most_named); ++n) {
+        names.push_back(replace_invalid_utf8(describe(queues[n])));
+    }
+    const auto others = queues.size() - names.size();
+    return joined(names, ", ") + (others > 0 ? " and " + std::to_string(others) + " more" : "");
+}
+
+std::string export_failure_text(const std::string& code) {
+    if (code == "old_release") {
+        return "that needs RabbitMQ 3.13 or later";
+    }
+    return code == "unknown_state" ? "the plugin cannot read this kind of classic queue"
+                                   : "no response in time";
+}
+
+std::optional<std::uint64_t> unless_zero(std::uint64_t number) {
+    return number > 0 ? std::optional(number) : std::nullopt;
+}
+
+}  // namespace
+
+void QueueCapture::flush() {
+    if (with_transient_ && !flushed_) {
+        store_transient();
+    }
+    const auto begin = CreationLog::Clock::now();
+    auto census = take_census(broker_, CensusMode::flush,
+                              flushed_ ? later_census_timeout : first_flush_timeout);
+    if (!flushed_) {
+        log_.flushed(begin);
+    } else {
+        // An earlier flush of this backup still satisfies the guarantee.
+        for (auto& [name, queue] : census.queues) {
+            if (!queue.responded) {
+                queue = flushed_->queues[name];
+            }
+        }
+    }
+    flushed_ = std::move(census);
+}
+
+void QueueCapture::store_transient() {
+    const auto census = take_census(broker_, CensusMode::count, first_flush_timeout);
+    for (const auto& [name, queue] : census.queues) {
+        if (queue.classic && !queue.responded) {
+            transient_failed_[name] = export_failure_text("no_answer");
+        } else if (queue.classic && (!queue.count || queue.count->transient > 0)) {
+            store_transient(name);
+        }
+    }
+}
+
+void QueueCapture::store_transient(const QueueName& queue) {
+    std::optional<FileWriter> file;
+    const auto add = [&](const erlang::Map& map) {
+        const MapFields item("transient messages", map);
+        if (item.find("data")) {
+            if (!file) {
+                file.emplace(writer_.add_file(transient_export_path(queue.vhost, queue.name),
+                                              std::string(transient_kind)));
+            }
+            file->append(item.text("data"));
+        } else if (const auto count = own_count_of(item)) {
+            transient_stored_[queue] = *count;
+        } else {
+            transient_failed_[queue] = export_failure_text(item.atom("failed"));
+        }
+    };
+    broker_.stream_maps(
+        "transient_stream",
+        {{"vhost", erlang::binary(queue.vhost)}, {"queue", erlang::binary(queue.name)}}, add);
+    if (file) {
+        file->close();
+    }
+}
+
+void QueueCapture::count_after_pause() {
+    after_ = take_census(broker_, CensusMode::count, later_census_timeout);
+}
+
+OwnCount QueueCapture::held_at_pause(const QueueName& queue, const OwnCount& before) const {
+    const auto after = after_.queues.find(queue);
+    return after != after_.queues.end() && after->second.count
+               ? held_throughout(before, *after->second.count)
+               : OwnCount{};
+}
+
+Coverage QueueCapture::conclude(QueueStatisticsFile& statistics,
+                                std::vector<std::string>& warnings) const {
+    Coverage coverage{.transient_requested = with_transient_};
+    coverage.dead_letters_at_risk =
+        after_.dead_lettered - std::min(after_.dead_lettered, flushed_->dead_lettered);
+    std::vector<QueueName> unflushed;
+    std::map<std::string, std::vector<QueueName>> unread;  // by reason
+    for (const auto& [name, queue] : flushed_->queues) {
+        const auto count = queue.count.value_or(OwnCount{});
+        if (count.persistent > 0) {
+            auto& recorded = statistics.of(name);
+            recorded.held_persistent = count.persistent;
+            recorded.expected = unless_zero(held_at_pause(name, count).persistent);
+        }
+        if (queue.classic && !queue.responded) {
+            statistics.of(name).unflushed = true;
+            unflushed.push_back(name);
+        }
+        const auto failure = transient_failed_.find(name);
+        if (!queue.classic || (with_transient_ && failure == transient_failed_.end())) {
+            continue;
+        }
+        coverage.uncounted_queues += queue.responded && !queue.count ? 1U : 0U;
+        if (count.transient > 0) {
+            statistics.of(name).transient_omitted = count.transient;
+            coverage.add_omitted({replace_invalid_utf8(name.vhost), replace_invalid_utf8(name.name),
+                                  count.transient});
+        }
+        if (with_transient_ && (!queue.count || count.transient > 0)) {
+            unread[failure->second].push_back(name);
+        }
+    }
+    for (const auto& [name, count] : transient_stored_) {
+        if (count.transient > 0) {
+            auto& recorded = statistics.of(name);
+            recorded.transient_included = count.transient;
+            recorded.expected_transient = unless_zero(held_at_pause(name, count).transient);
+            coverage.transient_included += count.transient;
+        }
+    }
+    coverage.unflushed_queues = unflushed.size();
+    if (!unflushed.empty()) {
+        warnings.push_back(describe_some(unflushed) +
+                           " did not respond to the flush in time: the backup may lack messages "
+                           "that were published without confirms, and contain acknowledged ones. "
+                           "Check the node's load, and create another backup");
+    }
+    for (const auto& [reason, queues] : unread) {
+        warnings.push_back("cannot back up the transient messages of " + describe_some(queues) +
+                           ": " + reason);
+    }
+    return coverage;
+}
+
+}  // namespace hot_backup

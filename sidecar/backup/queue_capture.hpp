@@ -1,0 +1,38 @@
+// Queue capture: gets what queues hold in memory into a backup, and records what it must contain.
+// docs/internals/consistency.md, "The flush" and "Independent counts".
+//
+// The calls come in the order of their declarations; flush() once for each attempt to pause.
+#pragma once
+
+#include "sidecar/backup/census.hpp"
+#include "sidecar/backup/creation_log.hpp"
+#include "sidecar/backup/queue_statistics_file.hpp"
+
+namespace hot_backup {
+
+class QueueCapture {
+public:
+    QueueCapture(Broker& broker, BackupWriter& writer, CreationLog& log, bool with_transient)
+        : broker_(broker), writer_(writer), log_(log), with_transient_(with_transient) {}
+
+    // The first call also stores the transient messages, if they are wanted.
+    void flush();
+    void count_after_pause();
+    Coverage conclude(QueueStatisticsFile& statistics, std::vector<std::string>& warnings) const;
+
+private:
+    void store_transient();
+    void store_transient(const QueueName& queue);
+    OwnCount held_at_pause(const QueueName& queue, const OwnCount& before) const;
+
+    Broker& broker_;
+    BackupWriter& writer_;
+    CreationLog& log_;
+    bool with_transient_;
+    std::optional<Census> flushed_;
+    Census after_;
+    std::map<QueueName, OwnCount> transient_stored_;
+    std::map<QueueName, std::string> transient_failed_;  // with the reason
+};
+
+}  // namespace hot_backup
