@@ -360,7 +360,8 @@ void WatchedTree::add_link(Directory& directory, const std::string& name) {
 void WatchedTree::forget(Directory& directory, std::string_view name) {
     if (const auto file = directory.files.find(name); file != directory.files.end()) {
         if (file->second->rule == CopyRule::message_store) {
-            directory.store_numbers.erase(*message_store_number(name));
+            directory.store_numbers.erase(
+                directory.store_numbers.find(*message_store_number(name)));
         }
         let_go(*file->second);
         directory.files.erase(file);

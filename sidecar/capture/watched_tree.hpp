@@ -46,7 +46,7 @@ struct Directory {
     std::map<std::string_view, NodeFilePtr> files;
     std::map<std::string, std::unique_ptr<Directory>, std::less<>> directories;
     std::map<std::string, SymbolicLink, std::less<>> links;
-    std::set<std::uint64_t> store_numbers;  // of its message store's files
+    std::multiset<std::uint64_t> store_numbers;  // of its message store's files
 };
 
 // "directory/name", in one allocation.

@@ -24,6 +24,8 @@ constexpr std::array rules{
     // rabbit_msg_store appends to the file of the highest number only. Its garbage collection moves
     // messages within the others, truncates and deletes them.
     Rule{Area::message_stores, ".rdq", CopyRule::message_store},
+    // Version 2 of that store is written in the same way, and continues the numbers of version 1.
+    Rule{Area::message_stores, ".sqs", CopyRule::message_store},
     // RabbitMQ 3.x combines two files through this one. Until it is done, the left file ends in
     // zeros where messages belong that only the .rdt holds, and a recovery that finds both appends
     // them behind the zeros, where its own scan does not look.
@@ -136,12 +138,11 @@ bool is_known_kind(std::string_view image_path) {
 }
 
 std::optional<std::uint64_t> message_store_number(std::string_view image_path) {
-    constexpr std::string_view ending = ".rdq";
     std::string_view name = file_name(image_path);
-    if (!name.ends_with(ending)) {
+    if (!name.ends_with(".rdq") && !name.ends_with(".sqs")) {
         return {};
     }
-    name.remove_suffix(ending.size());
+    name = name.substr(0, name.rfind('.'));
     std::uint64_t number = 0;
     const char* end = name.data() + name.size();
     const auto [stop, error] = std::from_chars(name.data(), end, number);

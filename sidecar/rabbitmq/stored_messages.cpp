@@ -14,15 +14,6 @@ constexpr std::size_t identifier_size = 16;
 constexpr std::size_t term_offset = length_size + identifier_size;
 constexpr char end_mark = '\xFF';
 
-bool is_term(std::string_view bytes) {
-    try {
-        erlang::check_message(bytes);
-        return true;
-    } catch (const Error&) {
-        return false;
-    }
-}
-
 // The size of the message that begins at `at`; 0 when none does.
 std::size_t message_at(std::string_view content, std::size_t at) {
     const std::string_view rest = content.substr(at);
@@ -32,7 +23,7 @@ std::size_t message_at(std::string_view content, std::size_t at) {
     const std::uint64_t length = stored_length(rest.data());
     if (length <= identifier_size || length >= rest.size() - length_size ||
         rest[length_size + length] != end_mark ||
-        !is_term(rest.substr(term_offset, length - identifier_size))) {
+        !is_whole_term(rest.substr(term_offset, length - identifier_size))) {
         return 0;
     }
     return length_size + length + 1;
@@ -46,6 +37,15 @@ std::size_t next_candidate(std::string_view content, std::size_t at) {
 }
 
 }  // namespace
+
+bool is_whole_term(std::string_view bytes) {
+    try {
+        erlang::check_message(bytes);
+        return true;
+    } catch (const Error&) {
+        return false;
+    }
+}
 
 std::uint64_t stored_length(const char* bytes) {
     return load_big_endian<length_size>(bytes);

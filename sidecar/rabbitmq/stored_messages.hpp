@@ -13,6 +13,9 @@
 
 namespace hot_backup {
 
+// Whether `bytes` are exactly one term in the external format.
+bool is_whole_term(std::string_view bytes);
+
 // Eight bytes as the length of a message.
 std::uint64_t stored_length(const char* bytes);
 

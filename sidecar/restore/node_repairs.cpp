@@ -37,7 +37,7 @@ NodeRepairs::NodeRepairs(std::string rabbitmq_version, Relocation relocation,
 void NodeRepairs::note(const std::string& path, const Path& place) {
     if (place.filename() == "config") {
         ra_configs_.push_back(place);
-    } else if (rule_for(path) == CopyRule::message_store) {
+    } else if (rule_for(path) == CopyRule::message_store && place.extension() == ".rdq") {
         message_stores_.push_back(place);
     } else if ((place.extension() == ".idx" || place.filename() == "journal.jif") &&
                area_of(path) == Area::message_stores) {

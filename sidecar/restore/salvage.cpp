@@ -35,6 +35,7 @@ constexpr std::array rules{
     // Recovery takes the messages up to the end, as after a power cut, and drops from the queues
     // what it did not find.
     Rule{Area::message_stores, ".rdq", Loss::tail, "the messages in the rest of the file are lost"},
+    Rule{Area::message_stores, ".sqs", Loss::tail, "the messages in the rest of the file are lost"},
     // Index and store of a queue of version 2 have the same segments. An index that names messages
     // which its store does not have ends the queue's process; without both there is a gap, as when
     // all of the segment is acknowledged.

@@ -10,16 +10,16 @@ add_hot_backup_test(rabbitmq.salvage LABEL unit SOURCES ${salvage_tests} LIBRARI
 
 set(readers sidecar/rabbitmq/queue)
 file(GLOB classic_sources RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/sidecar/rabbitmq/*/classic_*.cpp)
-add_fuzzer(fuzz_classic_queue ${classic_sources} ${readers}/data_directory.cpp sidecar/rabbitmq/salvage/repaired_directory.cpp
+add_fuzzer(fuzz_classic_queue ${classic_sources} ${readers}/data_directory.cpp ${readers}/known_files.cpp sidecar/rabbitmq/salvage/repaired_directory.cpp
     sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stored_messages.cpp)
 add_fuzzer(fuzz_stream_queue ${readers}/batch_codecs.cpp ${readers}/stream_chunk.cpp ${readers}/stream_queue.cpp
-    ${readers}/data_directory.cpp sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stream_files.cpp
+    ${readers}/data_directory.cpp ${readers}/known_files.cpp sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stream_files.cpp
     ${readers}/stream_tracking.cpp sidecar/rabbitmq/salvage/queue_names.cpp sidecar/rabbitmq/salvage/repaired_directory.cpp
     sidecar/rabbitmq/salvage/stream_check.cpp sidecar/rabbitmq/salvage/stream_names.cpp sidecar/rabbitmq/salvage/stream_scan.cpp)
 file(GLOB raft_check_sources RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/sidecar/rabbitmq/salvage/*.cpp)
 list(FILTER raft_check_sources INCLUDE REGEX "/(ra_|raft_|quorum_|khepri_|repaired_)[a-z_]*[.]cpp$")
 add_fuzzer(fuzz_quorum_queue ${raft_check_sources} sidecar/rabbitmq/message/retained_store.cpp
-    ${readers}/data_directory.cpp ${readers}/fifo_commands.cpp ${readers}/fifo_dispatch.cpp
+    ${readers}/data_directory.cpp ${readers}/known_files.cpp ${readers}/fifo_commands.cpp ${readers}/fifo_dispatch.cpp
     ${readers}/fifo_failures.cpp ${readers}/fifo_terms.cpp ${readers}/quorum_queue.cpp ${readers}/ra_config.cpp ${readers}/ra_log.cpp
     sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/erlang_text.cpp)
 if(HOT_BACKUP_FUZZ)

@@ -109,6 +109,48 @@ TEST_CASE("the shared store is scanned across holes until all messages are found
     CHECK_FALSE(data.files_read.contains(shared_store + "11.rdq"));
 }
 
+TEST_CASE("a shared store may have files of both versions") {
+    MemoryDirectory data;
+    ClassicSegment().add_shared('a').add_shared('b').add_shared('c').add_shared('t').write(
+        data, queue_directory + "0");
+    data.files[shared_store + "0.rdq"] = shared_message('a', binary_term("A"));
+    auto& file = data.files[shared_store + "1.sqs"];
+    file = sqs_header + sqs_message('c', binary_term("C")) + "\1\1" +
+           sqs_message('x', binary_term("other")) +
+           sqs_hole(sqs_message('b', binary_term("stale"))) + sqs_message('b', binary_term("B")) +
+           sqs_message('c', binary_term("C"));
+
+    SECTION("the newest may end anywhere") {
+        const auto newest = sqs_header + sqs_message('t', binary_term("torn"));
+        for (std::size_t size = 0; size < newest.size(); ++size) {
+            data.files[shared_store + "2.sqs"] = newest.substr(0, size);
+            CHECK(read_all(*open_queue_q(data)) == terms({"A", "B", "C"}));
+        }
+    }
+    SECTION("another magic, version, record type, size or payload is declined") {
+        ++file[GENERATE(0U, 4U, 64U, 68U, 85U)];
+        CHECK_THROWS_AS(open_queue_q(data), UnsupportedQueue);
+    }
+}
+
+TEST_CASE("a classic queue is declined if its directory or its store has an unknown file") {
+    MemoryDirectory data;
+    write_version_1(data);
+    for (const auto& harmless : {queue_directory + ".queue_name", queue_directory + ".nfs0001a",
+                                 shared_store + "clean.dot", shared_store + "file_summary.ets",
+                                 shared_store + "msg_store_index.ets"}) {
+        data.files[harmless] = "x";
+    }
+    CHECK(open_queue_q(data)->counts().messages == 4);
+
+    const auto unknown =
+        GENERATE(queue_directory + "0.qx", queue_directory + "new/0.qi", shared_store + "1.new",
+                 shared_store + "a1.rdq", shared_store + "0.rdq.2");
+    data.files[unknown] = "";
+    CHECK_THROWS_AS(open_queue_q(data), UnsupportedQueue);
+    CHECK_THROWS_WITH(open_queue_q(data), Contains(unknown));
+}
+
 TEST_CASE("index entries without a stored message are counted as incomplete") {
     MemoryDirectory data;
     ClassicSegment().add("no file").write(data, queue_directory + "0");

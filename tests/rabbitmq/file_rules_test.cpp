@@ -14,6 +14,7 @@ TEST_CASE("each kind of file has the rule of who writes it") {
     for (const auto& [path, rule] : {
              std::pair{vhost + "msg_store_persistent/0.rdq", CopyRule::message_store},
              {vhost + "msg_store_transient/12.rdq", CopyRule::message_store},
+             {vhost + "msg_store_persistent/13.sqs", CopyRule::message_store},
              {vhost + "msg_store_persistent/12.rdt", CopyRule::combine_in_flight},
              {vhost + "queues/1A2B/0.idx", CopyRule::append_only},
              {vhost + "queues/1A2B/journal.jif", CopyRule::truncated_log},

@@ -29,6 +29,16 @@ inline std::string shared_message(char id, const std::string& term) {
     return big_endian(16 + term.size(), 8) + std::string(16, id) + term + '\xFF';
 }
 
+inline const std::string sqs_header = "RSQS\2" + std::string(59, '\0');
+
+inline std::string sqs_message(char id, const std::string& term) {
+    return '\3' + big_endian(21 + term.size(), 4) + std::string(16, id) + term;
+}
+
+inline std::string sqs_hole(const std::string& content) {
+    return '\2' + big_endian(5 + content.size(), 4) + content;
+}
+
 // One .qi file and its .qs file.
 struct ClassicSegment {
     std::string index = "RCQI\2" + std::string(59, '\0');

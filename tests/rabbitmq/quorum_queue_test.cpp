@@ -189,4 +189,24 @@ TEST_CASE("a log with changed entries is read or refused") {
     CHECK(refused < 500);
 }
 
+TEST_CASE("a quorum queue is declined if its log may continue in an unknown file") {
+    Member member(8);
+    publish(member, "a");
+    const std::string system = "quorum/rabbit@a/";
+    for (const char* known : {"meta.dets", "names.dets.TMP", "00000002.tmp", "writers.snapshot",
+                              "segment_name_upgrade_marker", "UID/config.tmp", "UID/01.compacting",
+                              "UID/01.compaction_group", "UID/snapshots/01_0A/indexes",
+                              "UID/checkpoints/01_0B/snapshot.dat", "OTHER/01.new"}) {
+        member.directory.files[system + known] = "";
+    }
+    member.directory.files["quorum_wal/README"] = "";
+    CHECK(contents_of(member) == "a");
+
+    const std::string unknown =
+        GENERATE(as<std::string>(), "quorum/rabbit@a/UID/01.new", "quorum/rabbit@a/02.wal2",
+                 "quorum/rabbit@a/UID/snapshots/01_0A/part", "quorum_wal/02.wal2");
+    member.directory.files[unknown] = "";
+    CHECK_THROWS_WITH(member.open(), Catch::Contains("unknown file " + unknown));
+}
+
 }  // namespace quorum_queue_cases

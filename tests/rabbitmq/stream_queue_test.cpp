@@ -213,4 +213,11 @@ TEST_CASE("damaged entries with a correct checksum cause nothing but an Error") 
     }
 }
 
+TEST_CASE("a stream with an unknown file is declined") {
+    MemoryDirectory data;
+    StreamSegment().add({"a"}).write(data);
+    data.files["stream/s/00000000000000000001.new"] = "";
+    CHECK_THROWS_AS(open_stream_s(data), hot_backup::UnsupportedQueue);
+}
+
 }  // namespace stream_queue_cases

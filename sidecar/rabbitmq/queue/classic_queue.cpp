@@ -2,8 +2,9 @@
 
 #include "erlang_port/term_view.hpp"
 #include "sidecar/rabbitmq/queue/classic_index.hpp"
+#include "sidecar/rabbitmq/queue/classic_store_scan.hpp"
+#include "sidecar/rabbitmq/queue/known_files.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
-#include "sidecar/rabbitmq/stored_messages.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -24,34 +25,6 @@ struct QueueStoreScan {
     std::vector<Record> records;
 };
 
-// The messages of an .rdq file.
-struct SharedStoreScan {
-    struct Record {
-        ClassicMessageId id;
-        std::uint64_t offset;  // of the term, which a marker byte follows
-        std::uint32_t size;
-        std::uint64_t end() const { return offset + size + 1; }
-    };
-    std::vector<Record> records;
-
-    // Goes on behind the last record.
-    void complete(DataDirectory& data, const DataFile& file) {
-        constexpr std::size_t length_size = 8;
-        const std::uint64_t begin = records.empty() ? 0 : records.back().end();
-        const std::string_view content = data.read(file, begin, file.size - begin);
-        for (const FilePart& run : stored_messages(content)) {
-            for (std::uint64_t at = run.offset; at < run.offset + run.size;) {
-                ClassicMessageId id{};
-                content.copy(id.data(), id.size(), at + length_size);
-                const std::uint64_t length = stored_length(&content[at]);
-                records.push_back({id, begin + at + length_size + id.size(),
-                                   static_cast<std::uint32_t>(length - id.size())});
-                at += length_size + length + 1;
-            }
-        }
-    }
-};
-
 class ClassicQueue final : public QueueContents {
 public:
     // `directories` are in the order of delivery.
@@ -61,6 +34,7 @@ public:
         std::deque<SharedMessage> shared;
         std::uint64_t lane = 0;
         for (const std::string& directory : directories) {
+            require_known_files(data_, directory, DirectoryKind::classic_queue);
             const std::size_t first = locations_.size();
             read_classic_index(data_, vhost_directory, directory,
                                [&](const ClassicIndexEntry& entry) { add(entry, lane, shared); });
@@ -192,30 +166,23 @@ private:
         return true;
     }
 
-    // The shared store has no index on disk, so its files are scanned. Any copy of a message will
-    // do.
     void locate_shared(std::deque<SharedMessage>& shared, const std::string& store) {
+        if (shared.empty()) {
+            return;
+        }
         std::ranges::sort(shared, {}, &SharedMessage::id);
         std::size_t missing = shared.size();
-        // An .rdt file has the messages that RabbitMQ 3.x was moving when it stopped.
-        for (const char* suffix : {".rdq", ".rdt"}) {
-            for (const auto& numbered : numbered_files(data_, store, suffix)) {
-                if (missing == 0) {
-                    return;
-                }
-                missing -= locate_in(numbered.file, shared);
-            }
-        }
+        scan_shared_store(data_, store, [&](const DataFile& file, auto records) {
+            missing -= locate_in(file, records, shared);
+            return missing > 0;
+        });
     }
 
     // Returns the number of entries that got a location.
-    std::size_t locate_in(const DataFile& file, const std::deque<SharedMessage>& shared) {
-        SharedStoreScan uncached;
-        auto* cache = data_.scan_cache();
-        auto& scan = cache != nullptr ? cache->resume<SharedStoreScan>(data_, file) : uncached;
-        scan.complete(data_, file);
+    std::size_t locate_in(const DataFile& file, std::span<const SharedRecord> records,
+                          const std::deque<SharedMessage>& shared) {
         std::size_t found = 0;
-        for (const auto& record : scan.records) {
+        for (const auto& record : records) {
             for (const auto& message :
                  std::ranges::equal_range(shared, record.id, {}, &SharedMessage::id)) {
                 if (Location& location = locations_[message.position]; location.file == absent) {

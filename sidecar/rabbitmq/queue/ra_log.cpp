@@ -2,6 +2,7 @@
 
 #include "erlang_port/term_view.hpp"
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/queue/known_files.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 #include "sidecar/rabbitmq/wal_record.hpp"
@@ -21,6 +22,13 @@ std::uint64_t ra_number(std::string_view bytes, std::size_t offset, std::size_t 
 
 [[noreturn]] void unknown_ra_format(const DataFile& file) {
     throw UnsupportedQueue(file.path + " has an unknown format");
+}
+
+// A node may keep its write-ahead logs on a disk of their own.
+std::vector<std::string> write_ahead_directories(const std::string& system) {
+    const auto slash = system.find('/');
+    const auto apart = system.substr(0, slash) + "_wal";
+    return {system, apart, apart + system.substr(slash)};
 }
 
 struct WriteAheadScan {
@@ -83,11 +91,8 @@ RaSlot parse_ra_slot(std::string_view bytes) {
 }
 
 std::vector<DataFile> ra_write_ahead_logs(const DataDirectory& data, const std::string& directory) {
-    // A node may keep them on a disk of their own.
-    const auto slash = directory.find('/');
-    const auto apart = directory.substr(0, slash) + "_wal";
     std::vector<DataFile> files;
-    for (const auto& place : {directory, apart, apart + directory.substr(slash)}) {
+    for (const auto& place : write_ahead_directories(directory)) {
         for (const auto& log : numbered_files(data, place, ".wal")) {
             files.push_back(log.file);
         }
@@ -207,6 +212,7 @@ std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string&
     if (member == nullptr) {
         return std::nullopt;
     }
+    require_known_files(data_, member->directory, DirectoryKind::raft_member);
     const auto& newest = written_ahead(*member);
     RaLog log(data_);
     log.directory_ = member->directory;
@@ -296,6 +302,11 @@ void RaSystem::find_members() {
 }
 
 void RaSystem::scan_write_ahead_logs() {
+    for (const auto& place : write_ahead_directories(directory_)) {
+        require_known_files(
+            data_, place,
+            place == directory_ ? DirectoryKind::raft_system : DirectoryKind::raft_wal);
+    }
     write_ahead_logs_ = ra_write_ahead_logs(data_, directory_);
     written_ahead_.clear();
     for (std::size_t number = 0; number < write_ahead_logs_.size(); ++number) {

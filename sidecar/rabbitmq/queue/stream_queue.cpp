@@ -1,5 +1,6 @@
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
 
+#include "sidecar/rabbitmq/queue/known_files.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 #include "sidecar/rabbitmq/queue/stream_chunk.hpp"
 #include "sidecar/rabbitmq/stream_files.hpp"
@@ -91,6 +92,7 @@ std::vector<StreamSegment> indexed_segments(DataDirectory& data, const std::stri
 
 // Like a recovery, ends the replica at the last whole chunk that an index names.
 StreamReplica recover_stream_replica(DataDirectory& data, const std::string& directory) {
+    require_known_files(data, directory, DirectoryKind::stream);
     StreamReplica replica{&data, indexed_segments(data, directory)};
     auto& segments = replica.segments;
     // Retention deletes the two files of the oldest segment one after the other.
