@@ -16,13 +16,16 @@ using erlang::list;
 using hot_backup::Error;
 using hot_backup::UnsupportedQueue;
 
+Term message_of(char body, const Term& annotations) {
+    const auto content = tuple({atom("content"), integer(60), atom("none"), binary("00"),
+                                atom("none"), list({binary({&body, 1})})});
+    return tuple({atom("mc"), atom("mc_amqpl"), content, annotations});
+}
+
 void publish(Member& member, const std::string& bodies, std::uint64_t priority = 4) {
     for (const char body : bodies) {
-        const auto content = tuple({atom("content"), integer(60), atom("none"), binary("00"),
-                                    atom("none"), list({binary({&body, 1})})});
         member.apply({atom("enqueue"), atom("undefined"), atom("undefined"),
-                      tuple({atom("mc"), atom("mc_amqpl"), content,
-                             erlang::map({{"p", integer(priority)}})})});
+                      message_of(body, erlang::map({{"p", integer(priority)}}))});
     }
 }
 
@@ -86,6 +89,40 @@ TEST_CASE("a delayed retry waits for its timer") {
     CHECK(contents_of(member) == "b*ac");
 }
 
+TEST_CASE("from version 9 on a publisher can delay a message") {
+    for (const auto& [version, order] : {std::pair{8, "ab"}, std::pair{9, "ba~"}}) {
+        Member member(version);
+        member.apply({atom("enqueue"), pid(1), integer(1),
+                      message_of('a', erlang::map({{"dt", member.now + 1}}))});
+        member.apply({atom("enqueue"), pid(1), integer(2),
+                      message_of('b', erlang::map({{"dt", member.now}}))});
+        CHECK(contents_of(member) == order);
+        ++member.now;
+        member.apply({atom("timeout"), atom("expire_msgs")});
+        CHECK(contents_of(member) == "ab");
+    }
+}
+
+TEST_CASE("a deferral token delivers all of its messages, or none") {
+    Member member(9);
+    publish(member, "ab");
+    const auto consumer = subscribe(member, 1, 2);
+    erlang::Map annotations;
+    annotations.pairs = {{binary("x-opt-delivery-time"), member.now + 100},
+                         {binary("x-opt-deferral-token"), binary("token")}};
+    member.apply({atom("modify"), consumer, list({integer(1), integer(0)}), atom("false"),
+                  atom("false"), annotations});
+    const auto claim = [&](const Term& key) {
+        member.apply(
+            {atom("delayed_cmd"), tuple({atom("assign_deferred"), key, list({binary("token")})})});
+    };
+    claim(subscribe(member, 2, 1));
+    CHECK(contents_of(member) == "a~b~");
+    claim(consumer);
+    member.apply({atom("settle"), consumer, list({integer(2)})});
+    CHECK(contents_of(member) == "a*");
+}
+
 TEST_CASE("a consumer that timed out gets nothing until it answers") {
     Member member(8);
     publish(member, "ab");
@@ -142,7 +179,7 @@ TEST_CASE("a new leader's entries replace the old ones, and its member is the on
 }
 
 TEST_CASE("what the model does not know is declined") {
-    CHECK_THROWS_AS(Member(9).open(), UnsupportedQueue);
+    CHECK_THROWS_AS(Member(10).open(), UnsupportedQueue);
     Member unknown(7);
     unknown.apply({atom("shuffle")});
     CHECK_THROWS_WITH(unknown.open(), Catch::Contains("unknown command shuffle"));
@@ -169,7 +206,7 @@ TEST_CASE("a log with changed entries is read or refused") {
     std::mt19937 random(1);
     int refused = 0;
     for (int round = 0; round < 500; ++round) {
-        Member member(4 + round % 5);
+        Member member(4 + round % 6);
         publish(member, "abc");
         const auto consumer = subscribe(member, 1, 2);
         auto entry =

@@ -64,7 +64,8 @@ int priority_of(const State& state, std::optional<std::int64_t> priority) {
 // A message out of its publisher's sequence is a duplicate, or will be sent again.
 void enqueue(State& state, std::optional<TermView> publisher, TermView sequence, TermView message,
              std::optional<std::int64_t> size) {
-    if (publisher && !publisher->is_atom("undefined")) {
+    const bool tracked = publisher && !publisher->is_atom("undefined");
+    if (tracked) {
         auto& next = state.publishers.try_emplace(decode_pid(*publisher), 1).first->second;
         if (sequence.integer() != next) {
             return;
@@ -75,11 +76,15 @@ void enqueue(State& state, std::optional<TermView> publisher, TermView sequence,
     const auto ttl =
         std::min(facts.ttl.value_or(never), state.settings.message_ttl.value_or(never));
     state.exact_sizes = state.exact_sizes && size.has_value();
-    append_ready(state,
-                 {state.index, ttl == never ? never : state.now + std::max<std::int64_t>(ttl, 1),
-                  static_cast<std::uint32_t>(size.value_or(0)), 0,
-                  capped_count(state.version >= 4 ? facts.delivery_count : 0)},
-                 priority_of(state, facts.priority));
+    const Entry entry{state.index,
+                      ttl == never ? never : state.now + std::max<std::int64_t>(ttl, 1),
+                      static_cast<std::uint32_t>(size.value_or(0)), 0,
+                      capped_count(state.version >= 4 ? facts.delivery_count : 0)};
+    if (state.version >= 9 && tracked && facts.delivery_time > state.now) {
+        append_delayed(state, entry, *facts.delivery_time);
+    } else {
+        append_ready(state, entry, priority_of(state, facts.priority));
+    }
     deliver_all(state);
 }
 
@@ -196,9 +201,12 @@ void give_back(State& state, const ConsumerKey& name, Ids ids, const ReturnTerms
 void modify(State& state, TermView command) {
     ReturnTerms terms{command[3].is_atom("true"), decode_annotations(command[5])};
     command[5].for_each_pair([&](TermView key, TermView value) {
-        if (key.type() == TermView::Type::binary && key.binary() == "x-opt-delivery-time" &&
-            value.type() == TermView::Type::integer) {
+        const auto name = key.type() == TermView::Type::binary ? key.binary() : "";
+        if (name == "x-opt-delivery-time" && value.type() == TermView::Type::integer) {
             terms.delivery_time = value.integer();
+        } else if (name == "x-opt-deferral-token" &&
+                   (state.version >= 9 || value.type() == TermView::Type::binary)) {
+            terms.deferral_token = value.bytes();
         }
     });
     if (command[4].is_atom("true")) {
@@ -372,6 +380,8 @@ void purge(State& state) {
     state.ready.clear();
     state.returned.clear();
     state.delayed.clear();
+    state.deferred.clear();
+    state.deferral_tokens.clear();
     state.next_retry.reset();
     state.turn = state.ready_bytes = 0;
     if (state.version >= 8) {
@@ -412,12 +422,19 @@ void forward_dead_letters(State& state, TermView command) {
 
 void retry_early(State& state, TermView operation) {
     if (!operation.is_record("retry")) {
-        throw UnsupportedQueue("its log assigns deferred messages");
+        throw UnsupportedQueue("its log has an unknown command for delayed messages");
     }
     for (auto left = operation[1].is_atom("all") ? never : operation[1].integer();
          left > 0 && !state.delayed.empty(); --left) {
         retry(state, state.delayed.begin()->first);
     }
+}
+
+// `{assign_deferred, Key, Tokens}`.
+void claim_deferred(State& state, TermView operation) {
+    std::vector<std::string> tokens;
+    operation[2].for_each([&](TermView token) { tokens.emplace_back(token.bytes()); });
+    deliver_deferred(state, decode_consumer_key(operation[1]), tokens);
 }
 
 void fire_timer(State& state, TermView timer) {
@@ -494,6 +511,8 @@ void apply_command(State& state, TermView command, TermView reply) {
         purge(state);
     } else if (name == "purge_nodes") {
         command[1].for_each([&](TermView node) { node_purged(state, std::string(node.atom())); });
+    } else if (name == "delayed_cmd" && command[1].is_record("assign_deferred")) {
+        claim_deferred(state, command[1]);
     } else if (name == "timeout") {
         fire_timer(state, command[1]);
     } else if (name != "nodedown" && name != "garbage_collection") {

@@ -72,17 +72,53 @@ std::optional<std::int64_t> retry_time(const State& state, const Entry& entry,
     return state.now + std::min(step * std::max<std::int64_t>(entry.failures, 1), policy.longest);
 }
 
+// In version 8 a token names only its latest message.
+void defer(State& state, const std::string& token, RetryKey key) {
+    auto& keys = state.deferred[token];
+    if (state.version < 9) {
+        keys.clear();
+    }
+    keys.push_back(key);
+    state.deferral_tokens[key] = token;
+}
+
 void make_ready_again(State& state, const Entry& entry, const ReturnTerms& terms) {
-    state.ready_bytes += entry.size;
     const auto time = retry_time(state, entry, terms);
     if (!time) {
+        state.ready_bytes += entry.size;
         state.returned.push_back(entry);
         return;
     }
-    state.delayed[{*time, entry.index}] = entry;
-    if (!state.next_retry || *time < state.next_retry->first) {
-        state.next_retry = {*time, entry.index};
+    append_delayed(state, entry, *time);
+    if (terms.deferral_token && (state.version < 9 || terms.delivery_time > state.now)) {
+        defer(state, *terms.deferral_token, {*time, entry.index});
     }
+}
+
+// The message still counts in `ready_bytes`.
+Entry take_delayed(State& state, RetryKey key) {
+    const auto taken = state.delayed.extract(key);
+    if (!taken) {
+        throw UnsupportedQueue("a message to retry is not among its delayed messages");
+    }
+    state.next_retry =
+        state.delayed.empty() ? std::nullopt : std::optional(state.delayed.begin()->first);
+    if (const auto token = state.deferral_tokens.extract(key)) {
+        auto& keys = state.deferred[token.mapped()];
+        std::erase(keys, key);
+        if (keys.empty()) {
+            state.deferred.erase(token.mapped());
+        }
+    }
+    return taken.mapped();
+}
+
+// Returns the delivery's ID.
+std::int64_t assign(const State& state, Consumer& consumer, const Entry& entry) {
+    consumer.deliveries[consumer.next_id] = {entry, state.now + consumer.subscription.timeout};
+    --consumer.credit;
+    ++consumer.delivery_count;
+    return consumer.next_id++;
 }
 
 // Up to version 3 by arrival; then by priority, credit and key.
@@ -150,15 +186,16 @@ void enforce_limits(State& state) {
     }
 }
 
-void retry(State& state, RetryKey key) {
-    const auto found = state.delayed.find(key);
-    if (found == state.delayed.end()) {
-        throw UnsupportedQueue("its next retry is not among its delayed messages");
+void append_delayed(State& state, const Entry& entry, std::int64_t time) {
+    state.ready_bytes += entry.size;
+    state.delayed[{time, entry.index}] = entry;
+    if (!state.next_retry || time < state.next_retry->first) {
+        state.next_retry = {time, entry.index};
     }
-    state.returned.push_back(found->second);
-    state.delayed.erase(found);
-    state.next_retry =
-        state.delayed.empty() ? std::nullopt : std::optional(state.delayed.begin()->first);
+}
+
+void retry(State& state, RetryKey key) {
+    state.returned.push_back(take_delayed(state, key));
 }
 
 // A consumer that cannot take a message keeps its place until there is one for it.
@@ -173,15 +210,34 @@ std::optional<std::int64_t> deliver_one(State& state) {
         if (found == state.consumers.end() || found->second.credit == 0 || !found->second.is_up()) {
             continue;
         }
-        auto& consumer = found->second;
-        const auto id = consumer.next_id++;
-        consumer.deliveries[id] = {take_ready(state), state.now + consumer.subscription.timeout};
-        --consumer.credit;
-        ++consumer.delivery_count;
+        const auto id = assign(state, found->second, take_ready(state));
         update_consumer(state, key);
         return id;
     }
     return std::nullopt;
+}
+
+void deliver_deferred(State& state, const ConsumerKey& key,
+                      const std::vector<std::string>& tokens) {
+    std::vector<RetryKey> claimed;
+    std::set<std::string_view> seen;
+    for (const auto& token : tokens) {
+        if (const auto keys = state.deferred.find(token);
+            keys != state.deferred.end() && seen.insert(token).second) {
+            claimed.insert(claimed.end(), keys->second.begin(), keys->second.end());
+        }
+    }
+    const auto found = state.consumers.find(key);
+    if (claimed.empty() || found == state.consumers.end() || !found->second.is_up() ||
+        found->second.credit < std::ssize(claimed)) {
+        return;
+    }
+    for (const auto& message : claimed) {
+        const auto entry = take_delayed(state, message);
+        state.ready_bytes -= entry.size;
+        assign(state, found->second, entry);
+    }
+    update_consumer(state, key);
 }
 
 void deliver_all(State& state) {

@@ -16,11 +16,14 @@ void dead_letter(State& state, const Entry& entry);
 void expire_all_fronts(State& state);
 // Drops the head while the queue is over its length limits.
 void enforce_limits(State& state);
+void append_delayed(State& state, const Entry& entry, std::int64_t time);
 // Version 8: moves a delayed message behind the returned ones.
 void retry(State& state, RetryKey key);
 
 // Delivers one message to the next consumer with credit, and returns the delivery's ID.
 std::optional<std::int64_t> deliver_one(State& state);
+// Delivers all messages that were deferred with these tokens, or none if the consumer lacks credit.
+void deliver_deferred(State& state, const ConsumerKey& key, const std::vector<std::string>& tokens);
 // Ends nearly every command: delivers what can be, then enforces the limits.
 void deliver_all(State& state);
 
@@ -36,6 +39,7 @@ struct ReturnTerms {
     bool failed = false;
     Annotations annotations = {};
     std::optional<std::int64_t> delivery_time = {};  // asked for by the consumer
+    std::optional<std::string> deferral_token = {};
 };
 // IDs that the consumer does not hold are ignored.
 void return_messages(State& state, const ConsumerKey& key, const std::vector<std::int64_t>& ids,

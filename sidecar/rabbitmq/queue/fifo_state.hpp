@@ -1,4 +1,4 @@
-// The state of a quorum queue (RabbitMQ's state machine rabbit_fifo, versions 2 to 8), reduced to
+// The state of a quorum queue (RabbitMQ's state machine rabbit_fifo, versions 2 to 9), reduced to
 // what decides which messages it has, and in which order. A message is known by the index of the
 // log entry that holds it.
 #pragma once
@@ -19,7 +19,7 @@
 namespace hot_backup::fifo {
 
 inline constexpr std::int64_t oldest_version = 2;
-inline constexpr std::int64_t newest_version = 8;
+inline constexpr std::int64_t newest_version = 9;
 inline constexpr int normal_priority = 4;
 inline constexpr int high_priority = 9;
 inline constexpr int highest_priority = 31;
@@ -131,6 +131,10 @@ struct State {
     bool exact_sizes = true;
     std::map<RetryKey, Entry> delayed;
     std::optional<RetryKey> next_retry;
+    // The delayed messages that a consumer can claim early with a deferral token, oldest first.
+    // Tokens are external terms.
+    std::map<std::string, std::vector<RetryKey>> deferred;
+    std::map<RetryKey, std::string> deferral_tokens;  // the reverse of `deferred`
     DeadLetters dead_letters;
     std::map<std::uint64_t, Annotations> annotations;  // by index
 

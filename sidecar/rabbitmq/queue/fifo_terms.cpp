@@ -143,6 +143,20 @@ void decode_delayed(TermView delayed, State& state) {
     if (const auto next = delayed[2]; next.type() == Type::tuple) {
         state.next_retry = {next[0].integer(), static_cast<std::uint64_t>(next[1].integer())};
     }
+    delayed[3].for_each_pair([&](TermView token, TermView saved) {
+        auto& keys = state.deferred[std::string(token.bytes())];
+        const auto add = [&](TermView key) {
+            const auto [time, index] = split_pair(key);
+            keys.emplace_back(time.integer(), static_cast<std::uint64_t>(index.integer()));
+            state.deferral_tokens[keys.back()] = token.bytes();
+        };
+        if (state.version >= 9) {
+            saved.for_each(add);
+        } else {
+            add(saved);
+        }
+        std::ranges::reverse(keys);
+    });
 }
 
 void decode_status(TermView status, std::int64_t version, Consumer& consumer) {
@@ -319,7 +333,8 @@ Entry decode_entry(std::uint64_t index, TermView header, State& state) {
 }
 
 State decode_state(TermView saved, std::int64_t version, std::uint64_t index) {
-    if (version < oldest_version || version > newest_version || saved.arity() != 18) {
+    if (version < oldest_version || version > newest_version ||
+        saved.arity() != (version >= 9 ? 19U : 18U)) {
         throw UnsupportedQueue("its snapshot is of machine version " + std::to_string(version));
     }
     State state;
@@ -351,7 +366,8 @@ MessageFacts facts_of(TermView message) {
     if (message.is_record("mc")) {
         const auto annotations = message[3];
         return {optional_integer(annotations.find("p")), optional_integer(annotations.find("ttl")),
-                optional_integer(annotations.find("delivery_count")).value_or(0)};
+                optional_integer(annotations.find("delivery_count")).value_or(0),
+                optional_integer(annotations.find("dt"))};
     }
     // Up to RabbitMQ 3.12 the properties are kept decoded if they have an expiration.
     MessageFacts facts;

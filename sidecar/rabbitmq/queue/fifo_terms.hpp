@@ -28,6 +28,7 @@ struct MessageFacts {
     std::optional<std::int64_t> priority;
     std::optional<std::int64_t> ttl;
     std::int64_t delivery_count = 0;
+    std::optional<std::int64_t> delivery_time = {};
 };
 MessageFacts facts_of(TermView message);
 // The size that counts against max-length-bytes; nothing if it is not known.
