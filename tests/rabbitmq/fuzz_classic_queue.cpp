@@ -11,9 +11,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     std::string_view rest(reinterpret_cast<const char*>(data), size);
     MemoryDirectory directory;
     ClassicSegment().write(directory, queue_directory + "0");
-    for (const std::string& path : {queue_directory + "0.qi", queue_directory + "0.qs",
-                                    shared_store + "0.rdq", queue_directory + "0.idx",
-                                    queue_directory + "journal.jif", vhost_directory + ".config"}) {
+    directory.files[shared_store + "1.sqs"] = sqs_header;
+    for (const std::string& path :
+         {queue_directory + "0.qi", queue_directory + "0.qs", shared_store + "0.rdq",
+          queue_directory + "0.idx", queue_directory + "journal.jif", vhost_directory + ".config",
+          shared_store + "1.sqs"}) {
         const std::string_view content = rest.substr(0, rest.find(separator));
         directory.files[path] += content;
         rest.remove_prefix(std::min(rest.size(), content.size() + separator.size()));

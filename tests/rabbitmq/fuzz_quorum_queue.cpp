@@ -59,7 +59,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         return 0;
     }
     try {
-        read_queue(static_cast<Input>(data[0] % static_cast<int>(Input::count)), data[1] % 10,
+        read_queue(static_cast<Input>(data[0] % static_cast<int>(Input::count)), data[1] % 11,
                    {reinterpret_cast<const char*>(data) + 2, size - 2});
     } catch (const hot_backup::Error&) {
         return 0;

@@ -26,7 +26,10 @@ classic_queues() ->
     Store = [<<Size:32, 0:32>>, Term, <<Size:32, 1, (erlang:crc32(Term)):16, 0>>, Term],
     Segment = [<<16#c000:16, 1:128, 0:96, Size:32>>, Term, <<16#4000:16, 16#c001:16, 7:128, 0:128>>],
     Journal = [<<0:2, 2:62, 2:128, 0:96, Size:32>>, Term, <<3:2, 0:62>>],
-    [lists:join("||", [Index, Store, [Shared, <<0:80>>, Shared]]),
+    Message = term_to_binary(message(#{id => <<7:128>>, x => <<>>, rk => [<<"q">>]})),
+    SharedV2 = <<3, (21 + byte_size(Message)):32, 7:128, Message/binary>>,
+    [lists:join("||", [Index, Store, "", "", "", "", [1, SharedV2, <<2, 7:32, 0:16>>, SharedV2]]),
+     lists:join("||", [Index, Store, [Shared, <<0:80>>, Shared]]),
      lists:join("||", ["", "", Shared, Segment, Journal, "{segment_entry_count, 2048}."])].
 
 %% ---- Streams: a batch of three records in each codec, and a further index record
@@ -54,11 +57,12 @@ quorum_queues() ->
              || {Index, Term} <- [{2, 1}, {3, 1}, {3, 2}]]],
      [2, 7, <<2:16, 2:16>>, [<<Index:64, 1:64, 72:64, Size:32, 0:32>> || Index <- [2, 3]], Entry],
      [4, 3, entries([enqueue(), subscribe(3, 1)]), bare({noop, #{ts => 2000}, 8})]]
-        ++ [[3, Version, bare(state(Version)), entries(AfterSnapshot)] || Version <- [3, 7, 8]]
-        ++ [[4, Version, entries(Log)] || Version <- [3, 7, 8], Log <- logs(Version)].
+        ++ [[3, Version, bare(state(Version)), entries(AfterSnapshot)] || Version <- [3, 7, 8, 9]]
+        ++ [[4, Version, entries(Log)] || Version <- [3, 7, 8, 9], Log <- logs(Version)].
 
 logs(Version) ->
-    Publish = [enqueue(), {e, 1, message(#{p => 9}), {2, 1}}, {e, 2, message(#{ttl => 50}), {2, 1}}],
+    Publish = [enqueue(), {e, 1, message(#{p => 9}), {2, 1}}, {e, 2, message(#{ttl => 50}), {2, 1}}]
+        ++ [{e, 3, message(#{dt => 1100}), {2, 1}} || Version >= 9],
     Start = Publish ++ [subscribe(Version, 1)],
     Id = consumer_id(1),
     [Start ++ [{return, Id, [0]}, {discard, Id, [1]}, {settle, Id, [2]}, {checkout, Id, cancel, #{}},
@@ -69,19 +73,26 @@ logs(Version) ->
          ++ [{modify, Id, [0], true, false, #{<<"x-opt-delivery-time">> => 9000}},
              {modify, Id, [1], true, true, #{<<"a">> => 1}},
              {dlx, {checkout, pid(3), 1}}, {dlx, {settle, [0]}}, {timeout, expire_msgs}]
-         ++ [{delayed_cmd, {retry, all}} || Version =:= 8],
+         ++ [{delayed_cmd, {retry, all}} || Version >= 8],
      [{update_config, #{dead_letter_handler => undefined, single_active_consumer_on => true,
                         max_length => 2, max_bytes => 99}}
       | Start]
          ++ [subscribe(Version, 2), {down, pid(1), noconnection}]
-         ++ [{timeout, Timer} || Version =:= 8,
+         ++ [{timeout, Timer} || Version >= 8,
                                  Timer <- [{consumer_disconnected_timeout, 6}, evaluate_consumer_timeout]]
          ++ [{nodeup, a}, {down, pid(2), normal}, {purge_nodes, [a]}],
+     [enqueue(), subscribe(Version, 1),
+      {modify, Id, [0], false, false,
+       #{<<"x-opt-delivery-time">> => 9000, <<"x-opt-deferral-token">> => <<"t">>}},
+      {delayed_cmd, {assign_deferred, 3, [<<"t">>]}}],
      [{register_enqueuer, pid(9)}, enqueue(), {checkout, Id, {auto, {credited, 0}}, #{}},
       {credit, 4, 2, 0, true}, {requeue, 4, 0, 3, [1 | 9000], message(#{})},
       {checkout, Id, remove, #{}},
       {enqueue, undefined, undefined, {basic_message, x, [], content(<<0, 0>>), <<>>, true}}]].
 
+state(9) ->
+    Delayed = setelement(4, element(18, state(8)), #{<<"t">> => [[1020 | 1]]}),
+    erlang:append_element(setelement(18, state(8), Delayed), #{});
 state(Version) ->
     Message = [1 | #{size => 1, expiry => 9000, delivery_count => 1}],
     Lane = {[], [Message]},
@@ -100,7 +111,8 @@ state(Version) ->
     DeadLetters = {dlx, {worker, pid(3), 1, #{0 => [rejected | Message]}, 1}, {[], [[expired | Message]]}},
     {rabbit_fifo, Settings, Ready, 0, {1, [[1, 1 | 9000]], []}, 0, #{pid(9) => {enqueuer, 1}}, 0, 0,
      #{Key => Consumer(1)}, {pqueue, [{0, {queue, [], [Key], 1}}]}, DeadLetters, Bytes, 0,
-     [{consumer_id(2), Consumer(2)}], 0, 0, {delayed, {1, {[1020 | 1], Message, nil, nil}}, {1020, 1}}}.
+     [{consumer_id(2), Consumer(2)}], 0, 0,
+     {delayed, {1, {[1020 | 1], Message, nil, nil}}, {1020, 1}, #{<<"t">> => [1020 | 1]}}}.
 
 entries(Commands) ->
     [bare({'$usr', #{ts => 1000 + 10 * N}, Command, {notify, 1, pid(9)}})

@@ -1,6 +1,7 @@
 #include "sidecar/rabbitmq/salvage/classic_shared_store.hpp"
 
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/queue/classic_store_v2.hpp"
 #include "sidecar/rabbitmq/salvage/classic_message.hpp"
 #include "sidecar/rabbitmq/stored_messages.hpp"
 
@@ -31,6 +32,25 @@ bool is_torn_record(std::string_view rest) {
            (term_size == 0 || term_size + id_size == length);
 }
 
+bool is_torn_v2_record(std::string_view rest) {
+    return sqs_record_at(rest).kind == SqsRecord::Kind::torn &&
+           (rest.size() <= SqsRecord::term_offset ||
+            size_of_term(rest.substr(SqsRecord::term_offset)) == 0);
+}
+
+// Of those at the beginning of `bytes`.
+std::size_t size_of_holes(std::string_view bytes) {
+    std::size_t end = 0;
+    while (end < bytes.size()) {
+        const auto record = sqs_record_at(bytes.substr(end));
+        if (record.kind != SqsRecord::Kind::hole) {
+            break;
+        }
+        end += record.size;
+    }
+    return end;
+}
+
 // Compaction overwrites the beginning of a removed record, and may leave its end, with the id that
 // is in the term.
 bool may_be_fragment(std::string_view gap, std::size_t id_offset) {
@@ -44,10 +64,21 @@ bool may_be_fragment(std::string_view gap, std::size_t id_offset) {
 
 }  // namespace
 
+std::size_t SharedStore::StoreFile::id_offset() const {
+    return is_v2() ? SqsRecord::id_offset : length_size;
+}
+
+FileRange SharedStore::StoreFile::term_of(const Record& record) const {
+    const auto header = id_offset() + id_size;
+    return {file.path, record.offset + header, record.size - header - (is_v2() ? 0 : 1)};
+}
+
 SharedStore::SharedStore(NodeCheck& check, const std::string& vhost_directory)
     : check_(check), directory_(vhost_directory + "/msg_store_persistent") {
-    for (auto& numbered : numbered_files(check.data, directory_, ".rdq")) {
-        files_.push_back({std::move(numbered.file)});
+    for (const char* suffix : {".rdq", ".sqs"}) {
+        for (auto& numbered : numbered_files(check.data, directory_, suffix)) {
+            files_.push_back({std::move(numbered.file)});
+        }
     }
     if (!files_.empty()) {
         files_.back().is_newest = true;
@@ -56,12 +87,32 @@ SharedStore::SharedStore(NodeCheck& check, const std::string& vhost_directory)
         files_.push_back({std::move(numbered.file)});
     }
     for (std::size_t number = 0; number < files_.size(); ++number) {
-        scan(number);
+        if (files_[number].is_v2()) {
+            scan_v2(number);
+        } else {
+            scan_v1(number);
+        }
     }
     std::ranges::sort(records_, {}, &Record::id);
 }
 
-void SharedStore::scan(std::size_t number) {
+// Fills in the id. Returns false if the record's term is not a message.
+bool SharedStore::add_record(std::string_view content, Record record) {
+    const StoreFile& holder = files_[record.file];
+    const auto term = holder.term_of(record);
+    const auto summary = summarize_message(content.substr(term.offset, term.size));
+    if (!summary) {
+        return false;
+    }
+    record.id = classic_message_id(content.substr(record.offset + holder.id_offset()));
+    records_.push_back(record);
+    if (summary->id && summary->id != record.id) {
+        by_inner_id_.emplace(*summary->id, record);
+    }
+    return true;
+}
+
+void SharedStore::scan_v1(std::size_t number) {
     StoreFile& scanned = files_[number];
     const auto content = check_.data.read(scanned.file, 0, scanned.file.size);
     scanned.is_blank = is_all_zeros(content);
@@ -73,21 +124,54 @@ void SharedStore::scan(std::size_t number) {
     };
     for (const FilePart& run : stored_messages(content)) {
         for (std::uint64_t at = run.offset; at < run.offset + run.size;) {
-            const Record record{classic_message_id(content.substr(at + length_size)), at,
-                                length_size + stored_length(&content[at]) + 1, number};
-            const auto term = content.substr(at + record_header, record.size - record_header - 1);
-            if (const auto summary = summarize_message(term)) {
+            const std::uint64_t size = length_size + stored_length(&content[at]) + 1;
+            if (add_record(content, {{}, at, size, number})) {
                 add_gap(at);
-                end = at + record.size;
-                records_.push_back(record);
-                if (summary->id && summary->id != record.id) {
-                    by_inner_id_.emplace(*summary->id, record);
-                }
+                end = at + size;
             }
-            at += record.size;
+            at += size;
         }
     }
     add_gap(content.size());
+}
+
+// This format has no gaps, and RabbitMQ's recovery gives up at the first one. So each is damage,
+// except a torn last record. Holes are searched too, in case their size is corrupt.
+void SharedStore::scan_v2(std::size_t number) {
+    StoreFile& scanned = files_[number];
+    const auto content = check_.data.read(scanned.file, 0, scanned.file.size);
+    scanned.is_blank = is_all_zeros(content.substr(std::min(content.size(), sqs_header_size)));
+    if (!sqs_magic.starts_with(content.substr(0, sqs_magic.size()))) {
+        if (content.starts_with(sqs_magic.substr(0, 4))) {
+            return;  // a later version, which the reader declines
+        }
+        report(scanned, 0, "invalid message store header", "rebuilt the header");
+    }
+    std::size_t end = sqs_header_size;
+    const auto add_gap = [&](std::size_t next) {
+        end += size_of_holes(content.substr(end, next - end));
+        if (end == next) {
+            return;
+        }
+        scanned.gaps.push_back({scanned.file.path, end, next - end});
+        if (next < content.size() || !is_torn_v2_record(content.substr(end))) {
+            has_lost_messages_ = true;
+            report(scanned, end, "a record is corrupt",
+                   "skipped " + std::to_string(next - end) + " bytes");
+        }
+    };
+    for (auto at = end; at < content.size();
+         at = content.find(SqsRecord::message_type, std::max(at + 1, end))) {
+        const auto [kind, size] = sqs_record_at(content.substr(at));
+        if (kind == SqsRecord::Kind::message && add_record(content, {{}, at, size, number})) {
+            add_gap(at);
+            scanned.messages.push_back({scanned.file.path, at, size});
+            end = at + size;
+        }
+    }
+    if (end < content.size()) {
+        add_gap(content.size());
+    }
 }
 
 const SharedStore::Record* SharedStore::find(const ClassicMessageId& id) const {
@@ -97,10 +181,11 @@ const SharedStore::Record* SharedStore::find(const ClassicMessageId& id) const {
 
 std::string_view SharedStore::term_of(const ClassicMessageId& id) {
     const Record* record = find(id);
-    return record == nullptr ? std::string_view()
-                             : check_.data.original().read(files_[record->file].file,
-                                                           record->offset + record_header,
-                                                           record->size - record_header - 1);
+    if (record == nullptr) {
+        return {};
+    }
+    const auto term = files_[record->file].term_of(*record);
+    return check_.data.original().read(files_[record->file].file, term.offset, term.size);
 }
 
 void SharedStore::add_reference(QueueDirectory& queue, std::uint64_t position,
@@ -152,7 +237,7 @@ void SharedStore::match_damaged_ids() {
         StoreFile& holder = files_[record->file];
         holder.copies.emplace_back(entry.id, *record);
         if (inner != by_inner_id_.end()) {
-            report(holder, record->offset + length_size, "the id of a message is corrupt",
+            report(holder, record->offset + holder.id_offset(), "the id of a message is corrupt",
                    "recovered the id from the message");
         } else {
             holder.is_damaged = true;
@@ -177,7 +262,8 @@ void SharedStore::find_damaged_records() {
         for (const FileRange& gap : searched.gaps) {
             const auto bytes = check_.data.read(searched.file, gap.offset, gap.size);
             const bool is_torn =
-                gap.offset + gap.size == searched.file.size && is_torn_record(bytes);
+                gap.offset + gap.size == searched.file.size &&
+                (searched.is_v2() ? is_torn_v2_record(bytes) : is_torn_record(bytes));
             // A crash cuts a write short at the end of a sector, or loses only its last record.
             if (is_torn && searched.is_newest && !is_clean &&
                 (ids.size() == 1 || searched.file.size % sector == 0 || bytes.back() == '\0')) {
@@ -191,7 +277,8 @@ void SharedStore::find_damaged_records() {
                     damaged_ids_.insert(classic_message_id(found->first));
                 }
             }
-            if (is_named) {
+            // scan_v2() has reported all but a torn record.
+            if (is_named && (is_torn || !searched.is_v2())) {
                 has_lost_messages_ = true;
                 report(searched, gap.offset,
                        is_torn ? "the file ends within a message" : "a message is corrupt",
@@ -206,19 +293,20 @@ void SharedStore::find_damaged_records() {
 void SharedStore::find_blank_files() {
     const bool is_combining = !files_.empty() && !files_.back().is_newest;
     for (StoreFile& blank : files_) {
-        const bool is_first_ever = files_.size() == 1 && blank.file.path.ends_with("/0.rdq");
+        const bool is_first_ever =
+            files_.size() == 1 && blank.file.path.starts_with(directory_ + "/0.");
+        const bool is_empty_file = blank.file.size <= (blank.is_v2() ? sqs_header_size : 0);
         if (blank.is_blank && !is_combining &&
-            (!blank.is_newest || is_first_ever || blank.file.size > 0)) {
+            (!blank.is_newest || is_first_ever || !is_empty_file)) {
             has_lost_messages_ = true;
             report(blank, std::nullopt,
-                   blank.file.size == 0 ? "the file is empty" : "the file has only zeros",
+                   is_empty_file ? "the file is empty" : "the file has only zeros",
                    "skipped its messages");
         }
     }
 }
 
-void SharedStore::rewrite(std::size_t number) {
-    const StoreFile& damaged = files_[number];
+void SharedStore::rewrite_v1(const StoreFile& damaged) {
     std::vector<FilePiece> pieces;
     std::uint64_t at = 0;
     for (const FileRange& gap : damaged.gaps) {
@@ -233,6 +321,19 @@ void SharedStore::rewrite(std::size_t number) {
             to_big_endian(record.size - length_size - 1, length_size).append(bytes_of(id)));
         pieces.emplace_back(FileRange{damaged.file.path, record.offset + record_header,
                                       record.size - record_header});
+    }
+    check_.data.replace(damaged.file.path, std::move(pieces));
+}
+
+void SharedStore::rewrite_v2(const StoreFile& damaged) {
+    std::string header(sqs_magic);
+    header.resize(sqs_header_size);
+    std::vector<FilePiece> pieces{header};
+    pieces.insert(pieces.end(), damaged.messages.begin(), damaged.messages.end());
+    for (const auto& [id, record] : damaged.copies) {
+        pieces.emplace_back(FileRange{damaged.file.path, record.offset, SqsRecord::id_offset});
+        pieces.emplace_back(std::string(bytes_of(id)));
+        pieces.emplace_back(damaged.term_of(record));
     }
     check_.data.replace(damaged.file.path, std::move(pieces));
 }
@@ -257,9 +358,11 @@ std::map<const QueueDirectory*, std::uint64_t> SharedStore::finish() {
                  messages_text(missing_.size()) + " that no file contains",
              "skipped them"});
     }
-    for (std::size_t number = 0; number < files_.size(); ++number) {
-        if (files_[number].is_damaged) {
-            rewrite(number);
+    for (const StoreFile& store_file : files_) {
+        if (store_file.is_damaged && store_file.is_v2()) {
+            rewrite_v2(store_file);
+        } else if (store_file.is_damaged) {
+            rewrite_v1(store_file);
         }
     }
     std::map<const QueueDirectory*, std::uint64_t> absent;

@@ -1,4 +1,4 @@
-// Shared store check: compares the .rdq files of a vhost with what its queues' indexes name.
+// Shared store check: compares the store files of a vhost with what its queues' indexes name.
 //
 // The files have no checksums, and compaction leaves zeros and fragments in them. So only a message
 // that an index names and that is not there shows damage, and only if a crash does not explain it:
@@ -33,7 +33,7 @@ private:
     struct Record {
         ClassicMessageId id;
         std::uint64_t offset;
-        std::uint64_t size;  // from the length to the marker
+        std::uint64_t size;  // including its header and trailer
         std::size_t file;
     };
     struct StoreFile {
@@ -45,6 +45,13 @@ private:
         // The records to add under another id.
         std::vector<std::pair<ClassicMessageId, Record>> copies = {};
         bool is_damaged = false;
+        // Version 2: the messages, which are all that a repair keeps.
+        std::vector<FileRange> messages = {};
+
+        bool is_v2() const { return file.path.ends_with(".sqs"); }
+        // Within a record.
+        std::size_t id_offset() const;
+        FileRange term_of(const Record& record) const;
     };
     struct Missing {
         QueueDirectory* queue;
@@ -56,13 +63,16 @@ private:
     };
 
     const Record* find(const ClassicMessageId& id) const;
-    void scan(std::size_t number);
+    bool add_record(std::string_view content, Record record);
+    void scan_v1(std::size_t number);
+    void scan_v2(std::size_t number);
     void match_damaged_ids();
     void find_damaged_records();
     void find_blank_files();
     void report(StoreFile& store_file, std::optional<std::uint64_t> offset, std::string reason,
                 std::string repair);
-    void rewrite(std::size_t number);
+    void rewrite_v1(const StoreFile& damaged);
+    void rewrite_v2(const StoreFile& damaged);
 
     NodeCheck& check_;
     std::string directory_;

@@ -68,6 +68,11 @@ struct Node {
 
     void store(const std::string& body, const std::string& file) {
         const auto term = message_term(body);
+        if (file.ends_with(".sqs")) {
+            files.try_emplace(shared_store + file, queue_files::sqs_header).first->second +=
+                queue_files::sqs_message('\0', term).replace(5, 16, md5(body));
+            return;
+        }
         files[shared_store + file] += big_endian(16 + term.size(), 8) + md5(body) + term + '\xFF';
     }
 
@@ -328,6 +333,37 @@ TEST_CASE("a damaged message costs only itself") {
     CHECK(checked.loss() == "1 lost");
     CHECK(checked.bodies("other") == Texts{"big4"});
     CHECK(checked.loss("other") == "0 lost");
+}
+
+TEST_CASE("a shared store of version 2 is repaired") {
+    Node node;
+    node.publish("q", {"big1"});
+    node.publish("q", {"big2"}, "0", "1.sqs");
+    auto& file = node.files[shared_store + "1.sqs"];
+    const auto hole = file.size();
+    file += queue_files::sqs_hole(std::string(9, '\0'));
+    const auto record = file.size();
+    node.publish("q", {"big3", "big4"}, "0", "1.sqs");
+    Texts left{"big1", "big2", "big3", "big4"};
+    Texts blamed{"1.sqs"};
+    std::string loss = "0 lost";
+    SECTION("a hole and a torn last record are no damage") {
+        file.pop_back();
+        left.pop_back();
+        blamed.clear();
+    }
+    SECTION("a corrupt header, hole or id costs nothing") {
+        file[GENERATE_COPY(std::size_t{0}, hole, hole + 4, record + 5)] = 'X';
+    }
+    SECTION("a corrupt type, size or term costs its message") {
+        file[record + GENERATE(0U, 1U, 22U)] = 'X';
+        std::erase(left, "big3");
+        loss = "1 lost";
+    }
+    Checked checked(node);
+    CHECK(checked.blamed() == blamed);
+    CHECK(checked.bodies() == left);
+    CHECK(checked.loss() == loss);
 }
 
 TEST_CASE("a message body that imitates a record is not delivered from a damaged record") {
