@@ -94,7 +94,9 @@ output(Other, Options) ->
     'Elixir.RabbitMQ.CLI.DefaultOutput':output(Other, Options).
 
 -spec sentence(map()) -> binary().
-sentence(#{state := done, backup := Backup, repository := Repository}) ->
-    <<"Backup ", Backup/binary, " completed, stored in ", Repository/binary>>;
+sentence(#{state := done, backup := Backup, repository := Repository, notices := Notices}) ->
+    iolist_to_binary(["Backup ", Backup, " completed, stored in ", Repository
+                      | [["\n", string:titlecase(Level), ": ", rabbit_hot_backup_notices:text(Notice)]
+                         || #{level := Level} = Notice <- Notices]]);
 sentence(#{id := Id}) ->
     <<"Job ", (integer_to_binary(Id))/binary, " was started; see `rabbitmqctl hot_backup_status`">>.

@@ -39,6 +39,7 @@ job_in_list(#{id := Id, kind := Kind, state := State, repository := Repository} 
                    #{} -> null
                end,
       result => maps:get(result, Job, null),
+      notices => maps:get(notices, Job, []),
       finding_count => maps:get(finding_count, Job, 0),
       error => error(maps:get(error, Job, null))}.
 

@@ -132,6 +132,7 @@ settings() ->
     #{max_pause => rabbit_hot_backup_settings:max_pause(),
       rate_limit => rabbit_hot_backup_settings:rate_limit(),
       compression => rabbit_hot_backup_settings:compression(),
+      transient_messages => rabbit_hot_backup_settings:transient_messages(),
       copy_to => text(rabbit_hot_backup_settings:copy_to()),
       stall_timeout => rabbit_hot_backup_settings:stall_timeout(),
       time_zone => rabbit_hot_backup_settings:time_zone(),

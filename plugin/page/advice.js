@@ -12,6 +12,7 @@ var page_words = [
     [/ \((?:--)?max[-_]pause\)/g, ' ("Maximum pause" under Settings)'],
     [/exceeded max_pause\b/g, 'exceeded the maximum pause'],
     [/ \((?:--)?rate[-_]limit\)/g, ' ("Rate limit" under Settings)'],
+    [/use --transient(?: or set hot_backup\.transient_messages = true)?/, 'set "Transient messages" to "include" under Settings'],
     [/ with --new-repository: .*$/, '.'],
     [/, or pass --allow-missing \S+ to /g, ', or '],
     [/`show ID --all` lists the queues\. .*$/, 'The page of the backup lists its queues.'],

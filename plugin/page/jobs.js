@@ -165,7 +165,17 @@ function outcome_text(job, backups) {
 
 function messages_of(backup) {
     var messages = backup.messages;
-    return messages ? messages.ready + messages.unacknowledged : undefined;
+    var omitted = backup.coverage ? backup.coverage.transient_omitted : 0;
+    return messages ? Math.max(0, messages.ready + messages.unacknowledged - omitted) : undefined;
+}
+
+// Short labels for the list. The page of the backup has the details.
+function omissions_of(backup) {
+    var coverage = backup.coverage || {};
+    return [
+        coverage.transient_omitted && fmt_count(coverage.transient_omitted) + ' transient omitted',
+        coverage.unflushed_queues && fmt_plural(coverage.unflushed_queues, 'queue', 'queues') + ' not flushed'
+    ].filter(Boolean);
 }
 
 // The totals of a backup's virtual hosts; without them, the broker's statistics.

@@ -2,6 +2,7 @@
 
 #include "sidecar/backup/backup_lock.hpp"
 #include "sidecar/backup/configuration_files.hpp"
+#include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/backup/creation_log.hpp"
 #include "sidecar/backup/image.hpp"
 #include "sidecar/backup/node_files.hpp"
@@ -391,18 +392,18 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
 
         BackupResult result;
         result.id = writer.id();
-        if (request.original) {
-            result.warnings = request.original->warnings;
-        }
+        result.warnings = request.original ? request.original->warnings : plan.node.warnings;
         result.summary = write_and_publish({broker, plan, writer, compatibility_check, space,
                                             progress, result.warnings, log, parent_backup,
                                             job.known, part ? &*part : nullptr, request.original});
         listing.reset();
+        auto coverage = result.summary.coverage;
         if (part) {
             progress("waiting for the other nodes", 0);
             // Whether it becomes a backup is no longer decided here.
             broker.on_interrupt({});
-            part->conclude(repository, *lock, writer, result.summary, result.warnings);
+            coverage =
+                part->conclude(repository, *lock, writer, result.summary, result.warnings).coverage;
         }
 
         // The backup exists from here on: a plugin that cannot be told any more does not undo it.
@@ -412,8 +413,9 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         pin_repository(broker, repository, plan.node, result.warnings);
         repair_parent(broker, repository, *lock, parent_backup, result);
         try {
-            broker.end_job(job.number, {result.id, writer.published().digest.hex(),
-                                        result.summary.bytes, nullptr});
+            broker.end_job(job.number,
+                           {result.id, writer.published().digest.hex(), result.summary.bytes,
+                            nullptr, creation_notices(result.warnings, coverage)});
         } catch (const Error& error) {
             result.warnings.push_back(
                 std::string("cannot notify the node that the backup finished: ") + error.what());

@@ -91,11 +91,13 @@ erlang::Map Part::tell_prepared(const Repository& repository, const BackupWriter
                         all_prepared);
 }
 
-void Part::publish(const Repository& repository, const Lock& lock, BackupWriter& writer,
-                   const MapFields& parts) {
+ClusterSummary Part::publish(const Repository& repository, const Lock& lock, BackupWriter& writer,
+                             const MapFields& parts) {
     std::string text;
+    ClusterManifest manifest;
     try {
-        text = to_text(compose(parts, order_), order_.cluster_backup);
+        manifest = compose(parts, order_);
+        text = to_text(manifest, order_.cluster_backup);
         repository.publish_cluster(lock, order_.cluster_backup, text);
     } catch (const Error&) {
         if (is_visible(repository, order_.cluster_backup, writer)) {
@@ -107,6 +109,7 @@ void Part::publish(const Repository& repository, const Lock& lock, BackupWriter&
         throw;
     }
     tell_published(text);
+    return manifest.summary;
 }
 
 void Part::tell_published(const std::string& text) {
@@ -119,8 +122,8 @@ void Part::tell_published(const std::string& text) {
     }
 }
 
-void Part::conclude(const Repository& repository, const Lock& lock, BackupWriter& writer,
-                    const Summary& summary, const std::vector<std::string>& warnings) {
+ClusterSummary Part::conclude(const Repository& repository, const Lock& lock, BackupWriter& writer,
+                              const Summary& summary, const std::vector<std::string>& warnings) {
     const auto answer = tell_prepared(repository, writer, summary, warnings);
     const MapFields fields("answer to part_prepared", answer);
     if (fields.find("abandoned")) {
@@ -137,8 +140,7 @@ void Part::conclude(const Repository& repository, const Lock& lock, BackupWriter
                 order_.cluster_backup + ".");
     }
     if (fields.find("publish")) {
-        publish(repository, lock, writer, fields.object("publish"));
-        return;
+        return publish(repository, lock, writer, fields.object("publish"));
     }
     const auto text = fields.text("manifest");
     const auto manifest = parse_cluster_manifest(text, order_.cluster_backup,
@@ -150,6 +152,7 @@ void Part::conclude(const Repository& repository, const Lock& lock, BackupWriter
                     "Please report this with the logs of all nodes.");
     }
     repository.publish_cluster(lock, order_.cluster_backup, text);
+    return manifest.summary;
 }
 
 }  // namespace hot_backup

@@ -29,17 +29,17 @@ public:
     // Tells that the part is durable, waits until every other one is, and puts the manifest of the
     // cluster backup beside it. Error: the cluster backup failed, and the part is withdrawn; but
     // where the plugin is lost nobody here knows, and it stays in doubt.
-    // `warnings` are for whoever has asked for the cluster backup.
-    void conclude(const Repository& repository, const Lock& lock, BackupWriter& writer,
-                  const Summary& summary, const std::vector<std::string>& warnings);
+    // `warnings` are for whoever has asked for the cluster backup. Returns its summary.
+    ClusterSummary conclude(const Repository& repository, const Lock& lock, BackupWriter& writer,
+                            const Summary& summary, const std::vector<std::string>& warnings);
 
 private:
     // Says that the part is durable; the plugin's answer, once all are.
     erlang::Map tell_prepared(const Repository& repository, const BackupWriter& writer,
                               const Summary& summary, std::vector<std::string> warnings);
     // The coordinator's: once the manifest of the whole is visible, all parts are a backup.
-    void publish(const Repository& repository, const Lock& lock, BackupWriter& writer,
-                 const MapFields& parts);
+    ClusterSummary publish(const Repository& repository, const Lock& lock, BackupWriter& writer,
+                           const MapFields& parts);
     void tell_published(const std::string& text);
 
     Broker& broker_;

@@ -51,21 +51,18 @@ void run_port_program(std::unique_ptr<erlang::Channel> channel) {
             }
         });
         try {
-            const auto result =
-                back_up(broker, storage_for_job(broker, order->repository, order->job),
-                        {.repository = order->repository,
-                         .job = order->job,
-                         .max_pause = order->max_pause,
-                         .rate_limit = order->rate_limit,
-                         .lock_patience = order->lock_patience,
-                         .new_repository = order->new_repository,
-                         .full = order->full,
-                         .tags = order->tags,
-                         .part = order->part},
-                        {});
-            for (const auto& warning : result.warnings) {
-                log_line("warning: " + warning);
-            }
+            // The plugin logs the warnings.
+            back_up(broker, storage_for_job(broker, order->repository, order->job),
+                    {.repository = order->repository,
+                     .job = order->job,
+                     .max_pause = order->max_pause,
+                     .rate_limit = order->rate_limit,
+                     .lock_patience = order->lock_patience,
+                     .new_repository = order->new_repository,
+                     .full = order->full,
+                     .tags = order->tags,
+                     .part = order->part},
+                    {});
         } catch (const Error& error) {
             log_line("backup failed: " + std::string(error.what()));
         }

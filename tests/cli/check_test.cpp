@@ -70,7 +70,7 @@ TEST_CASE("check passes on a good repository, during a backup, and leaves nothin
     const auto result = machine.check();
     INFO(result.output);
     CHECK(result.exit_code == 0);
-    CHECK(result.lines.size() == 12);
+    CHECK(result.lines.size() == 13);
     CHECK_THAT(check_item(result, "settings"), StartsWith("warning: not checked"));
     CHECK(check_item(result, "repository") == "ok: " + machine.repository.string());
     CHECK(check_item(result, "storage") == "ok: write, read, list and delete work");

@@ -65,6 +65,7 @@ std::string make_backup(const std::filesystem::path& directory, const Sample& sa
     auto summary = summary_of(sample.node, instant);
     summary.identity = sample.identity;
     summary.counts.queues = sample.queues;
+    summary.coverage = sample.coverage;
     writer.publish(summary, instant + std::chrono::milliseconds{1500});
     return writer.id();
 }

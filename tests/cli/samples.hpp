@@ -17,6 +17,7 @@ struct Sample {
     std::string internal_cluster_id = {};    // in the metadata; empty: none
     std::uint64_t queues = 2;
     std::string vhost = "/";
+    std::optional<hot_backup::Coverage> coverage = {};
 };
 
 // Makes a backup in the repository, and that first where need be. Returns its ID.

@@ -319,7 +319,8 @@ unsupported(Operation) ->
           {ok, rabbit_hot_backup_protocol:details()} | error.
 outcome(#{outcome := done, backup := Backup, bytes := Bytes} = Arguments)
   when is_binary(Backup), is_integer(Bytes) ->
-    Details = #{backup => Backup, bytes => Bytes},
+    Details = #{backup => Backup, bytes => Bytes,
+                notices => rabbit_hot_backup_notices:from_engine(maps:get(notices, Arguments, []))},
     case Arguments of
         #{manifest_xxh3_128 := Digest} when is_binary(Digest) ->
             {ok, Details#{published => #{backup => Backup, manifest_xxh3_128 => Digest}}};

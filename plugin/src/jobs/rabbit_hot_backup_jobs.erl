@@ -84,6 +84,7 @@
                  cancelled_for => rabbit_hot_backup_protocol:error(),  % while it runs
                  bytes => non_neg_integer(),
                  result => map(),                 % the program's summary, of tasks
+                 notices => [rabbit_hot_backup_notices:notice()],  % of a backup
                  finding_count => non_neg_integer(),
                  findings => [map()],             % what else the program had to say, of tasks
                  error => rabbit_hot_backup_protocol:error()}.
@@ -400,7 +401,7 @@ begin_requested(Session, Id, Jobs) ->
 finish(Id, Outcome, Details, #jobs{current = Current, finished = Known, findings = All,
                                   published = Published} = Jobs) ->
     {ok, #{kind := Kind} = Job} = current(Id, Jobs),
-    {State, Told} = told(Outcome, maps:with([backup, bytes, result, error], Details), Job),
+    {State, Told} = told(Outcome, maps:with([backup, bytes, result, notices, error], Details), Job),
     {{_, Monitor}, Others} = maps:take(slot(Kind), Current),
     erlang:demonitor(Monitor, [flush]),
     Findings = maps:get(findings, Details, []),
@@ -414,8 +415,16 @@ finish(Id, Outcome, Details, #jobs{current = Current, finished = Known, findings
     Kept = [Kept || #{id := Kept} <- Finished],
     New = [Backup || #{published := Backup} <- [Details]],
     digested(Ended, Jobs#jobs{current = Others, finished = Finished,
+                              digest = log_warnings(Ended, Jobs#jobs.digest),
                               published = lists:sublist(New ++ Published, ?PUBLISHED),
                               findings = maps:with(Kept, All#{Id => Findings})}).
+
+-spec log_warnings(job(), Digest) -> Digest when Digest :: rabbit_hot_backup_log_throttle:digest().
+%% A job without an actor belongs to the CLI, which prints its warnings itself.
+log_warnings(#{notices := Notices, actor := _} = Job, Digest) ->
+    rabbit_hot_backup_notices:log(whole(Job), Notices, is_routine(Job), Digest);
+log_warnings(_, Digest) ->
+    Digest.
 
 -spec kept([job()]) -> [job()].
 %% When there are too many, what the schedule did and went well is the first to go.

@@ -45,6 +45,7 @@
                         newest => #{instant := float(), seconds := float(),
                                     bytes := non_neg_integer(),
                                     new_bytes => non_neg_integer(), ratio => number(),
+                                    coverage => rabbit_hot_backup_program:object(),
                                     pause_us => non_neg_integer()},
                         newest_verified => float(),                       % its instant
                         checks := #{verify | drill => {Time :: float(), IsGood :: boolean()}}}.
@@ -372,12 +373,14 @@ repository(Backups) ->
 
 -spec newest(rabbit_hot_backup_program:object()) ->
           #{instant := float(), seconds := float(), bytes := non_neg_integer(),
-            new_bytes => non_neg_integer(), ratio => number(), pause_us => non_neg_integer()}.
+            new_bytes => non_neg_integer(), ratio => number(), pause_us => non_neg_integer(),
+            coverage => rabbit_hot_backup_program:object()}.
 newest(#{<<"bytes">> := Bytes} = Backup) ->
     [Started, Finished] = [rabbit_hot_backup_listing:time(Key, Backup)
                            || Key <- [<<"started">>, <<"finished">>]],
     Stored = maps:from_list([{Known, Value}
                              || {Key, Known} <- [{<<"new_bytes">>, new_bytes},
+                                                 {<<"coverage">>, coverage},
                                                  {<<"compression_ratio">>, ratio}],
                                 #{Key := Value} <- [Backup]]),
     Known = Stored#{instant => rabbit_hot_backup_listing:instant(Backup),

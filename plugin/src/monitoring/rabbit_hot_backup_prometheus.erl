@@ -181,5 +181,10 @@ newest(Repository, Now) ->
      {"last_compression_ratio", gauge,
       "Compression ratio of the newest backup",
       [Ratio || #{ratio := Ratio} <- Newest]},
+     {"last_omitted_transient_messages", gauge,
+      "Transient messages of durable queues that the newest backup omits",
+      [Count || #{coverage := #{<<"transient_omitted">> := Count}} <- Newest]},
+     {"last_unflushed_queues", gauge, "Queues that the newest backup could not flush",
+      [Count || #{coverage := #{<<"unflushed_queues">> := Count}} <- Newest]},
      {"last_pause_seconds", gauge, "How long the newest backup paused the node",
       [Pause / 1000000 || #{pause_us := Pause} <- Newest]}].

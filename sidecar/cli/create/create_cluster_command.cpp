@@ -5,6 +5,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
+#include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
@@ -168,17 +169,14 @@ void describe(const std::string& id, const ClusterManifest& manifest,
                            plural(static_cast<std::uint64_t>(queues), "queue", "queues") +
                            " had a member there: see `show`");
     }
-    for (const auto& warning : warnings) {
-        output.warning(warning);
-    }
+    auto json = to_json(id, manifest);
+    report_creation(warnings, summary.coverage, json, output);
     const auto absent = absent_files_of(manifest);
     print_absent_files(absent, output);
-    auto json = to_json(id, manifest);
     const auto own = std::ranges::find(manifest.parts, summary.coordinator, &ClusterPart::node);
     if (own != manifest.parts.end()) {
         json["repository"] = own->path;
     }
-    json["warnings"] = warnings;
     json["absent_files"] = to_json(absent);
     output.summary(std::move(json));
 }

@@ -2,6 +2,7 @@
 
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
+#include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/open.hpp"
@@ -51,15 +52,12 @@ void print_created(const BackupResult& result, const std::string& repository, bo
     if (!tags.empty()) {
         output.line("  tags " + printable(joined(tags, ", ")));
     }
-    for (const auto& warning : result.warnings) {
-        output.warning(warning);
-    }
+    auto json = to_json(result.id, summary);
+    report_creation(result.warnings, summary.coverage, json, output);
     const auto absent = absent_files(opened, result.id);
     print_absent_files(absent, output);
-    auto json = to_json(result.id, summary);
     json["repository"] = repository;
     json["tags"] = tags;
-    json["warnings"] = result.warnings;
     json["absent_files"] = to_json(absent);
     json.update(more);
     output.summary(std::move(json));

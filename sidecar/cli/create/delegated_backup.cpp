@@ -66,9 +66,22 @@ erlang::Term wishes(const Arguments& arguments, const std::string& repository) {
     return erlang::map(std::move(wanted));
 }
 
-// The ID of the backup.
-std::string await(erlang::NodeConnection& connection, const erlang::Term& job,
-                  const ProgressListener& listener) {
+// Those about coverage are derived from the summary.
+std::vector<std::string> general_warnings(const MapFields& job) {
+    std::vector<std::string> warnings;
+    if (job.find("notices")) {
+        for (const auto& notice : job.maps("notices")) {
+            if (notice.text("kind") == Notice::general) {
+                warnings.push_back(notice.text("message"));
+            }
+        }
+    }
+    return warnings;
+}
+
+// Returns the backup without its summary.
+BackupResult await(erlang::NodeConnection& connection, const erlang::Term& job,
+                   const ProgressListener& listener) {
     for (;;) {
         const auto answer = ask(connection, "job", job, call_timeout);
         const auto* map = answer.as<erlang::Map>();
@@ -78,7 +91,7 @@ std::string await(erlang::NodeConnection& connection, const erlang::Term& job,
         const MapFields status("job", *map);
         const auto state = status.atom("state");
         if (state == "done") {
-            return status.text("backup");
+            return {status.text("backup"), {}, general_warnings(status)};
         }
         if (state != "requested" && state != "running") {
             throw status.find("error") != nullptr
@@ -113,8 +126,9 @@ BackupResult delegate_backup(const erlang::NodeOptions& node, const Arguments& a
     erlang::NodeConnection connection(node);
     const auto job = ask(connection, "start_backup", wishes(arguments, repository), start_timeout);
     try {
-        const auto id = await(connection, job, listener);
-        return {id, open_repository(repository).read_manifest(id).summary(), {}};
+        auto result = await(connection, job, listener);
+        result.summary = open_repository(repository).read_manifest(result.id).summary();
+        return result;
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted) {
             cancel(node, job);

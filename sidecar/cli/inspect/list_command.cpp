@@ -6,6 +6,7 @@
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/cluster_parts_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
+#include "sidecar/repository/format/message_estimate.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
 #include "sidecar/repository/open.hpp"
@@ -19,8 +20,8 @@ namespace hot_backup {
 namespace {
 
 // An estimate: `list` does not read queues.
-std::string messages_text(const std::optional<MessageTotals>& messages) {
-    return messages ? "~" + std::to_string(messages->ready + messages->unacknowledged) : "-";
+std::string messages_text(std::optional<std::uint64_t> messages) {
+    return messages ? "~" + std::to_string(*messages) : "-";
 }
 
 constexpr std::size_t column_count = 12;
@@ -155,7 +156,7 @@ private:
         entry.line =
             row({entry.id, moment_text(summary.instant), format_age(age_of(summary.instant)),
                  format_bytes(summary.bytes), format_bytes(new_bytes), pause,
-                 std::to_string(summary.counts.queues), messages_text(summary.messages),
+                 std::to_string(summary.counts.queues), messages_text(estimate_messages(summary)),
                  describe_checks(annotations, now_), annotations.protection ? "yes" : "-",
                  printable(node), printable(joined(annotations.tags, ","))});
     }

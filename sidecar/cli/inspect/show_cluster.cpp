@@ -8,6 +8,7 @@
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/cluster_parts_output.hpp"
+#include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
@@ -94,6 +95,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     const auto identity = show_identity(repository, cluster_id, output);
     show_encryption(repository, output);
     show_annotations(annotations, output);
+    show_coverage(manifest.summary.coverage, output);
     output.line("parts");
     print_parts(parts, output);
     print_missing(manifest, output);
@@ -125,6 +127,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
         add_identity(json, {.id = identity});
         add_states(json, parts);
         add_annotations(json, annotations);
+        add_coverage(json, manifest.summary.coverage);
         json["encrypted"] = repository.master_keys() != nullptr;
         json["absent_files"] = to_json(absent);
         json["affected_queues"] = affected_json(manifest);

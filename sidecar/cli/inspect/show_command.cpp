@@ -5,6 +5,7 @@
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
+#include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
@@ -198,6 +199,7 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
     const auto identity = show_identity(repository, id, output);
     show_encryption(repository, output);
     show_annotations(annotations, output);
+    show_coverage(summary.coverage, output);
     const auto absent = absent_files(repository, id);
     print_absent_files(absent, output);
     std::optional<OrderedJson> files;
@@ -222,6 +224,7 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
         json.update(details_json(summary));
         add_identity(json, {.id = identity});
         add_annotations(json, annotations);
+        add_coverage(json, summary.coverage);
         json["encrypted"] = repository.master_keys() != nullptr;
         json["absent_files"] = to_json(absent);
         json["vhosts"] = to_json(vhosts, queues);

@@ -1,4 +1,5 @@
 #include "erlang_port/node_channel.hpp"
+#include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/broker/broker.hpp"
@@ -215,7 +216,7 @@ public:
         return {CheckResult::ok, free};
     }
 
-    CheckResult backup() const {
+    CheckResult backup() {
         if (!repository_ && !is_new_) {
             return needs(exists_ ? "the key" : "the repository");
         }
@@ -223,8 +224,34 @@ public:
             !arguments_.check.max_age) {
             return {CheckResult::skipped, "the node is a standby"};
         }
-        return judge_age(repository_ ? newest_in(*repository_) : NewestBackup{},
+        newest_ = repository_ ? newest_in(*repository_) : NewestBackup{};
+        return judge_age(newest_,
                          "Run `rabbitmq-hot-backup create`, and check hot_backup.schedule.");
+    }
+
+    CheckResult messages() const {
+        if (!newest_.good) {
+            return needs("a backup");
+        }
+        const auto& id = newest_.good->id;
+        const auto coverage = newest_.good->of_cluster
+                                  ? repository_->read_cluster(id).summary.coverage
+                                  : repository_->read_manifest(id).summary().coverage;
+        if (!coverage) {
+            return {CheckResult::skipped, "the backup does not record which messages it omits"};
+        }
+        const auto notices = coverage_notices(coverage);
+        if (notices.empty()) {
+            return {CheckResult::ok, "no omitted transient messages or unflushed queues"};
+        }
+        std::vector<std::string> findings;
+        std::vector<std::string> fixes;
+        for (const auto& notice : notices) {
+            findings.push_back(notice.message);
+            fixes.push_back(notice.hint);
+        }
+        return {notices.front().is_warning ? CheckResult::warning : CheckResult::ok,
+                joined(findings, "; "), joined(fixes, " ")};
     }
 
 private:
@@ -316,6 +343,7 @@ private:
     bool exists_ = false;
     bool is_new_ = false;  // the first backup will initialize it
     std::optional<Repository> repository_;
+    NewestBackup newest_;
 };
 
 }  // namespace
@@ -334,6 +362,7 @@ ExitCode check_command(const Arguments& arguments, Output& output) {
     report.run("hooks", [&] { return check.hooks(); });
     report.run("space", [&] { return check.space(); });
     report.run("backup", [&] { return check.backup(); });
+    report.run("messages", [&] { return check.messages(); });
     return report.finish();
 }
 

@@ -1,5 +1,6 @@
 #include "sidecar/cli/output/cluster_output.hpp"
 
+#include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
 
@@ -59,6 +60,7 @@ OrderedJson to_json(const std::string& cluster_id, const ClusterManifest& manife
                             {"unacknowledged", messages->unacknowledged},
                             {"bytes", messages->bytes}};
     }
+    add_coverage_totals(json, summary.coverage);
     json["stop"] = {
         {"attempts", summary.stop.attempts},           {"pause_us", summary.stop.pause_us},
         {"overlap_us", summary.stop.overlap_us},       {"window_us", summary.stop.window_us},

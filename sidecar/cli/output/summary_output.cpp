@@ -1,6 +1,7 @@
 #include "sidecar/cli/output/summary_output.hpp"
 
 #include "sidecar/cli/output/cluster_output.hpp"
+#include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
 
@@ -65,6 +66,7 @@ OrderedJson to_json(const std::string& backup_id, const Summary& summary) {
                             {"unacknowledged", messages->unacknowledged},
                             {"bytes", messages->bytes}};
     }
+    add_coverage_totals(json, summary.coverage);
     if (const auto& cut = summary.cut) {
         json["cut"] = {{"acquisition_us", cut->acquisition_us},
                        {"hold_us", cut->hold_us},

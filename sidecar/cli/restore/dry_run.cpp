@@ -1,6 +1,7 @@
 #include "sidecar/cli/restore/dry_run.hpp"
 
 #include "sidecar/cli/output/absent_files.hpp"
+#include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/restore/layout.hpp"
@@ -53,14 +54,17 @@ OrderedJson dry_run_restore(const Repository& repository, const std::string& id,
         moved_aside.push_back(path.string());
     }
     print_absent_files(absent, output);
-    return {{"backup", id},
-            {"dry_run", true},
-            {"node", renames ? arguments.as_node : summary.node},
-            {"rabbitmq_version", summary.rabbitmq_version},
-            {"bytes", layout.bytes()},
-            {"data_dir", directory},
-            {"would_move_aside", moved_aside},
-            {"absent_files", to_json(absent)}};
+    warn_of_coverage(summary.coverage, output);
+    OrderedJson json{{"backup", id},
+                     {"dry_run", true},
+                     {"node", renames ? arguments.as_node : summary.node},
+                     {"rabbitmq_version", summary.rabbitmq_version},
+                     {"bytes", layout.bytes()},
+                     {"data_dir", directory},
+                     {"would_move_aside", moved_aside},
+                     {"absent_files", to_json(absent)}};
+    add_coverage(json, summary.coverage);
+    return json;
 }
 
 }  // namespace hot_backup

@@ -1,4 +1,5 @@
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
@@ -19,6 +20,13 @@
 
 namespace hot_backup {
 namespace {
+
+// A started node lacks only its transient messages, so this command restores exactly those.
+std::string restore_missing_command(const Repository& repository, const std::string& id,
+                                    const std::string& node) {
+    return "rabbitmq-hot-backup restore " + id + " --all --missing --into " + shell_word(node) +
+           " --repository " + shell_word(absolute_directory(repository.directory()).string());
+}
 
 // `cluster`: the backup that it is a part of, or empty.
 Restored restore(const Repository& repository, const std::string& id, const std::string& cluster,
@@ -44,13 +52,20 @@ Restored restore(const Repository& repository, const std::string& id, const std:
                     restore_event(node.node, printable(node.data_directory.string())), output);
     }
     auto start_here = start_steps(node);
+    auto coverage = repository.read_manifest(id).summary().coverage;
+    auto transient_command =
+        coverage && coverage->transient_included > 0
+            ? restore_missing_command(repository, cluster.empty() ? id : cluster, node.node)
+            : std::string();
     return {std::move(node),
             id,
             time.count(),
             std::move(start_here),
             absent_files(repository, id),
             forecast_recovery(repository, id, cluster),
-            options.renaming.has_value()};
+            options.renaming.has_value(),
+            std::move(coverage),
+            std::move(transient_command)};
 }
 
 std::vector<Neighbour> checked_neighbours(const Repository& repository, const std::string& cluster,

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
+#include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 
 #include <cmath>
@@ -80,6 +81,17 @@ void print_recovery(const RecoveryForecast& recovery, Output& output) {
                 ". Until a few seconds after that, queues may report too few messages.");
 }
 
+void print_transient_step(const Restored& restored, Output& output) {
+    output.line("");
+    output.line(
+        "The backup includes " +
+        plural(restored.coverage->transient_included, "transient message", "transient messages") +
+        ", which RabbitMQ discards at startup. Once the node is running, and before consumers "
+        "connect, run:");
+    output.line("");
+    print_commands({restored.transient_command}, output);
+}
+
 void add_start(const Restored& restored, OrderedJson& json) {
     json["environment"] = OrderedJson::object();
     for (const auto& [name, value] : environment_of(restored.node)) {
@@ -100,6 +112,7 @@ void print(const Restored& restored, Output& output) {
                 ", " + format_duration(restored.seconds));
     print_places(restored, output);
     print_named_files(restored, output);
+    warn_of_coverage(restored.coverage, output);
     if (node.owner_refused) {
         output.warning(
             "the file system does not allow changing the owner of the restored files: make sure "
@@ -119,6 +132,9 @@ void print(const Restored& restored, Output& output) {
     if (restored.recovery) {
         output.line("");
         print_recovery(*restored.recovery, output);
+    }
+    if (!restored.transient_command.empty()) {
+        print_transient_step(restored, output);
     }
 }
 
@@ -162,6 +178,10 @@ OrderedJson to_json(const Restored& restored) {
                             {"measured", restored.recovery->measured}};
     }
     add_start(restored, json);
+    add_coverage(json, restored.coverage);
+    if (!restored.transient_command.empty()) {
+        json["restore_transient"] = restored.transient_command;
+    }
     return json;
 }
 

@@ -22,6 +22,8 @@ struct Restored {
     std::vector<NamedFile> absent;  // files that its configuration names and no backup has
     std::optional<RecoveryForecast> recovery;
     bool renamed = false;
+    std::optional<Coverage> coverage = {};
+    std::string transient_command = {};  // restores its transient messages; empty: it has none
 };
 
 void print(const Restored& restored, Output& output);

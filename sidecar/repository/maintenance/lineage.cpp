@@ -3,6 +3,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
+#include "sidecar/repository/format/message_estimate.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 
 #include <algorithm>
@@ -21,9 +22,7 @@ BackupOrigin common_origin(const std::string& backup_id, const auto& summary) {
     origin.supersedes = summary.identity.supersedes;
     origin.basis = origin.identity.empty() ? IdentityBasis::unread : IdentityBasis::certain;
     origin.queues = summary.counts.queues;
-    if (summary.messages) {
-        origin.messages = summary.messages->ready + summary.messages->unacknowledged;
-    }
+    origin.messages = estimate_messages(summary);
     return origin;
 }
 
