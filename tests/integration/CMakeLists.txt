@@ -58,6 +58,7 @@ also_on_debian(
     integration.cluster
     integration.consistency
     integration.killed_program
+    integration.late_writes
     integration.metadata_store
     integration.session
     integration.standby_operations)

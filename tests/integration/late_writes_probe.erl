@@ -5,7 +5,7 @@
 
 -behaviour(gen_server).
 
--export([keep_retaining/1, retain/3, retain_many/3, retained/2]).
+-export([retain/3, retain_many/3, inflate_retained/0, raft_term/1]).
 -export([start_delaying/0, stop_delaying/0, written_before/1, delayed/0]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
@@ -13,14 +13,6 @@
 
 %% ------------------------------------------------------------------
 %% MQTT 3.1.1, as much of it as fits into packets of less than 128 bytes
-
-%% A retained message every few milliseconds, so that RabbitMQ finds no quiet moment to save them.
-keep_retaining(Port) ->
-    spawn(fun() -> keep_retaining(connect(Port), 1) end).
-
-keep_retaining(Socket, Number) ->
-    publish(Socket, <<"busy">>, integer_to_binary(Number)),
-    receive after 20 -> keep_retaining(Socket, Number + 1) end.
 
 retain(Port, Topic, Body) ->
     Socket = connect(Port),
@@ -40,14 +32,10 @@ retain_many(Port, Count, Size) ->
          end || First <- lists:seq(1, Count, 100)],
     gen_tcp:close(Socket).
 
-%% What a new subscriber gets of a topic.
-retained(Port, Topic) ->
-    Socket = connect(Port),
-    ok = gen_tcp:send(Socket, packet(16#82, [<<1:16>>, text(Topic), <<0>>])),
-    {16#90, _} = packet_of(Socket),
-    {_, <<Length:16, Topic:Length/binary, Body/binary>>} = packet_of(Socket),
-    ok = gen_tcp:close(Socket),
-    Body.
+%% Makes a table larger than what a backup flushes.
+inflate_retained() ->
+    dets:insert(hd(rabbit_hot_backup_compat:retained_messages()),
+                {retained_message, <<"large">>, binary:copy(<<0>>, 33 * 1024 * 1024)}).
 
 connect(Port) ->
     {ok, Socket} = gen_tcp:connect({127, 0, 0, 1}, Port, [binary, {active, false}]),
@@ -72,6 +60,20 @@ packet_of(Socket) ->
     {Type, Content}.
 
 text(Text) -> [<<(byte_size(Text)):16>>, Text].
+
+%% ------------------------------------------------------------------
+%% Raft
+
+%% The current term of the queue "new" in a data directory's files; 0 without one.
+raft_term(Directory) ->
+    [{_, UId}] = lists:append([dets:lookup(Names, '%2F_new')
+                               || {_, Names} <- rabbit_hot_backup_compat:ra_directories()]),
+    Copy = binary_to_list(Directory) ++ "-meta.dets",
+    {ok, _} = file:copy(filename:join([Directory, "quorum", node(), "meta.dets"]), Copy),
+    {ok, Table} = dets:open_file(make_ref(), [{file, Copy}]),
+    Terms = [element(2, Row) || Row <- dets:lookup(Table, UId)],
+    ok = dets:close(Table),
+    lists:max([0 | Terms]).
 
 %% ------------------------------------------------------------------
 %% Delayed messages

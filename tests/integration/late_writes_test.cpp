@@ -3,13 +3,16 @@
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
+#include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 
 #include <catch2/catch.hpp>
 
 #include <algorithm>
 #include <atomic>
+#include <csignal>
 #include <cstdio>
+#include <sstream>
 #include <thread>
 #include <vector>
 
@@ -17,24 +20,73 @@ namespace late_writes_cases {
 
 using namespace harness;
 using namespace integration;
+using namespace std::chrono_literals;
 
 namespace {
-
-constexpr int topics = 20;
-
-std::string topic(int number) {
-    return "orders/" + std::to_string(number);
-}
 
 erlang::Term late_writes(const Broker& broker, const std::string& function,
                          std::vector<erlang::Term> arguments = {}) {
     return broker.call("late_writes_probe", function, std::move(arguments));
 }
 
-BrokerOptions with_mqtt(const Port& port) {
-    return {.plugins = {"rabbitmq_mqtt"},
-            .configuration =
-                "mqtt.listeners.tcp.1 = 127.0.0.1:" + std::to_string(port.number()) + "\n"};
+struct Node {
+    explicit Node(BrokerOptions options = {}) : broker(with_protocols(std::move(options))) {
+        load_module(broker, source_path("tests/integration/late_writes_probe.erl"));
+    }
+
+    BrokerOptions with_protocols(BrokerOptions options) const {
+        options.plugins = {"rabbitmq_mqtt", "rabbitmq_recent_history_exchange"};
+        options.configuration =
+            "mqtt.listeners.tcp.1 = 127.0.0.1:" + std::to_string(mqtt.number()) + "\n";
+        if (has_streams()) {
+            options.plugins.emplace_back("rabbitmq_stream");
+            options.configuration +=
+                "stream.listeners.tcp.1 = 127.0.0.1:" + std::to_string(stream.number()) + "\n";
+        }
+        return options;
+    }
+
+    Process clients(const std::string& command) const {
+        std::vector<std::string> arguments{source_path("tests/integration/late_writes_clients.py"),
+                                           command, std::to_string(broker.amqp_port()),
+                                           std::to_string(mqtt.number())};
+        if (has_streams()) {
+            arguments.push_back(std::to_string(stream.number()));
+        }
+        return {"/usr/bin/python3", arguments};
+    }
+
+    Port mqtt;
+    Port stream;
+    Broker broker;
+};
+
+// With Khepri, plugins' Mnesia tables are in no checkpoint.
+const Node& shared_node() {
+    static const Node node({.metadata_store = metadata_stores().back()});
+    return node;
+}
+
+nlohmann::json back_up(const Broker& broker) {
+    const auto made = create_backup(broker, broker.repository());
+    INFO(made.output << made.error_output);
+    REQUIRE(made.exit_code == 0);
+    return made.line("summary");
+}
+
+hot_backup::Timestamp time_of(const nlohmann::json& text) {
+    return hot_backup::parse_timestamp(text.get<std::string>()).value();
+}
+
+int rounds_before(const Process& traffic, hot_backup::Timestamp time) {
+    std::istringstream lines(traffic.output());
+    int last = 0;
+    std::int64_t microseconds = 0;
+    for (int round = 0;
+         lines >> round >> microseconds && microseconds < time.time_since_epoch().count();) {
+        last = round;
+    }
+    return last;
 }
 
 // The node as a restore of the newest backup makes it.
@@ -45,6 +97,20 @@ void restore(const Broker& broker, const std::filesystem::path& repository,
                                    "--repository", repository.string()});
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
+}
+
+void check_delayed(const Broker& original, const Broker& booted, hot_backup::Timestamp instant) {
+    const auto microseconds = static_cast<std::uint64_t>(instant.time_since_epoch().count());
+    const auto confirmed = late_writes(original, "written_before", {erlang::integer(microseconds)})
+                               .as_unsigned()
+                               .value();
+    CHECK(confirmed > 0);
+    const auto delayed = late_writes(booted, "delayed");
+    const auto last = delayed.element(1)->as_unsigned().value();
+    CHECK(delayed.element(0)->as_unsigned() == last);
+    // One more may have been in flight.
+    CHECK(last >= confirmed);
+    CHECK(last <= confirmed + 1);
 }
 
 using Milliseconds = std::chrono::duration<double, std::milli>;
@@ -76,77 +142,80 @@ void print_times(const char* when, const std::vector<double>& times) {
 
 }  // namespace
 
-TEST_CASE("retained messages of MQTT are in a backup, also when they change all the time") {
-    const Port port;
-    const Broker broker(with_mqtt(port));
-    load_module(broker, source_path("tests/integration/late_writes_probe.erl"));
-    const auto number = erlang::integer(port.number());
-    late_writes(broker, "keep_retaining", {number});
-    for (int n = 0; n < topics; ++n) {
-        late_writes(broker, "retain",
-                    {number, erlang::binary(topic(n)), erlang::binary(std::to_string(n))});
-    }
-    const TempDir files;
-    const auto made = create_backup(broker, files / "repository");
-    INFO(made.output << made.error_output);
-    REQUIRE(made.exit_code == 0);
+TEST_CASE("a backup under steady light traffic has every kind of deferred write") {
+    const Broker& broker = shared_node().broker;
+    auto traffic = shared_node().clients("run");
+    wait_for("30 rounds", 3min,
+             [&] { return !traffic.running() || rounds_before(traffic, hot_backup::now()) >= 30; });
+    late_writes(broker, "start_delaying");
+    AmqpClient client(broker.amqp_port());
+    client.declare_queue("new", {.arguments = {{"x-queue-type", {std::string("quorum")}}}});
+    client.publish("", "new", "its Raft server has a name");
+    const auto backup = back_up(broker);
+    late_writes(broker, "stop_delaying");
+    INFO(traffic.error_output());
+    REQUIRE(traffic.running());
+    traffic.signal(SIGKILL);
 
-    restore(broker, files / "repository", files / "base");
-    const Port other;
-    auto options = with_mqtt(other);
-    options.hot_backup = false;
-    options.data = files / "base";
-    options.node = broker.node();
-    const Broker booted(options);
-    load_module(booted, source_path("tests/integration/late_writes_probe.erl"));
-    for (int n = 0; n < topics; ++n) {
-        INFO(topic(n));
-        CHECK(late_writes(booted, "retained",
-                          {erlang::integer(other.number()), erlang::binary(topic(n))}) ==
-              erlang::binary(std::to_string(n)));
+    const TempDir files;
+    const auto directory = files / "base" / broker.node();
+    restore(broker, broker.repository(), files / "base");
+    CHECK(late_writes(broker, "raft_term", {erlang::binary(directory.string())})
+              .as_unsigned()
+              .value() > 0);
+    const Node booted({.hot_backup = false, .data = files / "base", .node = broker.node()});
+    if (has_streams()) {
+        wait_for_streams(booted.broker);
     }
+    const Result inspected = booted.clients("inspect").wait(3min);
+    INFO(inspected.output << inspected.error_output);
+    REQUIRE(inspected.exit_code == 0);
+    CHECK(AmqpClient(booted.broker.amqp_port()).get("new"));
+
+    const auto instant = time_of(backup.at("instant"));
+    const auto found = nlohmann::json::parse(inspected.output);
+    for (const auto& [kind, round] : found.items()) {
+        INFO(kind);
+        if (kind == "session_qos0" || (kind == "history" && metadata_store(broker) == "mnesia")) {
+            CHECK(round == 0);  // a restart loses them too
+        } else if (kind == "retained" || kind == "session_from_amqp") {
+            CHECK(round >= rounds_before(traffic, time_of(backup.at("started"))));  // flushed
+        } else {
+            CHECK(round >= rounds_before(traffic, instant));
+        }
+    }
+    check_delayed(broker, booted.broker, instant);
+    CHECK_THAT(backup.at("warnings").dump(), Catch::Contains("mqtt-subscription-session_qos0"));
 }
 
-TEST_CASE("messages that a plugin keeps in Mnesia without a sync are in a backup, to the last") {
-    // With Khepri they are beside the metadata, and in no checkpoint.
-    const Broker broker({.metadata_store = metadata_stores().back()});
-    load_module(broker, source_path("tests/integration/late_writes_probe.erl"));
-    late_writes(broker, "start_delaying");
-    const TempDir files;
-    const auto made = create_backup(broker, files / "repository");
-    INFO(made.output << made.error_output);
-    REQUIRE(made.exit_code == 0);
-    late_writes(broker, "stop_delaying");
-    const auto instant =
-        hot_backup::parse_timestamp(made.line("summary").at("instant").get<std::string>());
-    REQUIRE(instant);
-    const auto confirmed =
-        late_writes(
-            broker, "written_before",
-            {erlang::integer(static_cast<std::uint64_t>(instant->time_since_epoch().count()))})
-            .as_unsigned()
-            .value();
-    CHECK(confirmed > 0);
+TEST_CASE("a backup warns of retained messages that it cannot flush") {
+    const Broker& broker = shared_node().broker;
+    const auto warnings = [&] { return back_up(broker).at("warnings").dump(); };
+    const auto use_store = [&](const std::string& store) {
+        broker.eval(
+            "application:set_env(rabbitmq_mqtt, retained_message_store, "
+            "rabbit_mqtt_retained_msg_store_" +
+            store + ").");
+    };
+    CHECK_THAT(warnings(), !Catch::Contains("retained"));
+    use_store("ets");
+    CHECK_THAT(warnings(), Catch::Contains("retained MQTT messages are not in the backup"));
+    use_store("dets");
 
-    restore(broker, files / "repository", files / "base");
-    const Broker booted({.hot_backup = false, .data = files / "base", .node = broker.node()});
-    load_module(booted, source_path("tests/integration/late_writes_probe.erl"));
-    const auto delayed = late_writes(booted, "delayed");
-    const auto last = delayed.element(1)->as_unsigned().value();
-    CHECK(delayed.element(0)->as_unsigned() == last);
-    // The one that was on its way may be there.
-    CHECK(last >= confirmed);
-    CHECK(last <= confirmed + 1);
+    late_writes(
+        broker, "retain",
+        {erlang::integer(shared_node().mqtt.number()), erlang::binary("a"), erlang::binary("b")});
+    late_writes(broker, "inflate_retained");
+    CHECK_THAT(warnings(), Catch::Contains("more than 32 MiB of retained"));
 }
 
 // No test: integration.late_writes "[measure]"
 TEST_CASE("how long the retained messages of MQTT take to be written", "[.measure]") {
-    const Port port;
-    const Broker broker(with_mqtt(port));
-    load_module(broker, source_path("tests/integration/late_writes_probe.erl"));
+    const Node node;
+    const Broker& broker = node.broker;
     AmqpClient client(broker.amqp_port());
     client.declare_queue("measured");
-    const auto number = erlang::integer(port.number());
+    const auto number = erlang::integer(node.mqtt.number());
     constexpr int rounds = 20;
     for (const std::uint64_t messages : {1000U, 100'000U}) {
         broker.call("late_writes_probe", "retain_many",

@@ -46,6 +46,7 @@ describe() ->
       disk_free_limit => rabbit_hot_backup_compat:disk_free_limit(),
       directories => rabbit_hot_backup_compat:directories(),
       node_files => rabbit_hot_backup_compat:node_files(),
+      warnings => rabbit_hot_backup_late_writes:warnings(),
       configuration => [file(Role, Path)
                         || {Role, Path} <- rabbit_hot_backup_compat:configuration_files()]}.
 
