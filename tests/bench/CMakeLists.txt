@@ -11,6 +11,7 @@ add_executable(bench
     cluster.cpp
     copies.cpp
     encryption.cpp
+    flush.cpp
     full.cpp
     increments.cpp
     indexes.cpp
