@@ -31,9 +31,7 @@ Notice omitted_transient_notice(const Coverage& coverage) {
             coverage.transient_requested
                 ? "They were requested but could not be backed up: the backup's log has the "
                   "reason. Persistent messages (delivery_mode 2) are not affected."
-                : "To back up such messages, publish them as persistent (delivery_mode 2), or on "
-                  "RabbitMQ 3.13 and later use --transient or set hot_backup.transient_messages = "
-                  "true."};
+                : transient_hint};
 }
 
 }  // namespace

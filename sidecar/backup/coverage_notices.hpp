@@ -10,6 +10,10 @@
 
 namespace hot_backup {
 
+inline constexpr const char* transient_hint =
+    "To back up such messages, publish them as persistent (delivery_mode 2), or on RabbitMQ 3.13 "
+    "and later use --transient or set hot_backup.transient_messages = true.";
+
 // Warnings first. Queue names are not escaped for a terminal.
 std::vector<Notice> coverage_notices(const std::optional<Coverage>& coverage);
 

@@ -1,5 +1,7 @@
 #include "sidecar/contents/backup_directory.hpp"
 
+#include "sidecar/rabbitmq/queue/transient_export.hpp"
+
 #include <algorithm>
 #include <array>
 #include <set>
@@ -48,7 +50,7 @@ BackupDirectory::BackupDirectory(const Repository& repository, const std::string
     auto manifest = repository.read_manifest(backup_id);
     std::set<std::string, std::less<>> outside;
     while (auto entry = manifest.next_file()) {
-        if (entry->kind != "data" && entry->kind != "directory") {
+        if (entry->kind != "data" && entry->kind != "directory" && entry->kind != transient_kind) {
             continue;
         }
         const bool inside = entry->path.starts_with(data);
@@ -91,7 +93,7 @@ std::vector<DataFile> BackupDirectory::list(std::string_view directory) const {
     std::vector<DataFile> found;
     for (auto file = files_.lower_bound(prefix);
          file != files_.end() && file->first.starts_with(prefix); ++file) {
-        if (file->second.entry.kind == "data") {
+        if (file->second.entry.kind != "directory") {
             found.push_back({file->first, file->second.entry.size});
         }
     }
@@ -100,7 +102,7 @@ std::vector<DataFile> BackupDirectory::list(std::string_view directory) const {
 
 std::optional<DataFile> BackupDirectory::find(std::string_view path) const {
     const auto file = files_.find(path);
-    if (file == files_.end() || file->second.entry.kind != "data") {
+    if (file == files_.end() || file->second.entry.kind == "directory") {
         return std::nullopt;
     }
     return DataFile{file->first, file->second.entry.size};

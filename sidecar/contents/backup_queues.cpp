@@ -5,6 +5,7 @@
 #include "sidecar/rabbitmq/queue/queue_members.hpp"
 #include "sidecar/rabbitmq/queue/quorum_queue.hpp"
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
+#include "sidecar/rabbitmq/queue/transient_export.hpp"
 
 #include <algorithm>
 
@@ -26,6 +27,18 @@ constexpr std::uint64_t most_kept_entries = std::uint64_t{1} << 20;
 // An empty queue takes memory too.
 std::uint64_t kept_entries_of(const QueueContents& contents) {
     return contents.index_size() + 256;
+}
+
+void add_transient_fingerprint(Checksum& sum, DataDirectory& data, const QueueName& queue,
+                               bool with_shared_store) {
+    if (const auto exported = data.find(transient_export_path(queue.vhost, queue.name))) {
+        for (const auto& block : data.blocks(*exported)) {
+            sum.update(block.digest.hex());
+        }
+        if (with_shared_store) {
+            add_fingerprint(sum, data, transient_store_directory(queue.vhost));
+        }
+    }
 }
 
 }  // namespace
@@ -71,6 +84,13 @@ std::unique_ptr<BackupQueue> BackupQueues::open(const QueueName& queue) {
         last_ = {queue, open_contents(queue, definition)};
     }
     return messages_of(queue, last_.second);
+}
+
+std::unique_ptr<BackupQueue> BackupQueues::open_recoverable(const QueueName& queue) {
+    auto all = open(queue);
+    return all->counts().transient == 0
+               ? std::move(all)
+               : messages_of(queue, open_contents(queue, definition_of(queue), false));
 }
 
 std::unique_ptr<BackupQueue> BackupQueues::open_member(const QueueName& queue,
@@ -147,6 +167,7 @@ Digest BackupQueues::fingerprint(const QueueName& queue, bool with_shared_store)
             if (with_shared_store) {
                 add_fingerprint(sum, member->directory, shared_store_directory(queue.vhost));
             }
+            add_transient_fingerprint(sum, member->directory, queue, with_shared_store);
         }
     }
     return sum.digest();
@@ -200,7 +221,8 @@ BackupQueues::Node& BackupQueues::open_node(const BackedUpNode& node) {
 }
 
 std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queue,
-                                                           const Definition& definition) try {
+                                                           const Definition& definition,
+                                                           bool with_transient) try {
     const auto& [type, placement, max_priority] = definition;
     if (placement.leader.empty() && (type == "classic" || placement.members.empty())) {
         throw UnsupportedQueue("its definition does not name its node");
@@ -209,7 +231,7 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
         const auto leader = members_of({placement.leader, {placement.leader}, {}});
         if (!leader.empty()) {
             return open_classic_queue(leader.front()->directory, queue.vhost, queue.name,
-                                      max_priority);
+                                      max_priority, with_transient);
         }
         if (placement.members.size() > 1) {
             throw UnsupportedQueue("the backup may have a mirror of it, but not its leader");

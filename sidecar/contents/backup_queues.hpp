@@ -62,6 +62,8 @@ public:
     // read it. Error failed: too few of its nodes are in the backup, or it is unsupported and the
     // backup is not bootable. Error damaged: names the file.
     std::unique_ptr<BackupQueue> open(const QueueName& queue);
+    // Like open(), without the transient messages, which a booted broker discards.
+    std::unique_ptr<BackupQueue> open_recoverable(const QueueName& queue);
     // Opens a queue that will be read later, and keeps it for that open() while all kept queues
     // fit into about 32 MiB. Throws like open().
     QueueCounts open_ahead(const QueueName& queue);
@@ -99,7 +101,8 @@ private:
     Node& open_node(const BackedUpNode& node);
     std::vector<Node*> members_of(const Placement& placement);
     std::unique_ptr<QueueContents> open_contents(const QueueName& queue,
-                                                 const Definition& definition);
+                                                 const Definition& definition,
+                                                 bool with_transient = true);
 
     const BackupSet& backup_;
     BackupDirectory::BeforeRead before_read_;

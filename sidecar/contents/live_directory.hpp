@@ -29,6 +29,11 @@ public:
     explicit LiveDirectory(Roots roots, Hidden hidden = {})
         : roots_(std::move(roots)), hidden_(std::move(hidden)) {}
 
+    // A file that exists only in memory.
+    void add_file(const std::string& path, const std::string& content) {
+        files_.insert_or_assign(path, File{Descriptor(), content.size(), content});
+    }
+
     std::vector<DataFile> list(std::string_view directory) const override;
     std::optional<DataFile> find(std::string_view path) const override;
     bool has_directory(std::string_view directory) const override;

@@ -6,6 +6,7 @@
 #include "sidecar/rabbitmq/queue/classic_queue.hpp"
 #include "sidecar/rabbitmq/queue/quorum_queue.hpp"
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
+#include "sidecar/rabbitmq/queue/transient_export.hpp"
 
 #include <chrono>
 #include <thread>
@@ -31,7 +32,10 @@ std::unique_ptr<QueueContents> open_live_quorum_queue(const LiveQueue& queue, Li
 
 std::unique_ptr<QueueContents> open_live_contents(const LiveQueue& queue, LiveDirectory& data) {
     if (queue.type == "classic") {
-        return open_classic_queue(data, queue.name.vhost, queue.name.name, queue.max_priority);
+        data.add_file(transient_export_path(queue.name.vhost, queue.name.name),
+                      queue.transient_export);
+        return open_classic_queue(data, queue.name.vhost, queue.name.name, queue.max_priority,
+                                  true);
     }
     if (queue.type == "quorum") {
         return open_live_quorum_queue(queue, data);

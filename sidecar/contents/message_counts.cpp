@@ -53,6 +53,7 @@ void take_counts(StoredQueue& queue, const QueueCounts& counts) {
     known.first_offset = counts.first_offset;
     known.last_offset = counts.last_offset;
     queue.exact = true;
+    queue.shortfall = find_shortfall(known, counts.messages, counts.transient);
 }
 
 std::string reason_of(const Error& error) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "sidecar/definitions/queue_statistics.hpp"
+#include "sidecar/definitions/shortfall.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 
 #include <optional>
@@ -23,8 +24,9 @@ struct StoredQueue {
     bool exact = false;
     std::string estimate_reason = {};
     // What remains an estimate although the number of messages is exact.
-    bool unacknowledged_estimated = false;  // the files do not say how many of them were held
-    bool bytes_estimated = false;           // the broker measured another number of messages
+    bool unacknowledged_estimated = false;    // the files do not say how many of them were held
+    bool bytes_estimated = false;             // the broker measured another number of messages
+    std::optional<Shortfall> shortfall = {};  // known only if `exact`
 };
 
 // The number of messages in a queue, if known. A stream's is estimated from its offsets.

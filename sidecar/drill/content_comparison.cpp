@@ -38,6 +38,7 @@ ContentComparison::ContentComparison(const BackupSet& backup, const std::vector<
       interrupt_(std::move(interrupt)),
       progress_(std::move(progress)),
       files_(backup, [this](std::uint64_t) { keep_alive(); }),
+      recorded_(backup),
       served_(list_contents(running_everywhere(started), source_)) {}
 
 std::vector<QueueName> ContentComparison::running_queues() const {
@@ -48,6 +49,25 @@ std::vector<QueueName> ContentComparison::running_queues() const {
         }
     }
     return queues;
+}
+
+std::optional<Shortfall> ContentComparison::shortfall(const QueueName& queue) {
+    const auto& recorded = recorded_.of(queue);
+    if (!recorded.expected && !recorded.expected_transient) {
+        return std::nullopt;
+    }
+    try {
+        const auto counts = files_.open(queue)->counts();
+        return find_shortfall(recorded, counts.messages, counts.transient);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
+            throw;
+        }
+        const auto& served = served_.at(queue);
+        return served.messages
+                   ? find_shortfall(recorded, *served.messages + served.dead_letters, std::nullopt)
+                   : std::nullopt;
+    }
 }
 
 ContentVerdict ContentComparison::compare(const QueueName& queue) {
@@ -116,7 +136,7 @@ std::vector<MessageMatcher> ContentComparison::open_files(const QueueName& queue
         }
     }
     if (matchers.empty()) {
-        add(files_.open(queue));
+        add(files_.open_recoverable(queue));
     }
     return matchers;
 }

@@ -7,6 +7,8 @@
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/contents/recorded_counts.hpp"
+#include "sidecar/definitions/shortfall.hpp"
 #include "sidecar/drill/message_matcher.hpp"
 #include "sidecar/sandbox/queue_differences.hpp"
 #include "sidecar/transfer/source_contents.hpp"
@@ -33,6 +35,8 @@ public:
                       ComparisonProgress progress);
 
     std::vector<QueueName> running_queues() const;
+    // Against the count of the original queue. The booted one stands in for unreadable files.
+    std::optional<Shortfall> shortfall(const QueueName& queue);
     // Once for each of them, since it empties the queue. Error: a broker has ended.
     ContentVerdict compare(const QueueName& queue);
 
@@ -50,6 +54,7 @@ private:
     ComparisonProgress progress_;
     std::uint64_t consumed_bytes_ = 0;
     BackupQueues files_;
+    RecordedCounts recorded_;
     AllContents served_;
     std::map<std::string, AmqpAddress> logins_;  // by vhost
 };

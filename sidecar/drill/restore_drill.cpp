@@ -64,6 +64,12 @@ public:
             if (differing_.contains(shown)) {
                 continue;
             }
+            if (const auto shortfall = comparison.shortfall(queue)) {
+                stale_counts_.erase(shown);
+                publish({"queue", shown.vhost, shown.name, "messages", shortfall->expected,
+                         shortfall->found});
+                continue;
+            }
             const auto result = comparison.compare(queue);
             if (!result.obstacle.empty()) {
                 drill_.uncompared.push_back({shown, replace_invalid_utf8(result.obstacle)});

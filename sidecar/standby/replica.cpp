@@ -1,5 +1,6 @@
 #include "sidecar/standby/replica.hpp"
 
+#include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/standby/standby_operations.hpp"
 #include "sidecar/standby/stream_sync.hpp"
 #include "sidecar/transfer/retained_messages.hpp"
@@ -27,6 +28,20 @@ void throw_if_standby_is_older(const std::string& standby, const std::string& so
 bool concerns_one_queue(const Error& error) {
     return error.code() == ErrorCode::failed || error.code() == ErrorCode::damaged ||
            error.code() == ErrorCode::locked;
+}
+
+std::vector<std::string> omissions_of(const BackupSet& backup) {
+    Coverage coverage;
+    for (const auto& node : backup.nodes) {
+        coverage.add(node.summary.coverage.value_or(Coverage{}));
+    }
+    std::vector<std::string> omissions;
+    for (const auto& notice : coverage_notices(coverage)) {
+        if (notice.is_warning) {
+            omissions.push_back(notice.text());
+        }
+    }
+    return omissions;
 }
 
 }  // namespace
@@ -84,6 +99,7 @@ Round Replica::apply(const std::string& backup, bool compare) {
     state_.instant = round.instant;
     state_.applying.clear();
     state_.boots = boots;
+    state_.omissions = omissions_of(next->set);
     state_.held_back = round.definitions.held_back;
     if (std::exchange(marked_, false) || to_text(state_) != recorded) {
         write_standby_state(standby_, state_);

@@ -57,7 +57,8 @@ StandbyState read_standby_state(const Json& json) {
         .queues = json.at("queues"),
         .messages = json.at("messages"),
         .held_back = json.at("held_back"),
-        .problems = json.at("problems")};
+        .problems = json.at("problems"),
+        .omissions = json.value("omissions", std::vector<std::string>())};
     for (const auto& queue : json.at("behind")) {
         state.behind.insert({from_base64(queue.at(0).get<std::string>()).value(),
                              from_base64(queue.at(1).get<std::string>()).value()});
@@ -99,7 +100,8 @@ std::string to_text(const StandbyState& state) {
                            {"messages", state.messages},
                            {"held_back", state.held_back},
                            {"behind", std::move(behind)},
-                           {"problems", state.problems}};
+                           {"problems", state.problems},
+                           {"omissions", state.omissions}};
     return json.dump(-1, ' ', false, OrderedJson::error_handler_t::replace);
 }
 

@@ -48,6 +48,7 @@ struct StandbyState {
     // What is not equal to `backup`, and why.
     std::set<QueueName> behind = {};
     std::vector<std::string> problems = {};
+    std::vector<std::string> omissions = {};  // warnings about what `backup` itself lacks
 };
 
 std::string_view name_of(StandbyState::Phase phase);

@@ -109,6 +109,8 @@ TEST_CASE("recorded requests and their replies") {
         {"checkpoint_stream", "checkpoint_stream_reply"},
         {"statistics_stream", "statistics_stream_reply"},
         {"inventory_stream", "inventory_stream_reply"},
+        {"census_stream", "census_stream_reply"},
+        {"transient_stream", "transient_stream_reply"},
         {"checkpoint_end", "checkpoint_end_reply"},
         {"definition_rules", "definition_rules_reply"},
         {"declare", "declare_reply"},

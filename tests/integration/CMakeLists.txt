@@ -21,6 +21,7 @@ add_integration_test(consistency consistency_test.cpp)
 add_integration_test(cluster cluster_test.cpp ram_node_test.cpp)
 add_integration_test(cluster_tls cluster_tls_test.cpp)
 add_integration_test(late_writes late_writes_test.cpp)
+add_integration_test(queue_memory flush_test.cpp transient_test.cpp)
 add_integration_test(standby_operations standby_operations_test.cpp)
 
 # Clusters in a network of their own: as root.
@@ -60,5 +61,6 @@ also_on_debian(
     integration.killed_program
     integration.late_writes
     integration.metadata_store
+    integration.queue_memory
     integration.session
     integration.standby_operations)

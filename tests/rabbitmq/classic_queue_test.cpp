@@ -1,3 +1,4 @@
+#include "sidecar/rabbitmq/queue/transient_export.hpp"
 #include "tests/rabbitmq/queue_file_builders.hpp"
 #include "tests/rabbitmq/queue_mutations.hpp"
 
@@ -241,6 +242,42 @@ TEST_CASE("damaged files of a classic queue cause nothing but an Error") {
             shared_message('x', binary_term("X")) + shared_message('s', binary_term("S"));
     }
     check_mutations(data, open_queue_q);
+}
+
+TEST_CASE("an export adds the live transient messages of a classic queue, each once") {
+    MemoryDirectory data;
+    ClassicSegment()
+        .add("from before a restart", 1, 0)
+        .add_slot(0, 0, 0, std::string(16, '\0'))
+        .add("persistent")
+        .add("written later", 1, 0)
+        .add("on disk", 1, 0)
+        .add_slot(1, 0, 1, std::string(16, 'x'))
+        .add("after the export", 1, 0)
+        .write(data, queue_directory + "0");
+    data.files[vhost_directory + "msg_store_transient/0.rdq"] =
+        shared_message('x', binary_term("large"));
+    const auto record = [](char tag, std::uint64_t sequence, std::uint64_t value) {
+        return tag + big_endian(sequence, 8) + big_endian(value, 8);
+    };
+    const auto message = [&](std::uint64_t sequence, const std::string& body) {
+        return record(2, sequence, binary_term(body).size()) + binary_term(body);
+    };
+    const auto open = [&] { return open_classic_queue(data, "/", "q", std::nullopt, true); };
+    auto& exported = data.files[hot_backup::transient_export_path("/", "q")];
+    exported =
+        record(1, 1, 6) + message(1, "in memory") + message(3, "written later") + record(0, 0, 0);
+
+    CHECK(read_all(*open()) ==
+          terms({"in memory", "persistent", "written later", "on disk", "large"}));
+    CHECK(open()->counts().transient == 4);
+    CHECK(read_all(*open_queue_q(data)) == terms({"persistent"}));
+    while (!exported.empty()) {
+        exported.pop_back();
+        CHECK(read_all(*open()) == terms({"persistent"}));
+    }
+    exported = record(1, 1, 6) + message(3, "a") + message(1, "b") + record(0, 0, 0);
+    CHECK_THROWS_WITH(open(), Contains("invalid record"));
 }
 
 }  // namespace classic_queue_cases

@@ -6,6 +6,7 @@
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/pagination.hpp"
 #include "sidecar/contents/message_counts.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
@@ -318,8 +319,15 @@ std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::st
                         "Run `show` to list its vhosts.");
         }
     }
-    count_messages({repository}, backup_id, matching_queues(vhosts, wanted.part),
+    const auto queues = matching_queues(vhosts, wanted.part);
+    count_messages({repository}, backup_id, queues,
                    wanted.exact ? std::nullopt : std::optional(default_read_budget(repository)));
+    for (const auto* queue : queues) {
+        if (output != nullptr && queue->shortfall) {
+            const QueueName name{queue->statistics.vhost, queue->statistics.name};
+            output->warning(printable(describe(name)) + ' ' + to_text(*queue->shortfall));
+        }
+    }
     return vhosts;
 }
 

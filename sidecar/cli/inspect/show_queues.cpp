@@ -47,6 +47,21 @@ std::string type_text(const StoredQueue& queue) {
     return printable(queue.type) + (queue.version ? " v" + std::to_string(*queue.version) : "");
 }
 
+// "  (50 transient omitted)"; empty for a complete queue.
+std::string gaps_text(const StoredQueue& queue) {
+    std::vector<std::string> gaps;
+    if (const auto& shortfall = queue.shortfall) {
+        gaps.push_back(std::to_string(shortfall->expected - shortfall->found) + " missing");
+    }
+    if (const auto& omitted = queue.statistics.transient_omitted) {
+        gaps.push_back(std::to_string(*omitted) + " transient omitted");
+    }
+    if (queue.statistics.unflushed) {
+        gaps.emplace_back("not flushed");
+    }
+    return gaps.empty() ? "" : "  (" + joined(gaps, ", ") + ")";
+}
+
 // A sum of what may be unknown.
 struct Total {
     std::uint64_t sum = 0;
@@ -127,7 +142,8 @@ std::string size_text(const StoredQueue& queue) {
 
 std::string queue_row(const StoredQueue& queue) {
     return pad(ready_text(queue), 12) + pad(unacknowledged_text(queue), 10) +
-           pad(size_text(queue), 10) + pad(type_text(queue), 12) + printable(queue.statistics.name);
+           pad(size_text(queue), 10) + pad(type_text(queue), 12) +
+           printable(queue.statistics.name) + gaps_text(queue);
 }
 
 void Estimates::add(const StoredQueue& queue) {
@@ -208,6 +224,14 @@ OrderedJson to_json(const StoredQueue& queue) {
     add("bytes", known.bytes);
     add("first_offset", known.first_offset);
     add("last_offset", known.last_offset);
+    add("transient_omitted", known.transient_omitted);
+    add("transient_included", known.transient_included);
+    if (known.unflushed) {
+        json["unflushed"] = true;
+    }
+    if (queue.shortfall) {
+        json["shortfall"] = queue.shortfall->expected - queue.shortfall->found;
+    }
     json["estimated"] = !queue.exact;
     if (!queue.exact) {
         json["estimate_reason"] = replace_invalid_utf8(queue.estimate_reason);

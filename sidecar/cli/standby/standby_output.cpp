@@ -102,6 +102,9 @@ void print_standby_state(const std::string& node, const StandbyState& state,
     for (const auto& problem : state.problems) {
         row("problem", problem);
     }
+    for (const auto& omission : state.omissions) {
+        output.warning(printable(omission));
+    }
     OrderedJson json{
         {"node", node},
         {"state", name_of(state.phase)},
@@ -118,7 +121,8 @@ void print_standby_state(const std::string& node, const StandbyState& state,
         {"queues", state.queues},
         {"messages", state.messages},
         {"held_back", state.held_back},
-        {"problems", state.problems}};
+        {"problems", state.problems},
+        {"omissions", state.omissions}};
     if (has_follower) {
         json["follower"] = *has_follower;
     }

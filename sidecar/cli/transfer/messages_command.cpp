@@ -5,6 +5,7 @@
 #include "sidecar/cli/transfer/message_printer.hpp"
 #include "sidecar/cli/transfer/message_server.hpp"
 #include "sidecar/cli/transfer/messages_from_directory.hpp"
+#include "sidecar/cli/transfer/queue_gaps.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
 #include "sidecar/transfer/source_contents.hpp"
@@ -54,9 +55,13 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
         return printed != arguments.messages.count;
     };
     const auto from_files = open_from_files(files, queue, arguments.boot, output).from_files;
+    QueueGaps gaps(backup, output);
+    gaps.warn_of_omissions(queue);
     if (from_files) {
+        gaps.check_files(queue, from_files->counts());
         print(*from_files);
     } else {
+        gaps.check_booted(queue, std::nullopt);
         read_booted(backup, queue, arguments, output, print);
     }
     output.summary({{"backup", id},
@@ -65,6 +70,7 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
                     {"messages", printed},
                     {"booted", !from_files},
                     {"warnings", output.warnings()}});
+    throw_if_incomplete(gaps.losses());
     return exit_done;
 }
 

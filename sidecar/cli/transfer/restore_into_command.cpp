@@ -7,6 +7,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/occupied_queues.hpp"
 #include "sidecar/cli/transfer/period_restore.hpp"
+#include "sidecar/cli/transfer/queue_gaps.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -57,7 +58,8 @@ public:
           connection_(connect_to_target(arguments, arguments.transfer.into)),
           target_(*connection_),
           // The target drops a connection that leaves its ticks unanswered.
-          files_(backup_, [this](std::uint64_t) { target_.poll(); }) {}
+          files_(backup_, [this](std::uint64_t) { target_.poll(); }),
+          gaps_(backup_, output) {}
 
     void run() {
         if (period_) {
@@ -88,6 +90,8 @@ public:
         } else {
             restore_messages();
         }
+        // Only now, so that the journal is not kept: another run could not deliver these either.
+        note(gaps_.losses());
         output_.summary({{"backup", origin_.id},
                          {"node", target_.identity().node},
                          {"source", to_json(origin_)},
@@ -347,6 +351,9 @@ private:
     }
 
     void survey(Journal* journal) {
+        for (const auto& queue : plan_.queues) {
+            gaps_.warn_of_omissions(queue.move.from);
+        }
         if (period_) {
             survey_period(journal);
             return;
@@ -360,6 +367,7 @@ private:
         auto found = survey_queues(plan_, files_, journal);
         for (const auto& [queue, counts] : found.readable) {
             print_incomplete(queue, counts, output_);
+            gaps_.check_files(queue, counts);
         }
         for (const auto& [queue, reason] : found.to_boot) {
             print_fallback(queue, reason, output_);
@@ -469,8 +477,14 @@ private:
         } else {
             messages_ += outcome.messages;
             earlier_ += outcome.earlier;
-            present_ += outcome.present.value_or(PresentCounts{}).messages;
+            const auto present = outcome.present.value_or(PresentCounts{}).messages;
+            present_ += present;
             doubtful_ += outcome.doubtful_end - outcome.doubtful_begin;
+            if (!readable_.contains(outcome.move.from)) {
+                gaps_.check_booted(
+                    outcome.move.from,
+                    outcome.chosen ? std::nullopt : std::optional(outcome.messages + present));
+            }
         }
         print_outcome(outcome, output_);
         if (wanted_.amqp && outcome.earlier > 0 && outcome.type != "stream") {
@@ -502,6 +516,7 @@ private:
     std::unique_ptr<TransferTarget> connection_;
     TransferTarget& target_;
     BackupQueues files_;
+    QueueGaps gaps_;
     std::map<QueueName, QueueCounts> readable_;  // from their files
     TransferPlan plan_;
     std::chrono::steady_clock::time_point planned_at_;

@@ -31,7 +31,7 @@ void read_v2_segment(DataDirectory& data, const DataFile& index, const ConsumeIn
     const auto store = data.find(index.path.substr(0, index.path.size() - 2) + "qs");
     for (auto at = v2_header_size; at + V2Slot::width <= content.size(); at += V2Slot::width) {
         const V2Slot slot(std::string_view(content).substr(at, V2Slot::width));
-        if (!slot.is_unacknowledged || !slot.is_persistent) {
+        if (!slot.is_unacknowledged) {
             continue;
         }
         ClassicIndexEntry entry;
@@ -44,6 +44,7 @@ void read_v2_segment(DataDirectory& data, const DataFile& index, const ConsumeIn
         }
         // The header has the sequence number of the first slot.
         entry.sequence = load_big_endian<8>(&content[5]) + (at - v2_header_size) / V2Slot::width;
+        entry.is_persistent = slot.is_persistent;
         consume(entry);
     }
 }
@@ -76,12 +77,13 @@ void read_v1_file(DataDirectory& data, const DataFile& file, std::optional<std::
             ++sequence.marks;
         } else if (entry->kind == Kind::acknowledgement) {
             sequence.marks = V1Sequence::acknowledged;
-        } else if (entry->is_persistent && entry->id != ClassicMessageId{}) {
+        } else if (entry->id != ClassicMessageId{}) {
             sequence.publication =
                 entry->term_size == 0
                     ? shared_store_entry(file, entry->id)
                     : ClassicIndexEntry{ClassicIndexEntry::Store::index, &file,
                                         at + entry->header_size, entry->term_size};
+            sequence.publication->is_persistent = entry->is_persistent;
         }
         at += entry->size();
     }
@@ -135,14 +137,20 @@ void read_v1_index(DataDirectory& data, const std::string& vhost_directory,
 }  // namespace
 
 void read_classic_index(DataDirectory& data, const std::string& vhost_directory,
-                        const std::string& queue_directory, const ConsumeIndexEntry& consume) {
+                        const std::string& queue_directory, const ConsumeIndexEntry& consume,
+                        bool with_transient) {
     bool has_v1_entries = false;
     read_v1_index(data, vhost_directory, queue_directory, [&](const ClassicIndexEntry& entry) {
-        has_v1_entries = true;
-        consume(entry);
+        if (entry.is_persistent || with_transient) {
+            has_v1_entries = true;
+            consume(entry);
+        }
     });
     for (const auto& segment : numbered_files(data, queue_directory, ".qi")) {
         read_v2_segment(data, segment.file, [&](const ClassicIndexEntry& entry) {
+            if (!entry.is_persistent && !with_transient) {
+                return;
+            }
             if (has_v1_entries) {
                 throw UnsupportedQueue("the queue was being converted to another index version");
             }

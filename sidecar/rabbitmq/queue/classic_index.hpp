@@ -1,4 +1,4 @@
-// Classic queue index: lists the persistent, unacknowledged entries of one queue directory.
+// Classic queue index: lists the unacknowledged entries of one queue directory.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/classic_format.hpp"
@@ -21,12 +21,14 @@ struct ClassicIndexEntry {
     std::uint32_t size = 0;  // without the header of a record
     ClassicMessageId id = {};
     std::uint64_t sequence = 0;
+    bool is_persistent = true;
 };
 
 // Calls `consume`, which may read from `data`, in the order of the sequence numbers. Throws
-// UnsupportedQueue, and Error damaged.
+// UnsupportedQueue, and Error damaged. Transient entries may be left over from before a restart.
 void read_classic_index(DataDirectory& data, const std::string& vhost_directory,
                         const std::string& queue_directory,
-                        const std::function<void(const ClassicIndexEntry&)>& consume);
+                        const std::function<void(const ClassicIndexEntry&)>& consume,
+                        bool with_transient = false);
 
 }  // namespace hot_backup

@@ -5,6 +5,7 @@
 #include "sidecar/rabbitmq/queue/classic_store_scan.hpp"
 #include "sidecar/rabbitmq/queue/known_files.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
+#include "sidecar/rabbitmq/queue/transient_export.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -14,6 +15,7 @@ namespace hot_backup {
 namespace {
 
 constexpr const char* shared_store_name = "/msg_store_persistent";
+constexpr const char* transient_store_name = "/msg_store_transient";
 
 // The records of a .qs file that were found valid.
 struct QueueStoreScan {
@@ -29,20 +31,25 @@ class ClassicQueue final : public QueueContents {
 public:
     // `directories` are in the order of delivery.
     ClassicQueue(DataDirectory& data, const std::string& vhost_directory,
-                 const std::vector<std::string>& directories)
+                 const std::vector<std::string>& directories,
+                 const std::optional<DataFile>& exported)
         : data_(data) {
-        std::deque<SharedMessage> shared;
-        std::uint64_t lane = 0;
-        for (const std::string& directory : directories) {
-            require_known_files(data_, directory, DirectoryKind::classic_queue);
-            const std::size_t first = locations_.size();
-            read_classic_index(data_, vhost_directory, directory,
-                               [&](const ClassicIndexEntry& entry) { add(entry, lane, shared); });
-            check_newest_records(first);
-            ++lane;
+        auto lanes =
+            exported ? read_transient_export(data_, *exported) : std::vector<TransientLane>();
+        lanes.resize(directories.size());
+        Unresolved unresolved;
+        for (std::size_t lane = 0; lane < directories.size(); ++lane) {
+            require_known_files(data_, directories[lane], DirectoryKind::classic_queue);
+            read_lane(vhost_directory, directories[lane], lane, lanes[lane], exported, unresolved);
         }
-        in_shared_store_ = shared.size();
-        locate_shared(shared, vhost_directory + shared_store_name);
+        in_shared_store_ = unresolved.persistent.size() + unresolved.transient.size();
+        locate_shared(unresolved.persistent, vhost_directory + shared_store_name);
+        locate_shared(unresolved.transient, vhost_directory + transient_store_name);
+        for (std::size_t position = 0; position < locations_.size(); ++position) {
+            if (unresolved.is_transient[position] && locations_[position].file != absent) {
+                ++transient_;
+            }
+        }
         incomplete_ =
             std::erase_if(locations_, [](const Location& place) { return place.file == absent; });
     }
@@ -50,7 +57,8 @@ public:
     QueueCounts counts() const override {
         return {.messages = locations_.size(),
                 .incomplete = incomplete_,
-                .in_shared_store = in_shared_store_};
+                .in_shared_store = in_shared_store_,
+                .transient = transient_};
     }
 
     StoredMessage read(std::uint64_t position) override {
@@ -94,6 +102,47 @@ private:
         std::size_t position;  // in locations_
     };
 
+    // Needed only while the queue is opened.
+    struct Unresolved {
+        std::deque<SharedMessage> persistent;
+        std::deque<SharedMessage> transient;
+        std::vector<bool> is_transient;  // for each of locations_
+    };
+
+    // Merges the index with the exported messages, by sequence number.
+    void read_lane(const std::string& vhost_directory, const std::string& directory,
+                   std::uint64_t lane, const TransientLane& transient,
+                   const std::optional<DataFile>& exported, Unresolved& unresolved) {
+        auto next = transient.messages.begin();
+        const auto add_exported_below = [&](std::uint64_t end) {
+            for (; next != transient.messages.end() && next->sequence < end; ++next) {
+                add({ClassicIndexEntry::Store::index,
+                     &*exported,
+                     next->offset,
+                     next->size,
+                     {},
+                     next->sequence,
+                     false},
+                    lane, unresolved);
+            }
+        };
+        const auto add_indexed = [&](const ClassicIndexEntry& entry) {
+            add_exported_below(entry.sequence);
+            // The queue may have written a message after it was exported.
+            const bool is_exported =
+                next != transient.messages.end() && next->sequence == entry.sequence;
+            if (entry.is_persistent || (!is_exported && transient.first <= entry.sequence &&
+                                        entry.sequence < transient.end)) {
+                add(entry, lane, unresolved);
+            }
+        };
+        const std::size_t first = locations_.size();
+        read_classic_index(data_, vhost_directory, directory, add_indexed,
+                           transient.first < transient.end);
+        add_exported_below(transient.end);
+        check_newest_records(first);
+    }
+
     std::uint32_t number_of(const DataFile& file, bool is_queue_store) {
         if (files_.empty() || files_.back().file.path != file.path) {
             files_.push_back({file, is_queue_store});
@@ -101,12 +150,12 @@ private:
         return static_cast<std::uint32_t>(files_.size() - 1);
     }
 
-    void add(const ClassicIndexEntry& entry, std::uint64_t lane,
-             std::deque<SharedMessage>& shared) {
+    void add(const ClassicIndexEntry& entry, std::uint64_t lane, Unresolved& unresolved) {
         using Store = ClassicIndexEntry::Store;
         Location location{entry.offset, entry.size, absent, lane << 56U | entry.sequence};
         if (entry.store == Store::shared) {
-            shared.push_back({entry.id, locations_.size()});
+            (entry.is_persistent ? unresolved.persistent : unresolved.transient)
+                .push_back({entry.id, locations_.size()});
         } else if (entry.store == Store::index) {
             location.file = number_of(*entry.file, false);
         } else if (entry.store == Store::queue && entry.offset <= entry.file->size &&
@@ -114,6 +163,7 @@ private:
             location.file = number_of(*entry.file, true);
         }
         locations_.push_back(location);
+        unresolved.is_transient.push_back(!entry.is_persistent);
     }
 
     // None: the record is not valid.
@@ -199,6 +249,7 @@ private:
     std::deque<Location> locations_;  // grows without a second copy
     std::uint64_t incomplete_ = 0;
     std::uint64_t in_shared_store_ = 0;
+    std::uint64_t transient_ = 0;
 };
 
 std::string directory_of_vhost(std::string_view vhost) {
@@ -229,15 +280,21 @@ std::string shared_store_directory(std::string_view vhost) {
     return directory_of_vhost(vhost) + shared_store_name;
 }
 
+std::string transient_store_directory(std::string_view vhost) {
+    return directory_of_vhost(vhost) + transient_store_name;
+}
+
 std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::string_view vhost,
                                                   std::string_view name,
-                                                  std::optional<std::int64_t> max_priority) {
+                                                  std::optional<std::int64_t> max_priority,
+                                                  bool with_transient) {
     const std::string vhost_directory = directory_of_vhost(vhost);
     if (!data.has_directory(vhost_directory)) {
         throw UnsupportedQueue("the directory of its vhost, " + vhost_directory + ", is missing");
     }
-    return std::make_unique<ClassicQueue>(data, vhost_directory,
-                                          classic_queue_directories(vhost, name, max_priority));
+    return std::make_unique<ClassicQueue>(
+        data, vhost_directory, classic_queue_directories(vhost, name, max_priority),
+        with_transient ? data.find(transient_export_path(vhost, name)) : std::nullopt);
 }
 
 }  // namespace hot_backup

@@ -1,0 +1,62 @@
+#include "sidecar/cli/transfer/queue_gaps.hpp"
+
+#include "sidecar/backup/coverage_notices.hpp"
+#include "sidecar/definitions/shortfall.hpp"
+
+namespace hot_backup {
+
+QueueGaps::QueueGaps(const BackupSet& backup, Output& output) : output_(output) {
+    try {
+        recorded_ = RecordedCounts(backup);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::damaged) {
+            throw;
+        }
+        output_.warning("cannot compare the queues with their recorded counts: " +
+                        printable(error.what()));
+    }
+}
+
+void QueueGaps::warn_of_omissions(const QueueName& queue) const {
+    const auto& recorded = recorded_.of(queue);
+    if (const auto omitted = recorded.transient_omitted) {
+        output_.warning("the backup omits " +
+                        plural(*omitted, "transient message", "transient messages") + " of " +
+                        printable(describe(queue)) + ". " + transient_hint);
+    }
+    if (recorded.unflushed) {
+        output_.warning(printable(describe(queue)) +
+                        " did not respond to the flush: the backup may lack messages that were "
+                        "published without confirms, and contain acknowledged ones");
+    }
+}
+
+void QueueGaps::check_files(const QueueName& queue, const QueueCounts& counts) {
+    check_count(queue, counts.messages, counts.transient);
+}
+
+void QueueGaps::check_booted(const QueueName& queue, std::optional<std::uint64_t> messages) {
+    if (const auto transient = recorded_.of(queue).transient_included) {
+        losses_.emplace_back(
+            ErrorCode::failed,
+            "a booted broker discards the " +
+                plural(*transient, "transient message", "transient messages") + " of " +
+                describe(queue),
+            "They can be read only from the backup's files. After a restore with --boot, run "
+            "it again with --missing instead.");
+    }
+    if (messages) {
+        check_count(queue, *messages, std::nullopt);
+    }
+}
+
+void QueueGaps::check_count(const QueueName& queue, std::uint64_t messages,
+                            std::optional<std::uint64_t> transient) {
+    if (const auto shortfall = find_shortfall(recorded_.of(queue), messages, transient)) {
+        losses_.emplace_back(
+            ErrorCode::failed, describe(queue) + ' ' + to_text(*shortfall),
+            "Another backup may have the others: see `history`. Please report this.");
+    }
+}
+
+}  // namespace hot_backup

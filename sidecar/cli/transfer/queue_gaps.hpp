@@ -1,0 +1,33 @@
+// Queue gaps: reports the messages that a queue held, but that its backup cannot give.
+#pragma once
+
+#include "sidecar/cli/output/output.hpp"
+#include "sidecar/contents/recorded_counts.hpp"
+#include "sidecar/rabbitmq/queue/queue_contents.hpp"
+
+namespace hot_backup {
+
+class QueueGaps {
+public:
+    // Corrupt statistics cause a warning: they must not prevent a restore.
+    QueueGaps(const BackupSet& backup, Output& output);
+
+    // What was already known when the backup was created.
+    void warn_of_omissions(const QueueName& queue) const;
+
+    // These add what they find to losses().
+    void check_files(const QueueName& queue, const QueueCounts& counts);
+    // `messages`: all that a booted broker has of the queue, if that is known.
+    void check_booted(const QueueName& queue, std::optional<std::uint64_t> messages);
+    const std::vector<Error>& losses() const noexcept { return losses_; }
+
+private:
+    void check_count(const QueueName& queue, std::uint64_t messages,
+                     std::optional<std::uint64_t> transient);
+
+    Output& output_;
+    RecordedCounts recorded_;
+    std::vector<Error> losses_;
+};
+
+}  // namespace hot_backup
