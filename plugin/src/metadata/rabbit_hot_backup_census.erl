@@ -34,12 +34,17 @@ survey(Queues, Flush, Timeout) ->
 
 -spec peek(queue()) -> map() | awake | empty.
 peek(#{name := Name, server := Server}) ->
-    case is_pid(Server) andalso process_info(Server, [current_function, status, reductions]) of
-        [{_, {erlang, hibernate, 3}}, {_, waiting}, {_, Reductions}] ->
+    case is_pid(Server) andalso process_info(Server, [current_function, status]) of
+        [{_, {erlang, hibernate, 3}}, {_, waiting}] ->
             case rabbit_hot_backup_statistics:at_hibernation(Name) of
-                #{messages := 0} -> empty;
-                %% The same `process` twice proves that the queue did not run in between.
-                Count -> Count#{process => erlang:phash2({Server, Reductions}), arrivals => 0}
+                unknown ->
+                    #{};
+                {0, _, _} ->
+                    empty;
+                {Messages, Persistent, Since} ->
+                    %% The same `process` twice proves that the queue did not wake up in between.
+                    #{process => erlang:phash2({Server, Since}), arrivals => 0,
+                      messages => Messages, persistent => Persistent}
             end;
         _ ->
             awake

@@ -21,16 +21,16 @@ run(HandOver) ->
     end.
 
 -spec at_hibernation(rabbit_hot_backup_compat:queue()) ->
-          #{messages => non_neg_integer(), persistent => non_neg_integer()}.
-%% The exact counts of a classic queue that hibernates now. Empty if the node collects none.
+          {Messages :: integer(), Persistent :: integer(), Since :: integer()} | unknown.
+%% The exact counts of a classic queue that hibernates now, if the node collects statistics.
 at_hibernation({VHost, Name}) ->
     case {ets:lookup(queue_coarse_metrics, {resource, VHost, queue, Name}),
           maps:from_list(details(VHost, Name))} of
         {[{_, _, _, Messages, _}], #{persistent := Persistent, idle_since := Since}}
           when is_integer(Messages), is_integer(Persistent), is_integer(Since) ->
-            #{messages => Messages, persistent => Persistent};
+            {Messages, Persistent, Since};
         _ ->
-            #{}
+            unknown
     end.
 
 -spec finish([map()], rabbit_hot_backup_metadata:sink()) -> ok | {error, term()}.

@@ -37,13 +37,12 @@ void QueueGaps::check_files(const QueueName& queue, const QueueCounts& counts) {
 
 void QueueGaps::check_booted(const QueueName& queue, std::optional<std::uint64_t> messages) {
     if (const auto transient = recorded_.of(queue).transient_included) {
-        losses_.emplace_back(
-            ErrorCode::failed,
-            "a booted broker discards the " +
-                plural(*transient, "transient message", "transient messages") + " of " +
-                describe(queue),
-            "They can be read only from the backup's files. After a restore with --boot, run "
-            "it again with --missing instead.");
+        losses_.emplace_back(ErrorCode::failed,
+                             "a booted broker discards the " +
+                                 plural(*transient, "transient message", "transient messages") +
+                                 " of " + describe(queue),
+                             "Only the backup's files have them: `messages` without --boot prints "
+                             "them, and `import` delivers them.");
     }
     if (messages) {
         check_count(queue, *messages, std::nullopt);
