@@ -128,13 +128,14 @@ TEST_CASE("the command line backs up a node that talks TLS, and brings a queue b
     found.environment["RABBITMQ_CTL_ERL_ARGS"] =
         "-proto_dist inet_tls -ssl_dist_optfile " + cluster.tls_file();
     auto arguments = create_arguments(node, repository);
-    arguments.insert(arguments.end(), {"--compression", "none"});
+    arguments.insert(arguments.end(), {"--compression", "none", "--transient"});
     const auto created = run_cli(arguments, found);
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
     const auto summary = created.line("summary");
     CHECK(summary.at("node") == node.node());
     CHECK(summary.at("stored_bytes") == summary.at("bytes"));
+    CHECK(summary.at("coverage").at("transient_requested") == true);
     CHECK(run_cli({"verify", "latest", "--repository", repository}).exit_code == 0);
 
     AmqpClient client(node.amqp_port());

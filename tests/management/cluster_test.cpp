@@ -152,6 +152,30 @@ TEST_CASE("rabbitmqctl backs up the cluster") {
     CHECK(list.output.find(newest.at("backup").get<std::string>()) != std::string::npos);
 }
 
+TEST_CASE("a cluster backup reports the transient messages of another node") {
+    const auto& cluster = managed_cluster();
+    harness::AmqpClient client(cluster.at(1).amqp_port());
+    client.declare_queue("volatile");
+    client.send("", "volatile", "x", {.persistent = false});
+    REQUIRE(client.next_event(60s));
+    const auto names_it = Catch::Contains("1 durable queue: volatile (1)");
+    CHECK_THAT(run_job(ready_administrator(cluster.at(0)), "/backups").at("notices").dump(),
+               names_it);
+
+    const harness::TempDir files;
+    const auto create = [&](const std::vector<std::string>& options) {
+        for (std::size_t node = 0; node < cluster.size(); ++node) {
+            wait_until_idle(ready_administrator(cluster.at(node)));
+        }
+        return harness::create_backup(cluster.at(0), files / "shared", options).line("summary");
+    };
+    CHECK_THAT(create({}).at("warnings").dump(), names_it);
+    CHECK_THAT(harness::run_cli({"show", "-r", files / "shared"}).output, names_it);
+    const bool supported = harness::tested_version() >= hot_backup::RabbitmqVersion{3, 13};
+    CHECK(create({"--transient"}).at("coverage").at("transient_included") == (supported ? 1 : 0));
+    client.delete_queue("volatile");
+}
+
 TEST_CASE("a cluster's backup is booted where all its parts are") {
     const auto& cluster = managed_cluster();
     const auto client = ready_administrator(cluster.at(0));

@@ -178,3 +178,23 @@ test('a failure stays until somebody has seen it, also after a success', async (
     assert.equal(await unseen.count(), 0);
     assert_no_complaints(admin, refused('(404|500)'));
 });
+
+test('omitted transient messages are reported with the setting that includes them', async () => {
+    await broker.addQueue('/', '<b>volatile');
+    await broker.api('POST', '/exchanges/%2F/amq.default/publish',
+                     {properties: {}, routing_key: '<b>volatile', payload: 'x', payload_encoding: 'string'});
+    const id = await broker.backUp();
+    const notice = admin.page.locator('[data-notice=transient_omitted]');
+    await notice.getByText('1 transient message of 1 durable queue: <b>volatile (1)').waitFor();
+    await admin.page.locator(`tr[data-backup="${id}"]`).getByText('1 transient omitted').waitFor();
+    await admin.openBackup(id);
+    await notice.getByText('set "Transient messages" to "include" under Settings').waitFor();
+
+    await admin.openList();
+    await field('transient_messages').selectOption('true');
+    await admin.button('save_settings').click();
+    await until('the setting', patience, async () => (await setting('transient_messages')).value || undefined);
+    await admin.openBackup(await broker.backUp());
+    await admin.see(/^\d included$/);
+    assert_no_complaints(admin);
+});
