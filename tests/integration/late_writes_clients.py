@@ -19,6 +19,7 @@ import paho.mqtt.client as mqtt
 
 TIMEOUT = 120
 SESSIONS = ("session_qos1", "session_qos0", "session_from_amqp")
+ROUTERS = {"hash_ring": "x-consistent-hash", "jms_routes": "x-jms-topic"}
 
 
 class Amqp:
@@ -143,6 +144,10 @@ def run(amqp_port, mqtt_port, stream_port=None):
     client.declare("consumed", "quorum")
     client.declare("bound")
     client.channel.exchange_declare("history", "x-recent-history", durable=True, auto_delete=False)
+    for name, kind in ROUTERS.items():
+        client.declare(name)
+        client.channel.exchange_declare(name, kind, durable=True, auto_delete=False)
+        client.channel.queue_bind(name, name, "1", arguments={"rjms_erlang_selector": "true."})
     consumer = client.consume("consumed")
     write_streams = stream_port and stream_writer(client, stream_port)
     for number in itertools.count(1):
@@ -175,6 +180,9 @@ def inspect(amqp_port, mqtt_port, stream_port=None):
     for number in range(1, found["quorum"] + 1):
         client.publish(str(number), number, "amq.direct")
     found["bindings"] = last_of_sequence(client.drain("bound"))
+    for name in ROUTERS:
+        client.publish("1", found["quorum"], name)
+        found[name] = max(client.drain(name), default=0)
     client.declare("replayed")
     client.channel.queue_bind("replayed", "history")
     found["history"] = max(client.drain("replayed"), default=0)

@@ -79,9 +79,10 @@ raft_term(Directory) ->
 %% Delayed messages
 
 %% Where the metadata is in Khepri, the exchange makes a schema on disc for itself.
+%% Other plugins may have started Mnesia without one.
 start_delaying() ->
-    _ = [ok = mnesia:create_schema([node()])
-         || mnesia:system_info(is_running) =:= no, not mnesia:system_info(use_dir)],
+    _ = [begin stopped = mnesia:stop(), ok = mnesia:create_schema([node()]) end
+         || not mnesia:system_info(use_dir)],
     _ = mnesia:start(),
     {atomic, ok} = mnesia:create_table(?TABLE, [{disc_copies, [node()]}]),
     {ok, _} = gen_server:start({local, rabbit_delayed_message}, ?MODULE, [], []),

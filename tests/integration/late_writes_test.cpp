@@ -12,6 +12,7 @@
 #include <atomic>
 #include <csignal>
 #include <cstdio>
+#include <set>
 #include <sstream>
 #include <thread>
 #include <vector>
@@ -35,7 +36,8 @@ struct Node {
     }
 
     BrokerOptions with_protocols(BrokerOptions options) const {
-        options.plugins = {"rabbitmq_mqtt", "rabbitmq_recent_history_exchange"};
+        options.plugins = {"rabbitmq_mqtt", "rabbitmq_recent_history_exchange",
+                           "rabbitmq_consistent_hash_exchange", "rabbitmq_jms_topic_exchange"};
         options.configuration =
             "mqtt.listeners.tcp.1 = 127.0.0.1:" + std::to_string(mqtt.number()) + "\n";
         if (has_streams()) {
@@ -163,6 +165,11 @@ TEST_CASE("a backup under steady light traffic has every kind of deferred write"
     CHECK(late_writes(broker, "raft_term", {erlang::binary(directory.string())})
               .as_unsigned()
               .value() > 0);
+    for (const auto& file : std::filesystem::recursive_directory_iterator(directory)) {
+        const std::set<std::string> of_shutdown{"recovery.dets", "clean.dot", "msg_store_index.ets",
+                                                "file_summary.ets"};
+        CHECK_FALSE(of_shutdown.contains(file.path().filename()));
+    }
     const Node booted({.hot_backup = false, .data = files / "base", .node = broker.node()});
     if (has_streams()) {
         wait_for_streams(booted.broker);
@@ -176,6 +183,9 @@ TEST_CASE("a backup under steady light traffic has every kind of deferred write"
     const auto found = nlohmann::json::parse(inspected.output);
     for (const auto& [kind, round] : found.items()) {
         INFO(kind);
+        if (kind == "jms_routes" && metadata_store(broker) == "khepri") {
+            continue;  // RabbitMQ 4.2.5 loses them at any restart; 3.13.7 restores them
+        }
         if (kind == "session_qos0" || (kind == "history" && metadata_store(broker) == "mnesia")) {
             CHECK(round == 0);  // a restart loses them too
         } else if (kind == "retained" || kind == "session_from_amqp") {
