@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_queue_compat).
 
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
-         member_uid/3, depth/2, local/0, server/1, leader_count/1]).
+         member_uid/3, depth/2, local/0, server/1, leader_count/2]).
 %% Called by Ra in a queue's own process.
 -export([count/1]).
 
@@ -71,12 +71,13 @@ server({VHost, Name}) ->
         [] -> exit(noproc)
     end.
 
--spec leader_count({atom(), node()}) -> rabbit_hot_backup_classic_compat:count().
-%% Of a quorum queue's local leader, once it has applied all that its log has now. Raises an
-%% exception on a follower and before 3.13. The caller bounds the time.
-leader_count({Name, _} = Server) ->
+-spec leader_count({atom(), node()}, WholeLog :: boolean()) ->
+          rabbit_hot_backup_classic_compat:count().
+%% Of a quorum queue's local leader; with `WholeLog`, once it has applied all that its log has now.
+%% Raises an exception on a follower and before 3.13. The caller bounds the time.
+leader_count({Name, _} = Server, WholeLog) ->
     #{state := leader, term := Term, last_index := Last} = ra:key_metrics(Server),
-    {Index, Messages} = count_at(Server, Last),
+    {Index, Messages} = count_at(Server, case WholeLog of true -> Last; false -> 0 end),
     #{process => erlang:phash2({whereis(Name), Term}), messages => Messages, persistent => Messages,
       arrivals => Index}.
 

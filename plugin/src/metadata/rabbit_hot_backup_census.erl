@@ -60,8 +60,9 @@ ask(#{server := Queue}, Flush) when is_pid(Queue) ->
         %% A queue of an unknown kind might exit on the flush message.
         error:unknown_state -> #{state => <<"no_answer">>}
     end;
-ask(#{server := Server}, _) ->
-    rabbit_hot_backup_queue_compat:leader_count(Server).
+ask(#{server := Server}, Flush) ->
+    %% After the pause, the count must not be older than any entry that the backup has.
+    rabbit_hot_backup_queue_compat:leader_count(Server, not Flush).
 
 -spec flush_stores(binary(), pos_integer()) -> #{}.
 flush_stores(VHost, _) ->
