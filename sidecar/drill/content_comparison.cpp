@@ -144,7 +144,7 @@ std::vector<MessageMatcher> ContentComparison::open_files(const QueueName& queue
 ContentVerdict ContentComparison::consume(const QueueName& queue, const Contents& contents,
                                           std::vector<MessageMatcher>& matchers) {
     if (!logins_.contains(queue.vhost)) {
-        logins_.emplace(queue.vhost, admit(source_.front().broker, {queue.vhost}));
+        logins_.emplace(queue.vhost, admit(source_, {queue.vhost}));
     }
     auto address = logins_.at(queue.vhost);
     address.port = contents.node->amqp_port;

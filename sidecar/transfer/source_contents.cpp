@@ -160,7 +160,7 @@ void throw_if_dead_letters_stay(const QueueName& queue, std::uint64_t dead_lette
     }
 }
 
-AmqpAddress admit(Broker& source, const std::set<std::string>& vhosts) {
+AmqpAddress admit(const TransferSource& source, const std::set<std::string>& vhosts) {
     const AmqpAddress address{0, "rabbitmq-hot-backup-" + random_uuid(), random_uuid()};
     const auto user = erlang::binary(address.user);
     std::vector<erlang::Term> declarations{
@@ -172,9 +172,18 @@ AmqpAddress admit(Broker& source, const std::set<std::string>& vhosts) {
         declarations.push_back(erlang::tuple(
             {erlang::atom("permission"), erlang::binary(vhost), user, all, all, all}));
     }
-    for (const auto& refused : declare(source, declarations)) {
-        throw Error(ErrorCode::failed, "cannot log in to the sandbox broker: " + refused.reason,
-                    "See its log.");
+    // A node checks logins against its own replica of the metadata, which may lag. A change returns
+    // when the node that made it has applied it and all earlier ones, so each further node repeats
+    // the last permission.
+    for (const auto& node : source) {
+        for (const auto& refused : declare(node.broker, declarations)) {
+            throw Error(ErrorCode::failed, "cannot log in to the sandbox broker: " + refused.reason,
+                        "See its log.");
+        }
+        if (vhosts.empty()) {
+            break;
+        }
+        declarations.erase(declarations.begin(), declarations.end() - 1);
     }
     return address;
 }
@@ -187,7 +196,7 @@ BootedQueue open_queue(const TransferSource& source, const QueueName& queue,
                     describe(queue) + " of the backup cannot be read: " + obstacle->what(),
                     obstacle->hint());
     }
-    auto address = admit(source.front().broker, {queue.vhost});
+    auto address = admit(source, {queue.vhost});
     address.port = contents.node->amqp_port;
     return {std::make_unique<QueueReader>(address, queue, contents.type, contents.messages,
                                           while_waiting),

@@ -50,9 +50,9 @@ std::optional<Error> find_obstacle(const Contents& contents);
 // Error failed: the queue has dead letters, which no consumer of a booted broker can get.
 void throw_if_dead_letters_stay(const QueueName& queue, std::uint64_t dead_letters);
 
-// A user of the source's for us, on whichever port: nobody knows the passwords of those that it
-// has.
-AmqpAddress admit(Broker& source, const std::set<std::string>& vhosts);
+// Creates a user, since the passwords of the source's own are unknown. On return every node accepts
+// it. The caller sets the port.
+AmqpAddress admit(const TransferSource& source, const std::set<std::string>& vhosts);
 
 struct BootedQueue {
     std::unique_ptr<QueueReader> reader;

@@ -70,8 +70,7 @@ public:
              Journal& journal, const TransferOptions& options, const TransferCallbacks& callbacks)
         : source_(source),
           contents_(list_contents(plan, source)),
-          address_(source.empty() ? AmqpAddress()
-                                  : admit(source.front().broker, vhosts_to_read(plan))),
+          address_(admit(source, vhosts_to_read(plan))),
           files_(options.files),
           open_(options.open),
           target_(target),

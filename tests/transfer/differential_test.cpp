@@ -2,6 +2,7 @@
 // same backup. HOT_BACKUP_SEED selects other traffic.
 #include "sidecar/contents/backup_directory.hpp"
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
+#include "sidecar/transfer/source_contents.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/rabbitmq.hpp"
@@ -10,6 +11,7 @@
 #include "tests/transfer/period_oracle.hpp"
 #include "tests/transfer/planted_faults.hpp"
 #include "tests/transfer/random_traffic.hpp"
+#include "tests/transfer/two_brokers.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -213,6 +215,24 @@ void wait_until_logs_rest(const Broker& broker) {
     });
 }
 
+// The user that reads a sandbox is created on one node and logs in on another.
+void check_login_on_lagging_node(const Cluster& cluster) {
+    const bool second_leads =
+        cluster.at(1)
+            .eval(
+                "ra_leaderboard:lookup_leader(rabbitmq_metadata) =:= {rabbitmq_metadata, node()}.")
+            .is_atom("true");
+    const Broker& follower = cluster.at(second_leads ? 2 : 1);
+    auto first = attach(cluster.at(0));
+    auto lagging = attach(follower);
+    // Mnesia has no such process, and commits on all nodes at once.
+    follower.eval(
+        "[begin sys:suspend(Store), timer:apply_after(2000, sys, resume, [Store]) end"
+        " || Store <- [whereis(rabbitmq_metadata)], is_pid(Store)], ok.");
+    const auto login = hot_backup::admit({{first, 0, {}}, {lagging, 0, {}}}, {"/"});
+    CHECK_NOTHROW(AmqpClient(follower.amqp_port(), "/", login.user, login.password));
+}
+
 void skip_before_3_10() {
     if (tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
         skip("quorum queues are read from their files from RabbitMQ 3.10 on");
@@ -255,6 +275,7 @@ TEST_CASE("the files of a cluster's backup give the messages that a boot serves"
     skip_before_3_10();
     INFO("HOT_BACKUP_SEED=" << seed());
     Cluster cluster(3, small_files());
+    check_login_on_lagging_node(cluster);
     std::vector<std::uint16_t> ports;
     for (std::size_t number = 0; number < cluster.size(); ++number) {
         set_frequent_snapshots(cluster.at(number), true);
