@@ -286,7 +286,8 @@ TEST_CASE("a node whose files are not to be seen here is not backed up") {
         CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("a different directory"));
     }
     SECTION("no such directory") {
-        behaviour.data_dir = "/nonexistent/rabbit@double";
+        const harness::TempDir empty;
+        behaviour.data_dir = empty / "rabbit@double";
         CHECK_THAT(failure_of(behaviour).what(), Catch::Contains("not accessible from here"));
     }
 }

@@ -173,7 +173,7 @@ a_missing_zone_or_database_is_explained_test() ->
              end,
     [?assertMatch("unknown time zone" ++ _, Reason(Name))
      || Name <- ["Europe/Atlantis", "Europe", "", "zone.tab", "leapseconds", "../zoneinfo/UTC"]],
-    os:putenv("TZDIR", "/nonexistent"),
+    os:putenv("TZDIR", "/dev/null/zoneinfo"),
     try
         ?assertNotEqual(nomatch, string:find(Reason("Europe/Berlin"), "Install the tzdata package"))
     after

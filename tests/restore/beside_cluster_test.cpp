@@ -93,12 +93,12 @@ TEST_CASE("one node is not restored beside its cluster, and an empty one takes i
     CHECK(fs::exists(lost.data_directory() / "msg_stores"));
 
     // Without the cookie nobody can tell what the others are.
-    const auto blind = restore(lost, repository, part, {{"HOME", "/nonexistent"}});
+    const auto blind = restore(lost, repository, part, {{"HOME", files / "absent"}});
     CHECK(states(blind) == Arguments{"unknown", "unknown"});
     const auto for_people = run_cli(
         {"restore", "latest", "--part", lost.node(), "--target-dir", files / "node", "--repository",
          repository},
-        {.environment = {{"HOME", "/nonexistent"},
+        {.environment = {{"HOME", files / "absent"},
                          {"ERL_EPMD_PORT", lost.client_environment().at("ERL_EPMD_PORT")}}});
     CHECK(for_people.exit_code == 0);
     CHECK_THAT(for_people.error_output,

@@ -251,7 +251,7 @@ TEST_CASE("for people it says what to do next, and needs no Erlang") {
     const auto target = scratch / "it's here";
     const Result restored =
         run(cli_path(), {"restore", "--target-dir", target, "--repository", backup.repository},
-            {{{"PATH", "/nonexistent"}, {"HOME", std::nullopt}}});
+            {{{"PATH", scratch / "absent"}, {"HOME", std::nullopt}}});
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
     CHECK_THAT(restored.output,

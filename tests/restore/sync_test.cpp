@@ -32,7 +32,7 @@ TEST_CASE("each file of a tree is synced, however deep, and what cannot be is na
     make_directory(tree / "a");
     make_directory(tree / "a/b");
     harness::write_file(tree / "a/b/file", "x");
-    make_link(tree / "a/b/dangling", "/nonexistent/target");
+    make_link(tree / "a/b/dangling", tree / "absent");
     sync_tree(tree.path());
 
     // Nobody can open a socket as a file.

@@ -170,8 +170,9 @@ TEST_CASE("a machine without RabbitMQ, and a scratch directory that is not there
     CHECK(result.output.find("no RabbitMQ server found") != std::string::npos);
     CHECK(names_in(scratch.path()).empty());
 
-    CHECK(error_of(drill(node.repository(), node.backup, "/nonexistent/scratch"), 1)
-              .find("/nonexistent/scratch") != std::string::npos);
+    const std::string absent = scratch / "absent/scratch";
+    CHECK(error_of(drill(node.repository(), node.backup, absent), 1).find(absent) !=
+          std::string::npos);
 }
 
 TEST_CASE("what only a drill understands is refused without one") {

@@ -211,7 +211,8 @@ TEST_CASE("what cannot be backed up is said before anything is made") {
         CHECK(error.find(words) != std::string::npos);
         CHECK(names_in(files.path()).empty());
     };
-    refused("/nonexistent", 2, "directory /nonexistent does not exist");
+    const std::string absent = files / "absent";
+    refused(absent, 2, "directory " + absent + " does not exist");
     refused("/usr/share", 2, "not the data directory of a node");
     refused(dead.directory(), 2, "belong to " + dead.node, {"--node-name", "rabbit@elsewhere"});
     refused(dead.directory(), 2, "invalid RabbitMQ version", {"--rabbitmq-version", "latest"});
