@@ -8,13 +8,17 @@
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
+#include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <csignal>
 #include <fstream>
+#include <iterator>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -81,10 +85,12 @@ std::string said_of(const harness::CliResult& result, const std::string& kind) {
 }
 
 // Debian's libraries are for Debian's Python, whichever is first in PATH.
+constexpr const char* python = "/usr/bin/python3";
+
 std::string run_client(const std::string& function, std::uint16_t port, Words arguments = {}) {
     arguments.insert(arguments.begin(), {harness::source_path("tests/transfer/protocol_clients.py"),
                                          function, std::to_string(port)});
-    const auto result = harness::run("/usr/bin/python3", arguments, {}, 3min);
+    const auto result = harness::run(python, arguments, {}, 3min);
     INFO(function << ": " << result.output << result.error_output);
     REQUIRE(result.exit_code == 0);
     return result.output;
@@ -102,6 +108,54 @@ void delete_queues(const Words& names) {
     for (const auto& name : names) {
         client.delete_queue(name);
     }
+}
+
+TEST_CASE("a Celery worker runs every task from before the backup exactly once") {
+    const auto& broker = shared_node().broker;
+    const harness::TempDir files;
+    const auto celery = [&](const std::string& function) {
+        return Words{harness::source_path("tests/transfer/celery_application.py"), function,
+                     std::to_string(broker.amqp_port()), files / "done"};
+    };
+    AmqpClient client(broker.amqp_port());
+    client.declare_queue("celery");
+    harness::Process sender(python, celery("send"));
+    const auto await_tasks = [&](std::size_t wanted) {
+        harness::wait_for("Celery's tasks", 2min, [&] {
+            return !sender.running() || count(broker, "/", "celery") >= wanted;
+        });
+        INFO(sender.error_output());
+        REQUIRE(sender.running());
+        return count(broker, "/", "celery");
+    };
+    const std::size_t before = await_tasks(40);
+    const Backup backup;
+    await_tasks(count(broker, "/", "celery") + 1);
+    sender.signal(SIGTERM);
+    const std::size_t sent = std::stoul(sender.wait().output);
+    harness::wait_for("the last task", 1min, [&] { return count(broker, "/", "celery") == sent; });
+    client.purge_queue("celery");
+
+    const std::size_t restored =
+        backup.restore({"--queue", "//celery"}).line("summary").at("messages");
+    REQUIRE(restored >= before);
+    CHECK(restored < sent);
+    harness::Process worker(python, celery("work"));
+    const auto done = [&] {
+        std::ifstream file(files / "done");
+        return std::multiset<std::size_t>(std::istream_iterator<std::size_t>(file), {});
+    };
+    harness::wait_for("the worker", 2min,
+                      [&] { return !worker.running() || done().size() >= restored; });
+    worker.signal(SIGTERM);
+    INFO(worker.wait().error_output);
+    std::multiset<std::size_t> each_once;
+    while (each_once.size() < restored) {
+        each_once.insert(each_once.size());
+    }
+    CHECK(done() == each_once);
+    CHECK(count(broker, "/", "celery") == 0);
+    client.delete_queue("celery");
 }
 
 TEST_CASE("consumers of AMQP 1.0, MQTT 5 and STOMP see the same after a restore") {
