@@ -10,6 +10,8 @@ add_library(exactness_support STATIC
     gate.cpp
     listing.cpp
     load.cpp
+    scenarios.cpp
+    steady_traffic.cpp
     ${PROJECT_SOURCE_DIR}/tests/integration/broker_definitions.cpp)
 target_link_libraries(exactness_support PUBLIC exactness_verdict hot_backup_contents test_tools integration_support)
 

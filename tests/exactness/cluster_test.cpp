@@ -3,7 +3,10 @@
 #include "sidecar/base/timestamp.hpp"
 #include "tests/exactness/examination.hpp"
 #include "tests/exactness/listing.hpp"
+#include "tests/exactness/message.hpp"
+#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -43,10 +46,8 @@ CliResult run(const std::vector<std::string>& arguments, const harness::ProcessO
     return result;
 }
 
-// Makes a backup while the load runs.
+// Makes a backup while the load runs, then pauses the load.
 json back_up(const harness::Broker& coordinator, Load& load) {
-    load.resume();
-    load.run_for(confirms_before);
     const auto created = run({"create", "--node", coordinator.node(), "--cookie-file",
                               coordinator.cookie_file(), "--json"},
                              {.environment = coordinator.client_environment()});
@@ -56,7 +57,7 @@ json back_up(const harness::Broker& coordinator, Load& load) {
 }
 
 // From the first node's stop to the last one's end: all stood still at a moment in between.
-Standstill standstill_of(const json& summary) {
+Standstill standstill_of(const json& summary, Time backup_began) {
     const auto instant = hot_backup::parse_timestamp(summary.at("instant").get<std::string>());
     REQUIRE(instant);
     std::int64_t began = 0;
@@ -66,7 +67,7 @@ Standstill standstill_of(const json& summary) {
         ended = std::max(ended, part.at("ended_us").get<std::int64_t>());
     }
     return {*instant + std::chrono::microseconds(began),
-            *instant + std::chrono::microseconds(ended)};
+            *instant + std::chrono::microseconds(ended), backup_began};
 }
 
 std::vector<tools::Image> restore(const Cluster& cluster, const std::string& backup,
@@ -96,70 +97,102 @@ void print(int cut, const json& summary, const Examination& examination) {
               << " attempts, proof " << stop.at("proof") << std::endl;
 }
 
+// Backs up one node alone, and restores it below `base`.
+tools::Image image_of(const harness::Broker& node, const fs::path& base) {
+    run({"create", "--this-node", "--node", node.node(), "--cookie-file", node.cookie_file(),
+         "--repository", node.repository(), "--json"},
+        {.environment = node.client_environment()});
+    run({"restore", "latest", "--target-dir", base / node.node(), "--repository", node.repository(),
+         "--json"},
+        {});
+    return {base, node.node()};
+}
+
+void publish_recorded(harness::AmqpClient& client, Ledger& ledger, const QueueName& queue,
+                      std::uint64_t id) {
+    ledger.sending(queue, id);
+    client.publish("", queue.name, make_body(id, smallest_body));
+    ledger.confirmed(queue, id);
+}
+
+void wait_until_member_is_empty(const harness::Broker& node, const QueueName& queue) {
+    harness::wait_for("the replication of the removals", std::chrono::minutes(1), [&] {
+        return node.eval("{ok, {_, N}, _} = ra:local_query({'%2F_" + queue.name +
+                         "', node()}, {rabbit_fifo, query_messages_total, []}, 30000), N.")
+                   .as_unsigned() == 0U;
+    });
+}
+
 }  // namespace
 
-TEST_CASE("backups of a cluster under load hold what was confirmed, on whatever node it was") {
+TEST_CASE("backups of a cluster under load hold what the queues of all nodes held") {
     const Cluster cluster(3, small_files());
-    Load load(nodes_of(cluster), {.bytes_per_second = 5e5});
+    Load load(nodes_of(cluster), {.bytes_per_second = 5e5, .steady_traffic = true});
     for (int cut = 1; cut <= cuts; ++cut) {
         const auto moved = load.moved_leaders();
         const auto& coordinator = cluster.at(static_cast<std::size_t>(cut) % cluster.size());
+        load.resume();
+        load.run_for(confirms_before);
+        const Time began = now();
         const json summary = back_up(coordinator, load);
+        const Standstill standstill = standstill_of(summary, began);
         const TempDir scratch;
         const auto images = restore(cluster, summary.at("backup"), scratch.path());
-        const Examination examination = examine(images, load, standstill_of(summary));
+        const Examination examination =
+            examine(images, load.ledger(), load.pipelines(), standstill);
         print(cut, summary, examination);
         INFO(examination.problems());
         REQUIRE(examination.boot_failure.empty());
         CHECK(examination.exact());
         const Listing listing = examine_listing(stored_backup(cluster, summary.at("backup")),
-                                                examination, load, standstill_of(summary));
+                                                examination, load, standstill);
         std::cout << "cut " << cut << ": " << listing.summary() << std::endl;
         INFO(listing.problems());
         CHECK(listing.exact());
         // Or nothing would be proven.
         CHECK(examination.verdict.checks > 1000);
         CHECK(listing.verdict.checks > 1000);
+        CHECK(listing.expected > 0);
         CHECK(examination.raft.entries_in_wal > 0);
         CHECK(load.moved_leaders() > moved);
     }
 }
 
-// As many single backups, one after the other: each is exact, and together they are not.
+// Each node's backup is exact, and together they are not. The verdict notices only messages that
+// were confirmed before the first backup, moved between the backups and kept until after the last.
+// Random load need not produce any, so this traffic is scripted.
 TEST_CASE("backups of the nodes at different times are found out") {
-    const Cluster cluster(3, small_files());
-    Load load(nodes_of(cluster), {.bytes_per_second = 5e5, .metadata = false});
-    // First the node of a classic queue that is fed from a quorum queue: what moves afterwards is
-    // then in neither, whichever member is elected.
-    auto order = nodes_of(cluster);
-    std::ranges::rotate(order, std::ranges::find(order, &load.place_of(load.pipelines().at(1).to)));
-    bool found_out = false;
-    for (int attempt = 0; attempt < 10 && !found_out; ++attempt) {
-        const TempDir scratch;
-        std::vector<tools::Image> images;
-        load.resume();
-        load.run_for(confirms_before);
-        const Time begin = now();
-        for (const auto* node : order) {
-            run({"create", "--this-node", "--node", node->node(), "--cookie-file",
-                 node->cookie_file(), "--repository", node->repository(), "--json"},
-                {.environment = node->client_environment()});
-            load.run_for(confirms_after);
-        }
-        const Time end = now();
-        load.pause();
-        for (const auto* node : nodes_of(cluster)) {
-            run({"restore", "latest", "--target-dir", scratch.path() / node->node(), "--repository",
-                 node->repository(), "--json"},
-                {});
-            images.push_back({scratch.path(), node->node()});
-        }
-        const Examination examination = examine(images, load, {begin, end});
-        std::cout << "one after the other: " << examination.summary() << std::endl;
-        found_out = examination.verdict.count(Fault::neither) > 0 ||
-                    examination.verdict.count(Fault::lost) > 0;
+    constexpr std::uint64_t messages = 20;
+    const Cluster cluster(3);
+    const Pipeline pipeline{{"/", "source"}, {"/", "target"}};
+    Ledger ledger;
+    harness::AmqpClient client(cluster.at(0).amqp_port());
+    client.declare_queue(pipeline.from.name,
+                         {.arguments = {{"x-queue-type", {std::string("quorum")}}}});
+    client.declare_queue(pipeline.to.name);
+    for (std::uint64_t id = 1; id <= messages; ++id) {
+        publish_recorded(client, ledger, pipeline.from, id);
     }
-    CHECK(found_out);
+
+    const TempDir scratch;
+    const Time begin = now() + std::chrono::microseconds(1);  // after the last confirm
+    std::vector images{image_of(cluster.at(0), scratch.path())};
+    for (std::uint64_t id = 1; id <= messages; ++id) {
+        publish_recorded(client, ledger, pipeline.to, id);
+        ledger.acknowledging(pipeline.from, id);
+        REQUIRE(id_of(client.get(pipeline.from.name).value()) == id);
+    }
+    // Only these two members can win the election.
+    for (const auto* node : {&cluster.at(1), &cluster.at(2)}) {
+        wait_until_member_is_empty(*node, pipeline.from);
+        images.push_back(image_of(*node, scratch.path()));
+    }
+
+    const Examination examination = examine(images, ledger, {pipeline}, {begin, now()});
+    INFO(examination.problems());
+    REQUIRE(examination.boot_failure.empty());
+    CHECK(examination.unavailable.empty());
+    CHECK(examination.verdict.count(Fault::neither) == messages);
 }
 
 }  // namespace cluster_cases

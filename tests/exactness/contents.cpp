@@ -5,6 +5,8 @@
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"
 
+#include <algorithm>
+
 namespace exactness {
 
 using harness::AmqpClient;
@@ -17,13 +19,15 @@ namespace {
 const std::string last_message = "the last message";
 
 // A quorum queue knows the consumers of the node's former life, and gets their messages back when
-// it has noticed that they are gone.
+// it has noticed that they are gone. It also forwards the dead letters that wait in it.
 void wait_for_returns(const harness::Broker& broker, const QueueName& queue) {
     const auto quoted = [](const std::string& text) { return "<<\"" + text + "\"/utf8>>"; };
-    const std::string none_is_out = "{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(" +
-                                    quoted(queue.vhost) + ", queue, " + quoted(queue.name) +
-                                    ")), {ok, N, _} = ra:consistent_query(amqqueue:get_pid(Q),"
-                                    " {rabbit_fifo, query_messages_checked_out, []}), N =:= 0.";
+    const std::string none_is_out =
+        "{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(" + quoted(queue.vhost) + ", queue, " +
+        quoted(queue.name) +
+        ")), Count = fun(Query) -> {ok, N, _} = ra:consistent_query(amqqueue:get_pid(Q),"
+        " {rabbit_fifo, Query, []}), N end,"
+        " Count(query_messages_ready) =:= Count(query_messages_total).";
     harness::wait_for("the return of unacknowledged messages", 30s,
                       [&] { return broker.eval(none_is_out).is_atom("true"); });
 }
@@ -69,7 +73,12 @@ std::string last_crash(const harness::Broker& broker) {
 
 Contents take_contents(const harness::Broker& broker, const nlohmann::json& definitions) {
     Contents contents;
-    for (const nlohmann::json& queue : definitions.at("queues")) {
+    // Sources of dead letters come before their targets.
+    auto queues = definitions.at("queues").get<std::vector<nlohmann::json>>();
+    std::ranges::stable_partition(queues, [](const nlohmann::json& queue) {
+        return queue.at("arguments").contains("x-dead-letter-exchange");
+    });
+    for (const nlohmann::json& queue : queues) {
         const QueueName name{queue.at("vhost"), queue.at("name")};
         const std::string type = queue.at("arguments").value("x-queue-type", "classic");
         try {

@@ -88,11 +88,11 @@ void check_damage_to_raft_logs_is_found(const tools::Image& image) {
 
 }  // namespace
 
-TEST_CASE("the image of a broker that is stopped as a whole is exact") {
+TEST_CASE("the image of a broker that is stopped as a whole has only what it had written") {
     harness::BrokerOptions options = small_files();
     options.hot_backup = false;
     const Broker broker(options);
-    Load load(broker, messages_only);
+    Load load(broker, {.metadata = messages_only.metadata, .steady_traffic = true});
     load.resume();
     load.run_for(5000);
 
@@ -112,6 +112,16 @@ TEST_CASE("the image of a broker that is stopped as a whole is exact") {
     INFO(examination.problems());
     CHECK(examination.exact());
     CHECK(examination.verdict.checks > 2000);
+    // Nothing was flushed, so the image must fail when it is judged as a backup.
+    const Verdict as_backup =
+        judge(load.ledger().records(), {}, examination.served, {begin, end, begin});
+    std::cout << "without a flush: " << as_backup.count(Fault::lost) << " lost, "
+              << as_backup.count(Fault::back) << " back" << std::endl;
+    // Older queues also write by themselves, so that little or nothing may be buffered.
+    if (harness::tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0}) {
+        CHECK(as_backup.count(Fault::lost) > 0);
+        CHECK(as_backup.count(Fault::back) > 0);
+    }
     check_damage_to_raft_logs_is_found(another);
 }
 

@@ -38,10 +38,8 @@ json definitions_of(const fs::path& repository, const std::string& backup) {
     return json::parse(printed.output);
 }
 
-// Makes a backup while the load runs, and returns its ID.
+// Makes a backup while the load runs, pauses the load, and returns the backup's ID.
 std::string back_up(const harness::Broker& broker, const fs::path& repository, Load& load) {
-    load.resume();
-    load.run_for(confirms_before);
     const CliResult created = harness::create_backup(broker, repository);
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
@@ -116,19 +114,22 @@ double space_taken(const hot_backup::Repository& repository) {
 
 }  // namespace
 
-TEST_CASE("backups under load hold what was confirmed, and nothing else") {
+TEST_CASE("backups under load hold what the queues held, and nothing else") {
     const harness::Broker broker(small_files());
-    Load load(broker);
+    Load load(broker, {.steady_traffic = true});
     const TempDir files;
     const fs::path directory = files / "repository";
     std::string before_that;  // the backup that the next one is built upon
     for (int cut = 1; cut <= cuts; ++cut) {
+        load.resume();
+        load.run_for(confirms_before);
         const Time before = now();
         const std::string backup = back_up(broker, directory, load);
         const auto repository =
             hot_backup::Repository::open(hot_backup::posix_file_system(), directory);
         const hot_backup::Summary summary = repository.read_manifest(backup).summary();
-        const Standstill standstill = standstill_of(summary);
+        Standstill standstill = standstill_of(summary);
+        standstill.backup_began = before;
         CHECK(standstill.begin > before);
         CHECK(standstill.end < now());
 
@@ -155,6 +156,7 @@ TEST_CASE("backups under load hold what was confirmed, and nothing else") {
         CHECK((cut == 1 || taken_over(summary) > 0));
         CHECK(examination.verdict.checks > 2000);
         CHECK(listing.verdict.checks > 2000);
+        CHECK(listing.expected > 0);
         CHECK(examination.raft.entries_in_wal > 0);
         CHECK(examination.raft.entries_in_segments > 100);
         if (harness::has_streams()) {

@@ -33,8 +33,27 @@ std::vector<std::string> problems_of(const tools::RaReport& raft, const Ledger& 
     return problems;
 }
 
+// By default, an at-least-once dead letter whose target was not up yet waits for three minutes.
+harness::BrokerOptions boot_options() {
+    return {.hot_backup = false,
+            .application_settings = {
+                {"rabbit", {"{dead_letter_worker_publisher_confirm_timeout,2000}"}}}};
+}
+
+Messages without_repeated_dead_letters(Messages messages, const std::vector<Pipeline>& pipelines) {
+    for (const Pipeline& pipeline : pipelines) {
+        if (pipeline.runs_at_boot) {
+            auto& ids = messages[pipeline.to];
+            std::ranges::sort(ids);
+            ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+        }
+    }
+    return messages;
+}
+
 // Empties the queues and gives the verdict.
-void try_messages(const harness::Broker& booted, const Load& load, const Standstill& standstill,
+void try_messages(const harness::Broker& booted, const Ledger& ledger,
+                  const std::vector<Pipeline>& pipelines, const Standstill& standstill,
                   Examination& examination) {
     // In its definitions, too, they are missing until then.
     integration::wait_for_streams(booted);
@@ -43,7 +62,8 @@ void try_messages(const harness::Broker& booted, const Load& load, const Standst
     examination.served = contents.messages;
     examination.unavailable = contents.unavailable;
     examination.verdict =
-        judge(load.ledger().records(), load.pipelines(), contents.messages, standstill);
+        judge(ledger.records(), pipelines,
+              without_repeated_dead_letters(contents.messages, pipelines), standstill);
 }
 
 void add(tools::RaReport& sum, tools::RaReport report) {
@@ -117,8 +137,11 @@ Examination examine(const tools::Image& image, const harness::Broker& original, 
     examination.streams = tools::read_streams(image.data_directory());
     examination.raft_problems = problems_of(examination.raft, load.ledger(), standstill);
     try {
-        const harness::Broker booted({.hot_backup = false, .data = image.base, .node = image.node});
-        try_messages(booted, load, standstill, examination);
+        harness::BrokerOptions options = boot_options();
+        options.data = image.base;
+        options.node = image.node;
+        const harness::Broker booted(options);
+        try_messages(booted, load.ledger(), load.pipelines(), standstill, examination);
         // Every queue was used by now.
         examination.trespass = tools::open_below(booted.pid(), original.data_base());
     } catch (const hot_backup::Error& error) {
@@ -127,8 +150,8 @@ Examination examine(const tools::Image& image, const harness::Broker& original, 
     return examination;
 }
 
-Examination examine(const std::vector<tools::Image>& images, const Load& load,
-                    const Standstill& standstill) {
+Examination examine(const std::vector<tools::Image>& images, const Ledger& ledger,
+                    const std::vector<Pipeline>& pipelines, const Standstill& standstill) {
     Examination examination;
     std::vector<harness::NodeImage> nodes;
     for (const auto& image : images) {
@@ -136,10 +159,10 @@ Examination examine(const std::vector<tools::Image>& images, const Load& load,
         add(examination.streams, tools::read_streams(image.data_directory()));
         nodes.push_back({image.base, image.node});
     }
-    examination.raft_problems = problems_of(examination.raft, load.ledger(), standstill);
+    examination.raft_problems = problems_of(examination.raft, ledger, standstill);
     try {
-        const harness::Cluster booted(nodes, {.hot_backup = false});
-        try_messages(booted.at(0), load, standstill, examination);
+        const harness::Cluster booted(nodes, boot_options());
+        try_messages(booted.at(0), ledger, pipelines, standstill, examination);
     } catch (const hot_backup::Error& error) {
         examination.boot_failure = error.what();
     }

@@ -46,7 +46,7 @@ Examination examine(const tools::Image& image, const harness::Broker& original, 
                     const Standstill& standstill);
 
 // The same of the images of all nodes of a cluster, which is booted as one.
-Examination examine(const std::vector<tools::Image>& images, const Load& load,
-                    const Standstill& standstill);
+Examination examine(const std::vector<tools::Image>& images, const Ledger& ledger,
+                    const std::vector<Pipeline>& pipelines, const Standstill& standstill);
 
 }  // namespace exactness

@@ -31,6 +31,16 @@ void Ledger::acknowledging(const QueueName& queue, std::uint64_t id) {
     --its.backlog;
 }
 
+void Ledger::enqueued(const QueueName& queue, std::uint64_t id) {
+    const std::lock_guard lock(mutex_);
+    queues_.at(queue).records.at(id).enqueued = now();
+}
+
+void Ledger::removed(const QueueName& queue, std::uint64_t id) {
+    const std::lock_guard lock(mutex_);
+    queues_.at(queue).records.at(id).removed = now();
+}
+
 void Ledger::deleting(const QueueName& queue) {
     const std::lock_guard lock(mutex_);
     const Time time = now();

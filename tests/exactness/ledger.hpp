@@ -38,6 +38,9 @@ struct Record {
     Time sent;
     std::optional<Time> confirmed;
     std::optional<Time> acknowledged;
+    // When the live queue was seen to have processed the message, and its acknowledgement.
+    std::optional<Time> enqueued = {};
+    std::optional<Time> removed = {};
 };
 // By message ID.
 using Records = std::unordered_map<std::uint64_t, Record>;
@@ -50,6 +53,10 @@ public:
     void confirmed(const QueueName& queue, std::uint64_t id);
     // Before its acknowledgement is sent.
     void acknowledging(const QueueName& queue, std::uint64_t id);
+    // After the live queue was seen to have processed the message.
+    void enqueued(const QueueName& queue, std::uint64_t id);
+    // After the live queue was seen to have processed its acknowledgement.
+    void removed(const QueueName& queue, std::uint64_t id);
     // Before the queue is deleted, which takes all of its messages as an acknowledgement does.
     void deleting(const QueueName& queue);
 

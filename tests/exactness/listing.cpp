@@ -6,6 +6,7 @@
 #include "sidecar/rabbitmq/queue/quorum_queue.hpp"
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
 #include "sidecar/repository/repository.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
 #include "tests/exactness/message.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -22,15 +23,12 @@ using MessageIds = Messages::mapped_type;
 // A queue that was being declared or deleted may lack files, and owes no message.
 std::vector<QueueName> established_queues(const Ledger& ledger, const Standstill& standstill) {
     const auto deletions = ledger.deletions();
-    const auto is_confirmed = [&](const auto& message) {
-        const Record& record = message.second;
-        return record.survives_restart && record.confirmed && *record.confirmed < standstill.begin;
-    };
+    const auto owed = [&](const auto& message) { return is_owed(message.second, standstill); };
     std::vector<QueueName> queues;
     for (const auto& [queue, records] : ledger.records()) {
         const auto deletion = deletions.find(queue);
         if ((deletion == deletions.end() || deletion->second > standstill.end) &&
-            std::ranges::any_of(records, is_confirmed)) {
+            std::ranges::any_of(records, owed)) {
             queues.push_back(queue);
         }
     }
@@ -58,10 +56,19 @@ MessageIds listed_ids(const StoredBackup& backup, const QueueName& queue) {
     return ids;
 }
 
-// The load has one stream.
-std::unique_ptr<hot_backup::QueueContents> open_only_stream(hot_backup::DataDirectory& files) {
-    const std::filesystem::path file = files.list("stream").at(0).path;
-    return hot_backup::open_stream(std::array{&files}, file.parent_path().filename().string());
+// A stream's directory is VHOST_NAME_TIME, with underscores for special characters.
+std::unique_ptr<hot_backup::QueueContents> open_replica(hot_backup::DataDirectory& files,
+                                                        const QueueName& stream) {
+    std::string prefix = stream.vhost + "_" + stream.name + "_";
+    std::ranges::replace_if(
+        prefix, [](char c) { return c == '/' || c == ' '; }, '_');
+    for (const auto& file : files.list("stream")) {
+        const std::string directory = std::filesystem::path(file.path).parent_path().filename();
+        if (directory.starts_with(prefix)) {
+            return hot_backup::open_stream(std::array{&files}, directory);
+        }
+    }
+    throw hot_backup::Error(hot_backup::ErrorCode::failed, "no replica of " + to_string(stream));
 }
 
 // What a quorum queue or a stream has if the member in this repository is elected.
@@ -73,7 +80,7 @@ MessageIds ids_of_member(const std::filesystem::path& directory, const std::stri
     hot_backup::BackupDirectory files(repository, part, [](std::uint64_t) {});
     hot_backup::RaSystem member(files, repository.read_manifest(part).summary().node);
     const auto contents =
-        is_stream ? open_only_stream(files)
+        is_stream ? open_replica(files, queue)
                   : hot_backup::open_quorum_queue(std::array{&member}, queue.vhost, queue.name);
     const auto version = harness::tested_version();
     MessageIds ids;
@@ -115,6 +122,12 @@ bool is_of_another_member(const StoredBackup& backup, const QueueName& queue,
            std::ranges::any_of(backup.repositories, has_the_same);
 }
 
+bool changes_at_boot(const QueueName& queue, const std::vector<Pipeline>& pipelines) {
+    return std::ranges::any_of(pipelines, [&](const Pipeline& pipeline) {
+        return pipeline.runs_at_boot && (queue == pipeline.from || queue == pipeline.to);
+    });
+}
+
 void compare_with_boot(const StoredBackup& backup, const QueueName& queue, const MessageIds& ids,
                        const Examination& boot, Listing& listing) {
     if (!boot.served.contains(queue)) {
@@ -135,10 +148,44 @@ void compare_with_boot(const StoredBackup& backup, const QueueName& queue, const
                        std::to_string(equal) + " equal");
 }
 
+// In a backup that the ledger proves exact, a shortfall is a false alarm of the product.
+void compare_with_own_counts(const StoredBackup& backup, const Messages& messages,
+                             Listing& listing) {
+    const auto compare = [&](const hot_backup::QueueStatistics& counts) {
+        if (!counts.expected) {
+            return;
+        }
+        const QueueName queue{counts.vhost, counts.name};
+        const std::size_t found =
+            messages.contains(queue) ? messages.at(queue).size() : listed_ids(backup, queue).size();
+        listing.expected += *counts.expected;
+        if (found < *counts.expected) {
+            listing.differences.push_back(to_string(queue) + ": " + std::to_string(found) +
+                                          " listed, " + std::to_string(*counts.expected) +
+                                          " expected by its own counts");
+        }
+    };
+    for (const auto& directory : backup.repositories) {
+        const auto repository =
+            hot_backup::Repository::open(hot_backup::posix_file_system(), directory);
+        const std::string part =
+            backup.repositories.size() > 1 ? repository.parts_here(backup.id).at(0) : backup.id;
+        hot_backup::read_statistics(repository, part, compare);
+    }
+}
+
 }  // namespace
 
 std::string Listing::summary() const {
-    std::string text = "readers: " + std::to_string(verdict.checks) + " checks";
+    std::string text =
+        "readers: " + std::to_string(verdict.checks) + " checks, " + std::to_string(expected) +
+        " messages expected; " + std::to_string(verdict.late_dead_letters) +
+        " at-most-once dead letters in the " + std::to_string(time_to_pause.count()) +
+        " ms before the pause, in neither queue:";
+    for (const auto& [source, count] : verdict.missed_dead_letters) {
+        text += " " + std::to_string(count) + " (" + source.name + ")";
+    }
+    text += verdict.missed_dead_letters.empty() ? " 0" : "";
     for (const std::string& election : elections) {
         text += "; another member was elected for " + election;
     }
@@ -158,11 +205,16 @@ std::string Listing::problems() const {
 Listing examine_listing(const StoredBackup& backup, const Examination& boot, const Load& load,
                         const Standstill& standstill) {
     Listing listing;
+    listing.time_to_pause =
+        std::chrono::ceil<std::chrono::milliseconds>(standstill.begin - standstill.backup_began);
     Messages messages;
     for (const QueueName& queue : established_queues(load.ledger(), standstill)) {
         messages[queue] = listed_ids(backup, queue);
-        compare_with_boot(backup, queue, messages[queue], boot, listing);
+        if (!changes_at_boot(queue, load.pipelines())) {
+            compare_with_boot(backup, queue, messages[queue], boot, listing);
+        }
     }
+    compare_with_own_counts(backup, messages, listing);
     listing.verdict = judge(load.ledger().records(), load.pipelines(), messages, standstill);
     return listing;
 }

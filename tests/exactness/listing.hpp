@@ -15,16 +15,19 @@ struct StoredBackup {
 
 struct Listing {
     Verdict verdict;
-    std::vector<std::string> differences;  // from the boot, that no election explains
+    // Differences from the boot that no election explains, and shortfalls against `expected`.
+    std::vector<std::string> differences;
+    std::uint64_t expected = 0;  // the sum of the lower bounds from the queues' own counts
     // Replicated queues for which the boot elected a member with a shorter or older log.
     std::vector<std::string> elections;
+    std::chrono::milliseconds time_to_pause{};  // from the beginning of the backup
 
     bool exact() const { return verdict.exact() && differences.empty(); }
     std::string summary() const;
     std::string problems() const;
 };
 
-// Runs `messages` for each durable queue that had confirmed a message and was not being deleted.
+// Runs `messages` for each durable queue that owes a message and was not being deleted.
 // Throws Error if that fails, or falls back to a booted broker.
 Listing examine_listing(const StoredBackup& backup, const Examination& boot, const Load& load,
                         const Standstill& standstill);

@@ -1,9 +1,13 @@
 #include "tests/exactness/load.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "tests/exactness/steady_traffic.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"
+
+#include <algorithm>
+#include <iterator>
 
 namespace exactness {
 
@@ -49,7 +53,8 @@ void declare_queues(const Surroundings& surroundings) {
     declare(lazy_queue, lazy);
     declare(slow_queue);
     declare(passing_queue, {.durable = false});
-    AmqpClient client(surroundings.brokers.front()->amqp_port());
+    // The node of the last declaration knows all earlier ones; another node may lag.
+    AmqpClient client(surroundings.place_of(passing_queue).amqp_port());
     client.bind_queue(slow_queue.name, "amq.topic", "slow.#");
     client.bind_queue(passing_queue.name, "amq.topic", "passing.#");
 }
@@ -76,6 +81,7 @@ Load::Load(std::vector<const harness::Broker*> nodes, const LoadOptions& options
     : pipelines_{{{vhost, "1 classic"}, {vhost, "1 quorum"}},
                  {{vhost, "2 quorum"}, {vhost, "2 classic v2"}},
                  {{vhost, "3 classic"}, kept_queue()}},
+      has_steady_traffic_(options.steady_traffic),
       surroundings_{std::move(nodes), ledger_, gate_, last_id_} {
     if (harness::tested_version() < hot_backup::RabbitmqVersion{4, 0, 0}) {
         harness::set_policy(*surroundings_.brokers.front(), {.name = "mirrored",
@@ -85,6 +91,16 @@ Load::Load(std::vector<const harness::Broker*> nodes, const LoadOptions& options
     declare_queues(surroundings_);
     start_pipelines(options);
     start_queues(options);
+    if (has_steady_traffic_) {
+        std::ranges::copy(dead_letter_routes(), std::back_inserter(pipelines_));
+        start([this](std::stop_token stop) {
+            run_steady_traffic(surroundings_, steady_rounds_, stop);
+        });
+        harness::wait_for("the steady traffic's backlog", 3min, [this] {
+            check_failure();
+            return steady_rounds_ > 0;
+        });
+    }
     if (surroundings_.brokers.size() > 1) {
         start([this](std::stop_token stop) {
             move_leaders(surroundings_, {pipelines_[0].to, pipelines_[1].from}, moved_leaders_,
@@ -170,9 +186,10 @@ void Load::pause() {
 
 void Load::run_for(std::uint64_t confirms) {
     const std::uint64_t wanted = ledger_.confirms() + confirms;
-    harness::wait_for("confirms", 60s, [&] {
+    const std::uint64_t wanted_rounds = has_steady_traffic_ ? steady_rounds_ + 2 : 0;
+    harness::wait_for("traffic", 2min, [&] {
         check_failure();
-        return ledger_.confirms() >= wanted;
+        return ledger_.confirms() >= wanted && steady_rounds_ >= wanted_rounds;
     });
 }
 

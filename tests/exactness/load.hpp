@@ -32,6 +32,8 @@ struct LoadOptions {
     std::size_t held = 400;
     // Whether queues and virtual hosts come and go.
     bool metadata = true;
+    // Whether slow clients with default settings run too (steady_traffic.hpp).
+    bool steady_traffic = false;
 };
 
 // A broker whose files are so small that its garbage collection, its journals, its write-ahead log
@@ -52,16 +54,13 @@ public:
     // Returns when no client does anything any more; the connections stay open and the deliveries
     // unacknowledged. Throws Error when a client has failed.
     void pause();
-    // Waits until so many more messages are confirmed. Throws Error when a client has failed.
+    // Waits until so many more messages are confirmed, and any steady traffic has run a full round.
+    // Throws Error when a client has failed.
     void run_for(std::uint64_t confirms);
 
     const Ledger& ledger() const noexcept { return ledger_; }
     // How often a quorum queue has got another leader; in a cluster only.
     std::uint64_t moved_leaders() const noexcept { return moved_leaders_; }
-    // The node on which a classic queue is.
-    const harness::Broker& place_of(const QueueName& queue) const {
-        return surroundings_.place_of(queue);
-    }
     const std::vector<Pipeline>& pipelines() const noexcept { return pipelines_; }
 
 private:
@@ -72,10 +71,12 @@ private:
     void check_failure() const;
 
     Ledger ledger_;
-    const std::vector<Pipeline> pipelines_;
+    std::vector<Pipeline> pipelines_;
+    const bool has_steady_traffic_;
     Gate gate_;
     std::atomic<std::uint64_t> last_id_ = 0;
     std::atomic<std::uint64_t> moved_leaders_ = 0;
+    std::atomic<std::uint64_t> steady_rounds_ = 0;
     const Surroundings surroundings_;
     mutable std::mutex mutex_;
     std::string failure_;                // guarded by mutex_

@@ -10,8 +10,11 @@ using Ids = std::unordered_set<std::uint64_t>;
 
 constexpr std::size_t most_examples = 20;
 
-bool confirmed_before(const Record& record, const Standstill& standstill) {
-    return record.confirmed && *record.confirmed < standstill.begin;
+bool must_be_gone(const Record& record, const Standstill& standstill) {
+    if (record.removed) {
+        return *record.removed < standstill.backup_began;
+    }
+    return record.acknowledged && *record.acknowledged < standstill.begin - long_before;
 }
 
 bool may_be_acknowledged(const Record& record, const Standstill& standstill) {
@@ -37,8 +40,7 @@ public:
                 report(Fault::unknown, queue, *id);
             } else if (record->sent > standstill_.end) {
                 report(Fault::future, queue, *id);
-            } else if (record->acknowledged &&
-                       *record->acknowledged < standstill_.begin - long_before) {
+            } else if (must_be_gone(*record, standstill_)) {
                 report(Fault::back, queue, *id);
             } else if (!record->survives_restart) {
                 report(Fault::transient, queue, *id);
@@ -50,8 +52,7 @@ public:
     void look_for_lost() {
         for (const auto& [queue, records] : ledger_) {
             for (const auto& [id, record] : records) {
-                if (record.survives_restart && confirmed_before(record, standstill_) &&
-                    !may_be_acknowledged(record, standstill_)) {
+                if (is_owed(record, standstill_) && !may_be_acknowledged(record, standstill_)) {
                     ++verdict_.checks;
                     if (!has(queue, id)) {
                         report(Fault::lost, queue, id);
@@ -67,7 +68,7 @@ public:
             return;
         }
         for (const auto& [id, record] : entry->second) {
-            if (!record.survives_restart || !confirmed_before(record, standstill_)) {
+            if (!is_owed(record, standstill_)) {
                 continue;
             }
             const Record* moved = record_of(pipeline.to, id);
@@ -75,7 +76,15 @@ public:
                 continue;
             }
             ++verdict_.checks;
-            if (!has(pipeline.from, id) && !has(pipeline.to, id)) {
+            const bool is_late = pipeline.at_most_once && moved != nullptr &&
+                                 moved->sent <= standstill_.end && !is_owed(*moved, standstill_);
+            verdict_.late_dead_letters += is_late ? 1 : 0;
+            if (has(pipeline.from, id) || has(pipeline.to, id)) {
+                continue;
+            }
+            if (is_late) {
+                ++verdict_.missed_dead_letters[pipeline.from];
+            } else {
                 report(Fault::neither, pipeline.from, id);
             }
         }
@@ -118,6 +127,8 @@ private:
         std::string text = " (sent " + relative(record->sent);
         text += record->confirmed ? ", confirmed " + relative(*record->confirmed) : "";
         text += record->acknowledged ? ", acknowledged " + relative(*record->acknowledged) : "";
+        text += record->enqueued ? ", enqueued " + relative(*record->enqueued) : "";
+        text += record->removed ? ", removed " + relative(*record->removed) : "";
         return text + " us)";
     }
 
@@ -128,6 +139,12 @@ private:
 };
 
 }  // namespace
+
+bool is_owed(const Record& record, const Standstill& standstill) {
+    return record.survives_restart &&
+           ((record.confirmed && *record.confirmed < standstill.begin) ||
+            (record.enqueued && *record.enqueued < standstill.backup_began));
+}
 
 const char* to_string(Fault fault) {
     switch (fault) {

@@ -94,6 +94,34 @@ TEST_CASE("a message that left the first queue and is not in the second is in ne
     CHECK(verdict.count(Fault::neither) == 1);
 }
 
+TEST_CASE("without confirms, what a queue had processed when the backup began counts") {
+    const Standstill backup{at(100), at(110), at(50)};
+    const std::map<QueueName, Records> ledger{{first,
+                                               {{1, {true, at(1), {}, {}, at(49)}},
+                                                {2, {true, at(1), {}, {}, at(50)}},
+                                                {3, {true, at(1), {}, at(10), at(2), at(49)}},
+                                                {4, {true, at(1), {}, at(10), at(2), at(50)}}}}};
+    CHECK(judge(ledger, {}, {{first, {1}}}, backup).exact());
+    CHECK(judge(ledger, {}, {{first, {1, 2, 4}}}, backup).exact());
+    CHECK(judge(ledger, {}, {}, backup).count(Fault::lost) == 1);
+    CHECK(judge(ledger, {}, {{first, {1, 3}}}, backup).count(Fault::back) == 1);
+}
+
+TEST_CASE("only an at-most-once dead letter during the backup may be in neither queue") {
+    const auto judge_missing = [](int moved, bool at_most_once) {
+        return judge({{first, {{1, {true, at(1), {}, at(moved), at(2), at(moved + 1)}}}},
+                      {second, {{1, {true, at(moved), {}, {}, at(moved + 1)}}}}},
+                     {{first, second, at_most_once}}, {}, {at(100), at(110), at(50)});
+    };
+    const Verdict during = judge_missing(60, true);
+    CHECK(during.exact());
+    CHECK(during.late_dead_letters == 1);
+    CHECK(during.missed_dead_letters.at(first) == 1);
+    CHECK(judge_missing(60, false).count(Fault::neither) == 1);
+    CHECK(judge_missing(40, true).count(Fault::neither) == 1);
+    CHECK(judge_missing(120, true).count(Fault::neither) == 1);
+}
+
 TEST_CASE("a queue that is missing has lost its messages") {
     Messages messages = sound_messages();
     messages.erase(first);
