@@ -50,7 +50,7 @@ Load declare(const Broker& broker, AmqpClient& consumer) {
     }
     harness::set_policy(broker,
                         {.name = "short", .pattern = "^unused", .definition = R"({"expires":1})"});
-    wait_until_quiet(broker, load);
+    wait_until_counted(broker, load);
     return load;
 }
 
@@ -128,7 +128,7 @@ TEST_CASE("a sandbox keeps the messages that consumers held, whatever the limits
                                   {"x-dead-letter-exchange", {std::string("missing")}}});
         consumers.back().nack(rejected, false, true);
     }
-    wait_until_quiet(broker, load);
+    wait_until_counted(broker, load);
     const auto created = create_backup(broker, files / "repository");
     REQUIRE(created.exit_code == 0);
 

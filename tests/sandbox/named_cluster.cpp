@@ -114,7 +114,7 @@ FilledCluster::FilledCluster() {
         Load load;
         load.messages["classic" + std::to_string(number)] = cluster_messages;
         load.messages["quorum" + std::to_string(number)] = cluster_messages;
-        wait_until_quiet(cluster.at(number), load);
+        wait_until_counted(cluster.at(number), load);
     }
     backup = cluster.back_up(shared());
     in_own = cluster.back_up();

@@ -34,7 +34,7 @@ private:
 };
 
 // A queue of each type on each node, "classic0" to "stream2", each with so many messages
-// ("classic0 0", "classic0 1", ...); all at rest, and counted.
+// ("classic0 0", "classic0 1", ...); all in the statistics.
 inline constexpr int cluster_messages = 40;
 struct FilledCluster {
     NamedCluster cluster;

@@ -2,7 +2,6 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/repository/file_reader.hpp"
-#include "sidecar/sandbox/queue_differences.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/wait.hpp"
@@ -89,18 +88,6 @@ std::uint64_t counted(const harness::Broker& broker, const std::string& queue) {
     return rows.empty() ? 0 : rows.front().element(3)->as_unsigned().value_or(0);
 }
 
-bool has_rested(const fs::path& directory) {
-    std::error_code gone;
-    for (fs::recursive_directory_iterator entry(directory, gone), end; !gone && entry != end;
-         entry.increment(gone)) {
-        const auto time = fs::last_write_time(entry->path(), gone);
-        if (!gone && fs::file_time_type::clock::now() - time < hot_backup::quiet_time + 500ms) {
-            return false;
-        }
-    }
-    return true;
-}
-
 }  // namespace
 
 void fill(AmqpClient& client, const std::string& queue, int count, const PublishOptions& options) {
@@ -159,24 +146,20 @@ Load load_node(harness::Broker& broker, int lifetime_seconds) {
     return load;
 }
 
-void wait_until_quiet(const harness::Broker& broker, const Load& load) {
+void wait_until_counted(const harness::Broker& broker, const Load& load) {
     wait_for("the statistics", 60s, [&] {
         return std::ranges::all_of(load.messages, [&](const auto& queue) {
             return counted(broker, queue.first) ==
                    queue.second + (queue.first == "mixed" ? transient_messages : 0U);
         });
     });
-    for (const char* directory : {"msg_stores", "quorum"}) {
-        wait_for("the node's rest", 60s,
-                 [&] { return has_rested(broker.data_directory() / directory); });
-    }
 }
 
 BackedUpNode::BackedUpNode()
     : broker({.plugins = {"rabbitmq_management_agent", "rabbitmq_consistent_hash_exchange",
                           "rabbitmq_federation"}}),
       load(load_node(broker, 40)) {
-    wait_until_quiet(broker, load);
+    wait_until_counted(broker, load);
     const auto created = create_backup(broker, repository());
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);

@@ -33,9 +33,8 @@ struct Load {
 };
 Load load_node(harness::Broker& broker, int lifetime_seconds);
 
-// Waits until the node has not written messages for as long as makes a backup's counts exact, and
-// its statistics say how many there are.
-void wait_until_quiet(const harness::Broker& broker, const Load& load);
+// Waits until the node's statistics, which lag by seconds, count the load's messages.
+void wait_until_counted(const harness::Broker& broker, const Load& load);
 
 // A node with a load, made once, and the ID of a backup of it.
 struct BackedUpNode {

@@ -59,13 +59,9 @@ std::uint64_t backed_up_messages(const Broker& primary, const std::string& backu
     return count;
 }
 
-// RabbitMQ writes acknowledgements a little later than it gets them.
 std::string back_up_with(const Broker& primary, std::uint64_t messages) {
-    std::string backup;
-    wait_for("a backup with " + std::to_string(messages) + " messages", 3min, [&] {
-        backup = back_up(primary).at("backup");
-        return backed_up_messages(primary, backup) == messages;
-    });
+    std::string backup = back_up(primary).at("backup");
+    REQUIRE(backed_up_messages(primary, backup) == messages);
     return backup;
 }
 
