@@ -13,6 +13,7 @@
 #include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
+#include "sidecar/contents/foreign_storage.hpp"
 #include "sidecar/definitions/definitions.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
@@ -254,7 +255,13 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     }
     counted.write(work.writer, summary);
 
-    for (auto& entry : entries.get()) {
+    auto files = entries.get();
+    for (const auto& warning : {unknown_files_warning(files), tiered_streams_warning(summary)}) {
+        if (warning) {
+            work.warnings.push_back(*warning);
+        }
+    }
+    for (auto& entry : files) {
         work.writer.add_entry(std::move(entry));
     }
     work.log.built(copy.unchanged_files(), work.parent_backup.backup() != nullptr);

@@ -10,6 +10,7 @@
 #include "sidecar/cli/transfer/queue_gaps.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
+#include "sidecar/contents/foreign_storage.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
@@ -70,6 +71,7 @@ public:
         make_plan();
         check_choice();
         warn_about_vhost_with_queue();
+        warn_about_tiered_streams();
         print_plan(plan_, output_);
         note(plan_.uninterpretable);
         if (wanted_.dry_run) {
@@ -192,6 +194,13 @@ private:
                         "--message and --grep apply to one queue, but " +
                             std::to_string(plan_.queues.size()) + " were selected",
                         "Name one with --queue.");
+        }
+    }
+
+    void warn_about_tiered_streams() {
+        const auto warning = tiered_streams_warning(backup_.with_metadata().summary);
+        if (warning && std::ranges::count(plan_.queues, "stream", &PlannedQueue::type) > 0) {
+            output_.warning(*warning);
         }
     }
 

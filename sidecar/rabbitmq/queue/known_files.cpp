@@ -62,11 +62,24 @@ constexpr auto known_files = [] {
     });
 }();
 
+// The first match counts.
+constexpr auto known_directories = std::to_array<KnownFile>({
+    {DirectoryKind::classic_queue, "msg_stores/vhosts/*/queues/*/"},
+    {DirectoryKind::shared_store, "msg_stores/vhosts/*/msg_store_*/"},
+    {DirectoryKind::raft_member, "quorum/*/*/"},
+    {DirectoryKind::raft_system, "quorum/*/"},
+    {DirectoryKind::raft_wal, "quorum_wal/*/"},
+    {DirectoryKind::raft_wal, "quorum_wal/"},
+    {DirectoryKind::stream, "stream/*/"},
+});
+
 // Deleted files that are still open on NFS or FUSE, and the metadata of a copy made with macOS.
 constexpr std::array<std::string_view, 4> file_system_artifacts{".nfs*", ".fuse_hidden*", "._*",
                                                                 ".DS_Store"};
 
-bool matches_file_pattern(std::string_view path, std::string_view pattern) {
+// The rest of a path that begins with the pattern.
+std::optional<std::string_view> after_file_pattern(std::string_view path,
+                                                   std::string_view pattern) {
     for (const char symbol : pattern) {
         std::size_t size = path.starts_with(symbol) ? 1 : 0;
         if (symbol == '#') {
@@ -75,11 +88,15 @@ bool matches_file_pattern(std::string_view path, std::string_view pattern) {
             size = std::min(path.find('/'), path.size());
         }
         if (size == 0 && symbol != '*') {
-            return false;
+            return std::nullopt;
         }
         path.remove_prefix(size);
     }
-    return path.empty();
+    return path;
+}
+
+bool matches_file_pattern(std::string_view path, std::string_view pattern) {
+    return after_file_pattern(path, pattern) == "";
 }
 
 bool is_unknown_file(std::string_view path, DirectoryKind kind) {
@@ -98,6 +115,15 @@ bool is_unknown_file(std::string_view path, DirectoryKind kind) {
 }
 
 }  // namespace
+
+bool is_unknown_queue_file(std::string_view path) {
+    for (const auto& [kind, pattern] : known_directories) {
+        if (const auto rest = after_file_pattern(path, pattern)) {
+            return is_unknown_file(*rest, kind);
+        }
+    }
+    return false;
+}
 
 void require_known_files(const DataDirectory& data, std::string_view directory,
                          DirectoryKind kind) {

@@ -15,6 +15,9 @@ enum class DirectoryKind {
     stream,
 };
 
+// `path` is relative to the data directory. False outside the directories of queues and stores.
+bool is_unknown_queue_file(std::string_view path);
+
 // Throws UnsupportedQueue, which names the first unknown file.
 void require_known_files(const DataDirectory& data, std::string_view directory, DirectoryKind kind);
 

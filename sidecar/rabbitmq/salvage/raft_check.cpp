@@ -3,6 +3,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/khepri_members.hpp"
 #include "sidecar/rabbitmq/queue/fifo_state.hpp"
+#include "sidecar/rabbitmq/queue/known_files.hpp"
 #include "sidecar/rabbitmq/salvage/khepri_rebuild.hpp"
 #include "sidecar/rabbitmq/salvage/quorum_names.hpp"
 #include "sidecar/rabbitmq/salvage/quorum_rebuild.hpp"
@@ -225,6 +226,11 @@ private:
         keep(server);
         if (!server.unknown_format) {
             queue.loss = repair_queue(server, queue.name);
+            // A rebuilt log replaces the whole directory.
+            queue.loss.possible |= std::ranges::any_of(
+                check_.data.original().list(server.directory), [&](const DataFile& file) {
+                    return is_unknown_queue_file(file.path) && !check_.data.find(file.path);
+                });
         }
         check_.findings.queues.push_back(std::move(queue));
     }
@@ -422,6 +428,8 @@ QueueLoss rebuild_quorum_queue(RepairedDirectory& data, const std::string& node,
     const auto named =
         std::ranges::find_if(uids, [&](const auto& one) { return names.rows.contains(one); });
     const auto& uid = named != uids.end() ? *named : uids.front();
+    require_known_files(data, "quorum/" + node + '/' + uid, DirectoryKind::raft_member);
+    require_known_files(data, "quorum/" + node, DirectoryKind::raft_system);
     const RaRemains remains(data.original(), "quorum", node, uid);
     const auto server = remains.servers.find(uid);
     if (server == remains.servers.end() || server->second.unknown_format ||
