@@ -41,6 +41,20 @@ void add_transient_fingerprint(Checksum& sum, DataDirectory& data, const QueueNa
     }
 }
 
+bool is_about_files(const Error& error) {
+    return error.code() == ErrorCode::failed || error.code() == ErrorCode::damaged;
+}
+
+// A lost queue must not fall back to a booted broker, which would recreate it empty.
+std::unique_ptr<QueueContents> without_files(Lifecycle state) {
+    if (state == Lifecycle::lost) {
+        throw Error(ErrorCode::failed,
+                    "its files were missing on the node when the backup was created",
+                    "Restore it from an earlier backup.");
+    }
+    return unfinished_queue();
+}
+
 }  // namespace
 
 std::optional<Message> BackupQueue::read(std::uint64_t position) {
@@ -64,7 +78,8 @@ std::uint64_t BackupQueue::skip(std::uint64_t count) {
 BackupQueues::Node::Node(const BackedUpNode& node, const BackupDirectory::BeforeRead& before_read,
                          NodeCache* cache)
     : directory(*node.repository, node.backup, before_read, cache),
-      quorum_queues(directory, node.summary.node) {}
+      quorum_queues(directory, node.summary.node),
+      lifecycles(directory, quorum_queues, node.summary.node) {}
 
 BackupQueues::BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read,
                            NodeCaches* caches)
@@ -140,6 +155,40 @@ QueueCounts BackupQueues::open_ahead(const QueueName& queue) {
         kept_entries_ = total;
     }
     return counts;
+}
+
+Lifecycle BackupQueues::lifecycle(const QueueName& queue) try {
+    const auto& definition = definition_of(queue);
+    const auto& placement = definition.placement;
+    // The records of a backup that is not bootable were derived from its files.
+    if ((definition.type != "quorum" && definition.type != "stream") ||
+        backup_.with_metadata().summary.not_bootable) {
+        return Lifecycle::present;
+    }
+    const auto members = members_of(placement);
+    auto state = is_majority(members.size(), placement.members.size()) ? Lifecycle::absent
+                                                                       : Lifecycle::present;
+    for (auto* member : members) {
+        state = std::max(state, definition.type == "quorum"
+                                    ? member->lifecycles.of_quorum_queue(queue, placement)
+                                    : member->lifecycles.of_stream(placement));
+    }
+    return state;
+} catch (const Error& error) {
+    if (!is_about_files(error)) {
+        throw;
+    }
+    return Lifecycle::present;
+}
+
+std::map<QueueName, Lifecycle> BackupQueues::irregular_lifecycles() {
+    std::map<QueueName, Lifecycle> irregular;
+    for (const auto& [queue, definition] : definitions()) {
+        if (const auto state = lifecycle(queue); state != Lifecycle::present) {
+            irregular.emplace(queue, state);
+        }
+    }
+    return irregular;
 }
 
 bool BackupQueues::is_stream(const QueueName& queue) {
@@ -241,17 +290,7 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
     if (type != "quorum" && type != "stream") {
         throw UnsupportedQueue("its type " + type + " is unknown");
     }
-    std::vector<RaSystem*> logs;
-    std::vector<DataDirectory*> replicas;
-    for (auto* member : members_of(placement)) {
-        logs.push_back(&member->quorum_queues);
-        replicas.push_back(&member->directory);
-    }
-    if (!is_majority(logs.size(), placement.members.size())) {
-        throw too_few_members(placement.members);
-    }
-    return type == "quorum" ? open_quorum_queue(logs, queue.vhost, queue.name)
-                            : open_stream(replicas, placement.directory);
+    return open_replicated(queue, definition);
 } catch (const UnsupportedQueue& unsupported) {
     if (!backup_.with_metadata().summary.not_bootable) {
         throw;
@@ -261,6 +300,38 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
                     "; only a booted broker could read it, and the backup is not bootable",
                 "Use another backup, or run `create --from-directory` on the node's directory "
                 "where its version of RabbitMQ is installed.");
+}
+
+std::unique_ptr<QueueContents> BackupQueues::open_replicated(const QueueName& queue,
+                                                             const Definition& definition) {
+    const auto& placement = definition.placement;
+    std::vector<RaSystem*> logs;
+    std::vector<DataDirectory*> replicas;
+    for (auto* member : members_of(placement)) {
+        logs.push_back(&member->quorum_queues);
+        replicas.push_back(&member->directory);
+    }
+    if (!is_majority(logs.size(), placement.members.size())) {
+        throw too_few_members(placement.members);
+    }
+    const bool is_quorum = definition.type == "quorum";
+    std::unique_ptr<QueueContents> contents;
+    try {
+        contents = is_quorum ? open_quorum_queue(logs, queue.vhost, queue.name)
+                             : open_stream(replicas, placement.directory);
+    } catch (const Error& error) {
+        const auto state = is_about_files(error) ? lifecycle(queue) : Lifecycle::present;
+        if (state == Lifecycle::present) {
+            throw;
+        }
+        return without_files(state);
+    }
+    const bool is_blank =
+        is_quorum ? contents->index_size() == 0 : std::ranges::all_of(replicas, [&](auto* replica) {
+            return replica->list("stream/" + placement.directory).empty();
+        });
+    const auto state = is_blank ? lifecycle(queue) : Lifecycle::present;
+    return state == Lifecycle::present ? std::move(contents) : without_files(state);
 }
 
 }  // namespace hot_backup

@@ -3,6 +3,7 @@
 
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/contents/backup_directory.hpp"
+#include "sidecar/contents/queue_lifecycle.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
@@ -59,8 +60,8 @@ public:
     Snapshot metadata() { return {stored_metadata_, metadata_index_}; }
 
     // Opening the last queue again costs nothing. Throws UnsupportedQueue: only a booted broker can
-    // read it. Error failed: too few of its nodes are in the backup, or it is unsupported and the
-    // backup is not bootable. Error damaged: names the file.
+    // read it. Error failed: too few of its nodes are in the backup, its files are lost, or it is
+    // unsupported and the backup is not bootable. Error damaged: names the file.
     std::unique_ptr<BackupQueue> open(const QueueName& queue);
     // Like open(), without the transient messages, which a booted broker discards.
     std::unique_ptr<BackupQueue> open_recoverable(const QueueName& queue);
@@ -74,6 +75,11 @@ public:
     std::vector<std::string> electable_members(const QueueName& queue);
     // The data directories of all nodes, in the order of their names. This object outlives them.
     std::vector<DataDirectory*> directories();
+
+    // `present` for a classic queue, and wherever the files prove nothing else.
+    Lifecycle lifecycle(const QueueName& queue);
+    // Of all queues that are not `present`.
+    std::map<QueueName, Lifecycle> irregular_lifecycles();
 
     bool is_stream(const QueueName& queue);
     // Equal in two backups only if the queue has the same messages in both. A classic queue that
@@ -90,6 +96,7 @@ private:
     struct Node {
         BackupDirectory directory;
         RaSystem quorum_queues;
+        MemberLifecycles lifecycles;
         Node(const BackedUpNode& node, const BackupDirectory::BeforeRead& before_read,
              NodeCache* cache);
     };
@@ -103,6 +110,8 @@ private:
     std::unique_ptr<QueueContents> open_contents(const QueueName& queue,
                                                  const Definition& definition,
                                                  bool with_transient = true);
+    std::unique_ptr<QueueContents> open_replicated(const QueueName& queue,
+                                                   const Definition& definition);
 
     const BackupSet& backup_;
     BackupDirectory::BeforeRead before_read_;

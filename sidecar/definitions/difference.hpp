@@ -12,7 +12,7 @@ struct Difference {
     std::string kind;   // "queue", "binding", "user", "vhost", ...
     std::string vhost;  // empty for what belongs to none
     std::string name;
-    // "definition", "state", "messages", "first_offset", "last_offset".
+    // "definition", "files", "state", "messages", "first_offset", "last_offset".
     std::string aspect;
     Json expected;  // null: it should not be there
     Json found;     // null: it is not there

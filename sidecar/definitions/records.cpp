@@ -313,6 +313,8 @@ Placement placement_of(const Term& record) {
         placement.leader = erlang::node_of(*pid);
     } else if (const auto* node = fields.term(process).element(1)) {
         placement.leader = node->as<Atom>() != nullptr ? node->as<Atom>()->name : "";
+        const auto* server = fields.term(process).element(0)->as<Atom>();
+        placement.server = server != nullptr ? server->name : "";
     }
     if (!placement.leader.empty()) {
         placement.members.push_back(placement.leader);

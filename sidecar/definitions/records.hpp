@@ -122,6 +122,7 @@ struct Placement {
     std::string leader;  // the node of a classic queue, too; empty where the record does not say
     std::vector<std::string> members;  // nodes, each once: the leader's, mirrors', replicas'
     std::string directory;             // of a stream's replicas, below the stream directory
+    std::string server = {};           // of a quorum queue: the name of its Ra servers
 };
 
 struct Exchange {

@@ -35,6 +35,25 @@ void read_counts(const BackupSet& backup, Snapshot& snapshot, ExpectedQueues& ex
     expected.vhosts = list_queues(snapshot, backup.rabbitmq_version, std::move(statistics));
 }
 
+// A broker recreates a lost queue empty, and may or may not complete a declaration or a deletion.
+void check_lifecycles(const BackupSet& backup, const std::function<void()>& interrupt,
+                      ExpectedQueues& expected, const ReportDifference& report) {
+    BackupQueues files(backup, [&](std::uint64_t) {
+        if (interrupt) {
+            interrupt();
+        }
+    });
+    for (const auto& [queue, state] : files.irregular_lifecycles()) {
+        const bool unfinished = is_unfinished(state);
+        if (unfinished) {
+            expected.unfinished.insert(queue);
+        }
+        report({"queue", replace_invalid_utf8(queue.vhost), replace_invalid_utf8(queue.name),
+                "files", "complete", unfinished ? "unfinished" : "missing",
+                unfinished ? "it was being declared or deleted during the backup" : ""});
+    }
+}
+
 // Collects what the checks report. A count that proves nothing is held back, since the comparison
 // of the queue's contents may decide the matter.
 class DrillVerdicts {
@@ -49,7 +68,7 @@ public:
                 stale_counts_.emplace(queue, std::move(difference));
                 return;
             }
-            if (difference.excuse.empty()) {
+            if (difference.excuse.empty() || difference.aspect == "files") {
                 differing_.insert(queue);
             }
         }
@@ -112,6 +131,7 @@ DrillReport hold_drill(const BackupSet& original, const SandboxOptions& options,
         backup.nodes.front().summary.node = options.renaming->node;
     }
     ExpectedQueues expected;
+    expected.has_own_counts = backup.with_metadata().summary.coverage.has_value();
 
     BootCallbacks steps = callbacks;
     steps.restored = [&](const std::vector<RestoredNode>& restored) {
@@ -129,6 +149,7 @@ DrillReport hold_drill(const BackupSet& original, const SandboxOptions& options,
     const ReportDifference count = [&](Difference found) { verdicts.add(std::move(found)); };
     const auto begin = Clock::now();
     booted.keep_log_of([&] {
+        check_lifecycles(original, callbacks.interrupt, expected, count);
         SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
         const auto served = wait_for_queues(brokers.all(), expected);
 

@@ -211,6 +211,12 @@ private:
         // RabbitMQ counts waiting dead letters in a queue's total, but not as ready or
         // unacknowledged.
         if (*wanted != found && *wanted != found + served.dead_letters) {
+            if (found == 0 && expected_.has_own_counts && statistics.expected.value_or(0) == 0 &&
+                served.type == "classic") {
+                report(name, "messages", *wanted, found,
+                       "it was being emptied or deleted during the backup", node);
+                return;
+            }
             // Seconds may move a count, but they hardly take all of many.
             const bool emptied = found == 0 && *wanted >= many_messages;
             report(name, "messages", *wanted, found,

@@ -61,6 +61,11 @@ std::vector<ServedNode> wait_for_queues(const std::vector<Broker*>& brokers,
     for (;;) {
         const bool last = Clock::now() >= deadline;
         auto nodes = list_all(brokers);
+        for (auto& node : nodes) {
+            std::erase_if(node.queues, [&](const ServedQueue& queue) {
+                return expected.unfinished.contains({queue.vhost, queue.name});
+            });
+        }
         const auto [running, wanted] = progress_of(nodes, expected);
         if (last || running == wanted) {
             return nodes;

@@ -187,6 +187,11 @@ void print_fallback(const QueueName& queue, const std::string& reason, Output& o
 }
 
 void print_incomplete(const QueueName& queue, const QueueCounts& counts, Output& output) {
+    if (counts.unfinished) {
+        output.warning(
+            printable(describe(queue)) +
+            " was being declared or deleted during the backup, and has no messages in it");
+    }
     if (counts.incomplete > 0) {
         output.warning(printable(describe(queue)) + ": " +
                        plural(counts.incomplete, "index entry has", "index entries have") +

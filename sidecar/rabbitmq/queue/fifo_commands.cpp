@@ -563,12 +563,12 @@ State initial_state(TermView config) {
     return state;
 }
 
-// An entry is `{'$usr', #{ts := Time}, Command, ReplyMode}`, `{noop, #{ts := Time}, Version}`, or a
-// change of the members.
+// An entry is `{'$usr', #{ts := Time}, Command, ReplyMode}`, `{noop, #{ts := Time}, Version}`, a
+// change of the members, or a request to delete the queue, whose messages stay readable.
 void apply_entry(State& state, std::uint64_t index, TermView entry) {
     const auto kind = entry[0].atom();
     state.index = index;
-    if (kind == "$ra_cluster_change") {
+    if (kind == "$ra_cluster_change" || kind == "$ra_cluster") {
         return;
     }
     state.now = optional_integer(entry[1].find("ts")).value_or(0);

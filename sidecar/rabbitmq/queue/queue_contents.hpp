@@ -43,6 +43,8 @@ struct QueueCounts {
     std::optional<std::uint64_t> last_offset = {};
     std::uint64_t end_offset = 0;  // of a stream: after its last chunk, of messages or of tracking
     std::uint64_t transient = 0;   // of `messages`
+    // The queue was being declared or deleted, and has no usable files.
+    bool unfinished = false;
 };
 
 struct StoredMessage {

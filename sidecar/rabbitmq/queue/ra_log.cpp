@@ -204,8 +204,8 @@ void RaLog::find_snapshot(const std::string& directory) {
     }
 }
 
-RaSystem::RaSystem(DataDirectory& data, std::string_view node)
-    : data_(data), directory_("quorum/" + std::string(node)) {}
+RaSystem::RaSystem(DataDirectory& data, std::string_view node, std::string_view system)
+    : data_(data), directory_(std::string(system).append("/").append(node)) {}
 
 std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string& queue) {
     const auto* member = find_member(vhost, queue);
@@ -213,13 +213,18 @@ std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string&
         return std::nullopt;
     }
     require_known_files(data_, member->directory, DirectoryKind::raft_member);
-    const auto& newest = written_ahead(*member);
-    RaLog log(data_);
-    log.directory_ = member->directory;
+    auto log = open_server(member->uid());
     log.config_ = member->config;
-    log.find_snapshot(member->directory);
+    return log;
+}
+
+RaLog RaSystem::open_server(const std::string& uid) {
+    const auto& newest = written_ahead(uid);
+    RaLog log(data_);
+    log.directory_ = directory_ + '/' + uid;
+    log.find_snapshot(log.directory_);
     log.files_ = write_ahead_logs_;
-    for (const auto& segment : numbered_files(data_, member->directory, ".segment")) {
+    for (const auto& segment : numbered_files(data_, log.directory_, ".segment")) {
         log.add_segment(segment.file);
     }
     for (const auto& entry : newest.all()) {
@@ -237,7 +242,7 @@ void RaSystem::add_fingerprint(Checksum& sum, const std::string& vhost, const st
         return;
     }
     hot_backup::add_fingerprint(sum, data_, member->directory);
-    if (const auto& newest = written_ahead(*member); !newest.all().empty()) {
+    if (const auto& newest = written_ahead(member->uid()); !newest.all().empty()) {
         const auto& last = newest.all().back();
         const auto blocks = data_.blocks(write_ahead_logs_[last.file]);
         const auto block =
@@ -266,18 +271,20 @@ const RaSystem::Member* RaSystem::find_member(const std::string& vhost, const st
     return &member->second;
 }
 
-const RaEntries& RaSystem::written_ahead(const Member& member) {
+const RaEntries& RaSystem::written_ahead(const std::string& uid) {
     if (!scanned_) {
         scan_write_ahead_logs();
     }
-    return written_ahead_[member.directory.substr(member.directory.rfind('/') + 1)];
+    return written_ahead_[uid];
 }
 
 void RaSystem::find_members() {
     constexpr std::string_view name = "/config";
     decltype(members_)::value_type members;
     for (const auto& file : data_.list(directory_)) {
-        if (!file.path.ends_with(name)) {
+        // Older versions of Ra create the file before they write it.
+        if (!file.path.ends_with(name) || file.size == 0 ||
+            file.path.find('/', directory_.size() + 1) != file.path.size() - name.size()) {
             continue;
         }
         try {

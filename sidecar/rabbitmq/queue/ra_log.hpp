@@ -115,13 +115,17 @@ private:
     RaEntries entries_;
 };
 
-// The quorum queues of one node. The write-ahead logs are scanned once, for all of them.
+// The servers of one Ra system of a node. The write-ahead logs are scanned once, for all of them.
 class RaSystem {
 public:
-    RaSystem(DataDirectory& data, std::string_view node);
+    RaSystem(DataDirectory& data, std::string_view node, std::string_view system = "quorum");
+
+    const std::string& directory() const noexcept { return directory_; }
 
     // Nothing if the node has no member of the queue. Throws UnsupportedQueue, and Error damaged.
     std::optional<RaLog> open(const std::string& vhost, const std::string& queue);
+    // Whatever is left of any server's log, without its config. Errors as of open().
+    RaLog open_server(const std::string& uid);
     // Adds what changes whenever the member's log does. Errors as of open().
     void add_fingerprint(Checksum& sum, const std::string& vhost, const std::string& queue);
 
@@ -129,10 +133,11 @@ private:
     struct Member {
         std::string directory;
         std::string config;
+        std::string uid() const { return directory.substr(directory.rfind('/') + 1); }
     };
 
     const Member* find_member(const std::string& vhost, const std::string& queue);
-    const RaEntries& written_ahead(const Member& member);
+    const RaEntries& written_ahead(const std::string& uid);
     void find_members();
     void scan_write_ahead_logs();
     void scan_write_ahead_log(std::size_t number);
