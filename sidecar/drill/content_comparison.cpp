@@ -39,7 +39,16 @@ ContentComparison::ContentComparison(const BackupSet& backup, const std::vector<
       progress_(std::move(progress)),
       files_(backup, [this](std::uint64_t) { keep_alive(); }),
       recorded_(backup),
-      served_(list_contents(running_everywhere(started), source_)) {}
+      served_(list_contents(running_everywhere(started), source_)) {
+    for (const auto& queue : running_everywhere(started)) {
+        if (const auto& contents = served_.at(queue);
+            contents.node == nullptr && contents.out_of_reach.empty()) {
+            throw Error(ErrorCode::failed,
+                        describe(queue) + " of the backup stopped in the sandbox broker",
+                        "See its log.");
+        }
+    }
+}
 
 std::vector<QueueName> ContentComparison::running_queues() const {
     std::vector<QueueName> queues;

@@ -234,7 +234,7 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
                               finding.kind + " " + finding.name +
                                   (finding.kind == "vhost" ? "" : " in vhost " + finding.vhost) +
                                   " was refused by " + target.identity().node + ": " + reason,
-                              "Declare it manually and restore again, or exclude it.");
+                              "Declare it manually and restore again.");
         if (finding.kind == "queue") {
             const QueueName name{finding.vhost, finding.name};
             std::erase_if(plan.queues, [&](const auto& queue) { return queue.move.to == name; });

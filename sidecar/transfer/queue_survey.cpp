@@ -11,12 +11,22 @@ bool was_begun(const Journal& journal, const PlannedQueue& queue, bool from_file
     return !queue.to_declare && entry.sent > 0 && !entry.done && entry.from_files == from_files;
 }
 
+UnreadableQueue not_restored(const QueueName& queue, const Error& error) {
+    return {queue,
+            {error.code(), describe(queue) + " of the backup was not restored: " + error.what(),
+             error.hint()}};
+}
+
 }  // namespace
 
-QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const Journal* journal) {
+QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const Journal* journal,
+                          bool boot) {
     QueueSurvey survey;
     for (const auto& queue : plan.queues) {
         const auto& name = queue.move.from;
+        if (boot && files.lifecycle(name) == Lifecycle::present) {
+            continue;
+        }
         if (journal != nullptr && was_begun(*journal, queue, false)) {
             survey.to_boot[name] = "its interrupted restore read it from a booted broker";
             continue;
@@ -29,13 +39,20 @@ QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const J
             if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
                 throw;
             }
-            survey.unreadable.push_back(
-                {name,
-                 {error.code(), describe(name) + " of the backup was not restored: " + error.what(),
-                  error.hint()}});
+            survey.unreadable.push_back(not_restored(name, error));
         }
     }
     return survey;
+}
+
+std::vector<UnreadableQueue> unreadable_without_boot(const TransferPlan& plan, const Error& error) {
+    std::vector<UnreadableQueue> unreadable;
+    for (const auto& queue : plan.queues) {
+        if (!queue.from_files) {
+            unreadable.push_back(not_restored(queue.move.from, error));
+        }
+    }
+    return unreadable;
 }
 
 void require_none_from_files(const TransferPlan& plan, const Journal& journal) {

@@ -17,7 +17,12 @@ struct QueueSurvey {
 };
 
 // `journal`, if there is one, keeps a queue that was begun from a booted broker with that.
-QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const Journal* journal);
+// `boot`: only unfinished and lost queues are surveyed, since a broker cannot tell them apart.
+QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const Journal* journal,
+                          bool boot);
+
+// The queues of the plan that needed the sandbox, which failed with `error`.
+std::vector<UnreadableQueue> unreadable_without_boot(const TransferPlan& plan, const Error& error);
 
 // Error usage: the journal has a queue that was begun from its files.
 void require_none_from_files(const TransferPlan& plan, const Journal& journal);

@@ -115,19 +115,13 @@ AllContents list_contents(const std::vector<QueueName>& queues, const TransferSo
     for (;;) {
         const bool last = Clock::now() >= deadline;
         auto contents = SourceInventory(source).take();
-        const auto missing = std::ranges::find_if(queues, [&](const QueueName& queue) {
-            const auto found = contents.find(queue);
-            return found == contents.end() ||
-                   (found->second.out_of_reach.empty() &&
-                    (found->second.node == nullptr || (!found->second.complete && !last)));
-        });
-        if (missing == queues.end()) {
-            return contents;
+        bool all_serve = true;
+        for (const auto& queue : queues) {
+            const auto& found = contents[queue];
+            all_serve &= !found.out_of_reach.empty() || (found.node != nullptr && found.complete);
         }
-        if (last) {
-            throw Error(ErrorCode::failed, describe(*missing) + " of the backup does not start",
-                        "See the sandbox broker's log. Exclude the queue if it was already down at "
-                        "the time of the backup.");
+        if (all_serve || last) {
+            return contents;
         }
         source.front().broker.wait(500ms);
     }
@@ -136,6 +130,10 @@ AllContents list_contents(const std::vector<QueueName>& queues, const TransferSo
 std::optional<Error> find_obstacle(const Contents& contents) {
     if (!contents.out_of_reach.empty()) {
         return too_few_members(contents.out_of_reach);
+    }
+    if (contents.node == nullptr) {
+        return Error{ErrorCode::failed, "it does not start in the sandbox broker",
+                     "If it was already down at the time of the backup, use an earlier backup."};
     }
     if (contents.type != "stream") {
         return {};

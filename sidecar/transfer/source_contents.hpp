@@ -38,8 +38,8 @@ struct Contents {
 using AllContents = std::map<QueueName, Contents>;
 
 // Waits until these queues serve: a quorum queue needs a while after the boot until it has a
-// leader, a stream until it has its replicas. The source outlives the result. Error failed: one
-// does not come up in two minutes, although enough of its nodes are there.
+// leader, a stream until it has its replicas. The source outlives the result. A queue that
+// does not start within two minutes has no `node`.
 AllContents list_contents(const std::vector<QueueName>& queues, const TransferSource& source);
 // Of the plan's queues and the copies of its delayed messages.
 AllContents list_contents(const TransferPlan& plan, const TransferSource& source);

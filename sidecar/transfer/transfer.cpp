@@ -185,6 +185,11 @@ private:
             return open_ ? open_(queue) : files_->open(queue.move.from);
         }
         const auto& contents = contents_.at(queue.move.from);
+        if (contents.node == nullptr) {
+            throw Error(ErrorCode::failed,
+                        describe(queue.move.from) + " of the backup stopped in the sandbox broker",
+                        "Run the same command again.");
+        }
         address_.port = contents.node->amqp_port;
         return std::make_unique<QueueReader>(address_, queue.move.from,
                                              kind_ == Destination::queue ? queue.type : "classic",

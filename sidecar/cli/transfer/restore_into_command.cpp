@@ -350,10 +350,21 @@ private:
         }
         auto callbacks = boot_callbacks(backup_, output_);
         callbacks.interrupt = [this] { target_.poll(); };
-        BootedBackup booted(backup_, sandbox_options(arguments_, backup_), callbacks);
-        booted.keep_log_of([&] {
-            SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
-            const auto source = source_of(booted, brokers);
+        std::optional<BootedBackup> booted;
+        try {
+            booted.emplace(backup_, sandbox_options(arguments_, backup_), callbacks);
+        } catch (const Error& error) {
+            if (readable_.empty() || arguments_.boot ||
+                (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged)) {
+                throw;
+            }
+            leave_out(unreadable_without_boot(plan_, error));
+            deliver({}, journal, error.what());
+            return;
+        }
+        booted->keep_log_of([&] {
+            SandboxBrokers brokers(booted->sandbox(), callbacks.interrupt);
+            const auto source = source_of(*booted, brokers);
             leave_out(find_unreadable(plan_, source));
             deliver(source, journal);
         });
@@ -367,13 +378,10 @@ private:
             survey_period(journal);
             return;
         }
-        if (arguments_.boot) {
-            if (journal != nullptr) {
-                require_none_from_files(plan_, *journal);
-            }
-            return;
+        if (arguments_.boot && journal != nullptr) {
+            require_none_from_files(plan_, *journal);
         }
-        auto found = survey_queues(plan_, files_, journal);
+        auto found = survey_queues(plan_, files_, journal, arguments_.boot);
         for (const auto& [queue, counts] : found.readable) {
             print_incomplete(queue, counts, output_);
             gaps_.check_files(queue, counts);
@@ -386,13 +394,19 @@ private:
         leave_out(found.unreadable);
     }
 
-    void deliver(const TransferSource& source, Journal& journal) {
+    void deliver(const TransferSource& source, Journal& journal,
+                 const std::string& boot_failure = {}) {
         if (std::chrono::steady_clock::now() - planned_at_ > plan_lifetime) {
             make_plan();
         }
         check_empty(journal);
         declare(&journal);
         copy_delayed_messages(plan_, source);
+        for (auto& delayed : plan_.delayed) {
+            if (delayed.obstacle.empty()) {
+                delayed.obstacle = boot_failure;
+            }
+        }
         TransferOptions options{arguments_.rate_limit.value_or(0), wanted_.messages, &files_,
                                 wanted_.missing, backup_.rabbitmq_version};
         if (period_) {
