@@ -179,7 +179,7 @@ TEST_CASE("history --deleted has each deleted queue with its last backup") {
 }
 
 TEST_CASE("history counts a cluster's backups in the queue's files") {
-    const cli_test::ReleasedB058567 cluster("cluster");
+    const cli_test::ReleasedSample cluster("cluster");
     for (const char* queue : {"classic", "quorum"}) {
         const auto result = cluster.run({"history", "--queue", queue});
         REQUIRE(result.lines.size() == 3);

@@ -44,19 +44,27 @@ private:
     std::string repository_;
 };
 
-// One repository of b058567.tar.xz. Each backup has the queues `classic`, `quorum` and `stream`.
+// One repository of b058567.tar.xz or be909c6.tar.xz (1.0.0). Each backup has the queues `classic`,
+// `quorum` and `stream`.
 //
-//   chain      RabbitMQ 4.2.5: five incremental backups, of which the third is deleted
+//   chain      RabbitMQ 4.2.5: five incremental backups, of which one or two are deleted
 //   cluster    4.2.5: two backups of two nodes
 //   encrypted  4.2.5: one backup before `key rotate` and one after it
 //   3.13.7     one backup, with Mnesia
-class ReleasedB058567 : public Released {
+//
+// Only in be909c6:
+//
+//   identities  one node before and after it lost its data, and after the acknowledgement
+//   damaged     an intact backup, and one with a flipped byte and a damage record
+//   salvage     a backup that is not bootable
+class ReleasedSample : public Released {
 public:
-    explicit ReleasedB058567(const std::string& name)
-        : Released("b058567", "repository-b058567/" + name), name_(name) {}
+    explicit ReleasedSample(const std::string& name, const std::string& commit = "b058567")
+        : Released(commit, "repository-" + commit + '/' + name), name_(name) {}
 
     // What that version printed: `backups` has the IDs from `list`, QUEUE.jsonl the output of
-    // `messages latest`.
+    // `messages latest`. In be909c6, `list.jsonl` replaces `backups`, and `read` names the backup
+    // of the messages.
     std::string expected(const std::string& file) const {
         return harness::read_file(path().parent_path() / "expected" / name_ / file);
     }

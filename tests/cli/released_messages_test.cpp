@@ -33,7 +33,7 @@ std::string released_keys(const std::string& output) {
 
 TEST_CASE("released backups have their messages") {
     for (const std::string name : {"chain", "cluster", "encrypted", "3.13.7"}) {
-        const ReleasedB058567 repository(name);
+        const ReleasedSample repository(name);
         for (const std::string queue : {"classic", "quorum", "stream"}) {
             CAPTURE(name, queue);
             const auto printed = harness::run_cli(
@@ -48,7 +48,7 @@ TEST_CASE("released backups have their messages") {
 }
 
 TEST_CASE("a damaged file fails the queues that need it, and no others") {
-    const ReleasedB058567 repository("chain");
+    const ReleasedSample repository("chain");
     // This byte is in the write-ahead log of the quorum queues.
     std::fstream pack(repository.path() / "packs/20261226T154323.847Z.0001.pack",
                       std::ios::in | std::ios::out | std::ios::binary);

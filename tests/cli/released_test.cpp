@@ -316,7 +316,7 @@ TEST_CASE("encrypted backups are opened by their key file and by their password"
 TEST_CASE("backups of RabbitMQ 3.13 and 4.2 are listed, verified, read and restored") {
     for (const std::string name : {"chain", "cluster", "encrypted", "3.13.7"}) {
         CAPTURE(name);
-        const ReleasedB058567 repository(name);
+        const ReleasedSample repository(name);
         const auto run = [&](const std::vector<std::string>& arguments) {
             return repository.run(repository.with_key(arguments));
         };
@@ -342,7 +342,7 @@ TEST_CASE("backups of RabbitMQ 3.13 and 4.2 are listed, verified, read and resto
 }
 
 TEST_CASE("the protection, note and test restore of a backup of RabbitMQ 4.2 are read") {
-    const ReleasedB058567 repository("chain");
+    const ReleasedSample repository("chain");
     const auto backups = repository.run({"list"}).lines;
     REQUIRE(backups.size() == 5);
     CHECK(backups[1].at("protection").at("reason") == "kept as a sample");
@@ -353,7 +353,7 @@ TEST_CASE("the protection, note and test restore of a backup of RabbitMQ 4.2 are
 }
 
 TEST_CASE("pruning a released chain of incremental backups keeps the others intact") {
-    const ReleasedB058567 repository("chain");
+    const ReleasedSample repository("chain");
     repository.run({"prune", "--keep-last", "1"});
     CHECK(listed(repository) ==
           std::set<std::string>{"20261226T154310.661Z", "20261226T154323.847Z"});
@@ -361,7 +361,7 @@ TEST_CASE("pruning a released chain of incremental backups keeps the others inta
 }
 
 TEST_CASE("a password opens the backups from before and after a released key rotation") {
-    const ReleasedB058567 repository("encrypted");
+    const ReleasedSample repository("encrypted");
     for (const char* id : {"20261226T154351.420Z", "20261226T154351.779Z"}) {
         CHECK(repository.summary({"show", id, "--password-file",
                                   repository / "repository-b058567/test.password"})["node"] ==
@@ -376,7 +376,10 @@ TEST_CASE("what released programs wrote is copied as it is") {
                                              {"format-3", "golden"},
                                              {"b058567", "repository-b058567/chain"},
                                              {"b058567", "repository-b058567/cluster"},
-                                             {"b058567", "repository-b058567/3.13.7"}}) {
+                                             {"b058567", "repository-b058567/3.13.7"},
+                                             {"be909c6", "repository-be909c6/chain"},
+                                             {"be909c6", "repository-be909c6/cluster"},
+                                             {"be909c6", "repository-be909c6/salvage"}}) {
         CAPTURE(archive, directory);
         const Released repository{archive};
         const auto target = repository / "copy";
