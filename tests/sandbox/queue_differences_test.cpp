@@ -250,4 +250,14 @@ TEST_CASE("a stream of a cluster ends where most of its replicas have come to") 
     CHECK(check({full, full, full}, {{}, {}, {}}) == Found{"state"});
 }
 
+TEST_CASE("an empty classic queue is a finding unless its own counts show that it was emptied") {
+    auto expected = of_node();
+    expected.has_own_counts = true;
+    expected.vhosts = {{"/", {stored("c", "classic", counted(5, 0))}}};
+    const std::vector queues{served("c", "classic", 0)};
+    CHECK_FALSE(compare(expected, queues).differences.at(0).excuse.empty());
+    expected.vhosts[0].queues[0].statistics.expected = 5;
+    CHECK(compare(expected, queues).differences.at(0).excuse.empty());
+}
+
 }  // namespace queue_differences_cases

@@ -9,6 +9,7 @@ add_hot_backup_test(transfer.parts
     SOURCES
         amqp_parts_test.cpp
         chunk_builder_test.cpp
+        foreign_storage_test.cpp
         missing_definitions_test.cpp
         missing_messages_test.cpp
         journal_test.cpp
@@ -19,6 +20,7 @@ add_hot_backup_test(transfer.parts
         message_properties_test.cpp
         period_reader_test.cpp
         queue_audit_test.cpp
+        queue_lifecycle_test.cpp
         queue_pages_test.cpp
         selection_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
@@ -41,6 +43,10 @@ add_hot_backup_test(transfer.command
     LABEL integration
     TIMEOUT 600
     SOURCES command_test.cpp missing_test.cpp period_test.cpp
+    LIBRARIES transfer_support)
+add_hot_backup_test(transfer.unfinished
+    LABEL integration
+    SOURCES unfinished_test.cpp
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.amqp
     LABEL integration
