@@ -69,7 +69,7 @@ public:
                 return;
             }
             if (difference.excuse.empty() || difference.aspect == "files") {
-                differing_.insert(queue);
+                decided_.insert(queue);
             }
         }
         publish(std::move(difference));
@@ -80,7 +80,7 @@ public:
         for (const auto& queue : comparison.running_queues()) {
             const QueueName shown{replace_invalid_utf8(queue.vhost),
                                   replace_invalid_utf8(queue.name)};
-            if (differing_.contains(shown)) {
+            if (decided_.contains(shown)) {
                 continue;
             }
             if (const auto shortfall = comparison.shortfall(queue)) {
@@ -117,7 +117,7 @@ private:
     DrillReport& drill_;
     const ReportDifference& report_;
     std::map<QueueName, Difference> stale_counts_;
-    std::set<QueueName> differing_;
+    std::set<QueueName> decided_;
 };
 
 }  // namespace
@@ -170,7 +170,7 @@ DrillReport hold_drill(const BackupSet& original, const SandboxOptions& options,
     });
     drill.shrunk =
         std::filesystem::exists(booted.restored().front().data_directory.string() + "-shrunk");
-    drill.not_proven -= drill.queues.out_of_reach;
+    drill.not_proven -= drill.queues.out_of_reach + expected.unfinished.size();
     drill.check_time = Clock::now() - begin;
     drill.restore_time = booted.restore_time();
     drill.boot_time = booted.boot_time();
