@@ -25,7 +25,7 @@ struct Scene {
     // `expressions` see the queue's record as Q.
     erlang::Term with_queue(const std::string& name, const std::string& expressions) const {
         return broker.eval(R"({ok, Q} = rabbit_amqqueue:lookup({resource, <<"/">>, queue, <<")" +
-                           name + "\">>}), " + expressions + '.');
+                           name + "\"/utf8>>}), " + expressions + '.');
     }
 
     // Of a new quorum queue or stream with messages.
