@@ -12,8 +12,9 @@
 %% Of sidecar/transfer/queue_reader.cpp, the only live consumer in a sandbox.
 -define(READER_TAG, <<"rabbitmq-hot-backup">>).
 
-%% Positions in the records of rabbit_fifo, the same in machine versions 2 to 8.
+%% Positions in the records of rabbit_fifo, the same in machine versions 2 to 9.
 -define(STATE_SIZE, 18).
+-define(STATE_SIZE_V9, 19).
 -define(CONFIG, 2).
 -define(CONSUMERS, 10).
 -define(WAITING_CONSUMERS, 15).
@@ -69,7 +70,8 @@ entered(_, _) ->
 %% first, so that none gets what another returns. They are reported down here because a monitor does
 %% not do so for a node that is not in the sandbox.
 release_consumers(Machine, #{machine_version := Version} = Meta, State)
-  when Version >= 2, tuple_size(State) =:= ?STATE_SIZE ->
+  when Version >= 2, tuple_size(State) =:= ?STATE_SIZE;
+       Version =:= 9, tuple_size(State) =:= ?STATE_SIZE_V9 ->
     Consumers = dead_consumers(State),
     Config = element(?CONFIG, State),
     Unlimited = #{dead_letter_handler => element(?DEAD_LETTER_HANDLER, Config),
