@@ -65,6 +65,9 @@ Lifecycle MemberLifecycles::of_quorum_queue(const QueueName& queue, const Placem
     if (log->last().second > 0) {
         return has_config ? Lifecycle::present : Lifecycle::lost;
     }
+    if (ra_write_ahead_logs(data_, quorum_queues_.directory()).empty()) {
+        return Lifecycle::lost;
+    }
     const auto progress = progress_of(*log);
     return progress.applied > 0 || (!has_config && progress.term > 0) ? Lifecycle::lost
                                                                       : Lifecycle::absent;

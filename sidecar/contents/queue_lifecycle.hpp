@@ -21,10 +21,6 @@ enum class Lifecycle {
     deleting,
 };
 
-constexpr bool is_unfinished(Lifecycle state) {
-    return state == Lifecycle::absent || state == Lifecycle::deleting;
-}
-
 // The members on one node. Both functions throw like RaSystem::open().
 class MemberLifecycles {
 public:

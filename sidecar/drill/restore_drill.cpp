@@ -43,11 +43,12 @@ void check_lifecycles(const BackupSet& backup, const std::function<void()>& inte
             interrupt();
         }
     });
+    const RecordedCounts recorded(backup);
     for (const auto& [queue, state] : files.irregular_lifecycles()) {
-        const bool unfinished = is_unfinished(state);
-        if (unfinished) {
-            expected.unfinished.insert(queue);
-        }
+        const bool unfinished =
+            state == Lifecycle::deleting ||
+            (state == Lifecycle::absent && recorded.of(queue).expected.value_or(0) == 0);
+        expected.skipped.insert(queue);
         report({"queue", replace_invalid_utf8(queue.vhost), replace_invalid_utf8(queue.name),
                 "files", "complete", unfinished ? "unfinished" : "missing",
                 unfinished ? "it was being declared or deleted during the backup" : ""});
@@ -110,7 +111,11 @@ public:
 
 private:
     void publish(Difference difference) {
-        ++(difference.excuse.empty() ? drill_.findings : drill_.not_proven);
+        if (difference.excuse.empty()) {
+            ++drill_.findings;
+        } else if (difference.aspect != "files") {
+            ++drill_.not_proven;
+        }
         report_(std::move(difference));
     }
 
@@ -170,7 +175,7 @@ DrillReport hold_drill(const BackupSet& original, const SandboxOptions& options,
     });
     drill.shrunk =
         std::filesystem::exists(booted.restored().front().data_directory.string() + "-shrunk");
-    drill.not_proven -= drill.queues.out_of_reach + expected.unfinished.size();
+    drill.not_proven -= drill.queues.out_of_reach;
     drill.check_time = Clock::now() - begin;
     drill.restore_time = booted.restore_time();
     drill.boot_time = booted.boot_time();

@@ -46,8 +46,8 @@ struct ExpectedQueues {
     // The node that had counted the messages of a queue, by vhost and name.
     std::map<std::pair<std::string, std::string>, std::string> counted_by;
     std::vector<NodeFiles> nodes;
-    std::set<QueueName> unfinished;  // they were being declared or deleted, and may never start
-    bool has_own_counts = false;     // the backup has QueueStatistics::expected
+    std::set<QueueName> skipped;  // unfinished or lost: they may never start
+    bool has_own_counts = false;  // the backup has QueueStatistics::expected
 
     // Whether the queue has a member on this node of the backup.
     static bool is_on(const std::string& node, const ServedQueue& queue);

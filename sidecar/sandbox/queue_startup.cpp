@@ -63,7 +63,7 @@ std::vector<ServedNode> wait_for_queues(const std::vector<Broker*>& brokers,
         auto nodes = list_all(brokers);
         for (auto& node : nodes) {
             std::erase_if(node.queues, [&](const ServedQueue& queue) {
-                return expected.unfinished.contains({queue.vhost, queue.name});
+                return expected.skipped.contains({queue.vhost, queue.name});
             });
         }
         const auto [running, wanted] = progress_of(nodes, expected);

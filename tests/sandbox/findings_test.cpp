@@ -89,7 +89,7 @@ TEST_CASE("a stream whose last chunk is cut off is found although the broker doe
     CHECK(found[0].at("found") == node.load.stream_records - 1);
 }
 
-TEST_CASE("quorum queues that have lost their log elect no leader, which is found") {
+TEST_CASE("quorum queues that have lost their log are found") {
     auto& node = backed_up_node();
     auto contents = without(node, "data/quorum/", ".wal");
     contents.merge(without(node, "data/quorum/", ".segment"));
@@ -99,8 +99,8 @@ TEST_CASE("quorum queues that have lost their log elect no leader, which is foun
     CHECK(found[0].at("vhost") == awkward_vhost);
     CHECK(found[1].at("name") == "quorum ✓");
     for (const auto& difference : found) {
-        CHECK(difference.at("aspect") == "state");
-        CHECK(difference.at("expected") == "running");
+        CHECK(difference.at("aspect") == "files");
+        CHECK(difference.at("found") == "missing");
     }
 }
 

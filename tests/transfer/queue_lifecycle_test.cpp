@@ -40,6 +40,8 @@ TEST_CASE("a quorum queue without files is lost only if it had started and is no
     }
     SECTION("without log entries") {
         files.erase(ra_files::wal_path);
+        CHECK(state() == Lifecycle::lost);
+        files[ra_files::wal_path] = "RAWA\1";
         if (GENERATE(false, true)) {
             files[system + "UID/config"].clear();
         }

@@ -60,12 +60,11 @@ struct Scene {
                    exit_code);
     }
 
-    // Returns the queues whose files the drill finds in this state.
-    Names drill(const std::string& state, int exit_code) const {
+    // The drill must pass.
+    Names unfinished_in_drill() const {
         Names queues;
-        for (auto line :
-             run({"verify", "latest", "--boot", "--scratch", files.path()}, exit_code).lines) {
-            if (line["aspect"] == "files" && line["found"] == state) {
+        for (auto line : run({"verify", "latest", "--boot", "--scratch", files.path()}, 0).lines) {
+            if (line["aspect"] == "files" && line["found"] == "unfinished") {
                 queues.insert(line["name"]);
             }
         }
@@ -105,7 +104,7 @@ TEST_CASE("unfinished queues are empty, lost ones fail, and neither affects the 
     const auto complete = scene.restore_into("first", 0);
     CHECK(complete.line("summary")["messages"] == 5);
     CHECK_THAT(complete.output, Contains("old stream in vhost / was being declared or deleted"));
-    CHECK(scene.drill("unfinished", 0) ==
+    CHECK(scene.unfinished_in_drill() ==
           Names{"new quorum", "new stream", "old quorum", "old stream"});
 
     remove_all(scene.directory_of_new("lost größe", "quorum"));
@@ -115,7 +114,11 @@ TEST_CASE("unfinished queues are empty, lost ones fail, and neither affects the 
     const auto partial = scene.restore_into("second", 1);
     CHECK(partial.line("summary")["messages"] == 5);
     CHECK(partial.line("summary")["not_restored"] == 3);
-    CHECK(scene.drill("missing", 3) == Names{"lost größe", "lost stream"});
+    for (const std::string queue : {"lost größe", "lost stream"}) {
+        CHECK_THAT(
+            partial.output,
+            Contains(queue + " in vhost / of the backup was not restored: its files were missing"));
+    }
 }
 
 }  // namespace unfinished_cases
