@@ -21,6 +21,7 @@ struct BusyBackup {
     TempDir files;
     std::filesystem::path repository = files / "repository";
     std::string id;
+    std::string with_unknown_file;  // in the directory of "third"
 
     BusyBackup() {
         const Broker broker({.plugins = {"rabbitmq_management_agent"}});
@@ -48,6 +49,8 @@ struct BusyBackup {
         const auto created = create_backup(broker, repository);
         REQUIRE(created.exit_code == 0);
         id = created.line("summary").at("backup");
+        write_file(broker.data_directory() / "stream" / directory_of("third") / "1.new", "");
+        with_unknown_file = create_backup(broker, repository).line("summary").at("backup");
     }
 
     std::string directory_of(const std::string& stream) const {
@@ -91,12 +94,10 @@ TEST_CASE("busy queues of every type are proven by their contents") {
 TEST_CASE("other contents are a finding with the first message, unreadable ones are named") {
     const auto& backup = busy_backup();
     // The readers find a stream's directory in this file; the broker has its own metadata.
-    auto snapshot = content_of(backup.repository, backup.id, "metadata/snapshot");
+    auto snapshot = content_of(backup.repository, backup.with_unknown_file, "metadata/snapshot");
     overwrite(snapshot, backup.directory_of("first"), backup.directory_of("other"));
-    const auto third = backup.directory_of("third");
-    overwrite(snapshot, third, std::string(third.size(), 'x'));
-    const auto changed =
-        rewrite_backup(backup.repository, backup.id, {{"metadata/snapshot", snapshot}});
+    const auto changed = rewrite_backup(backup.repository, backup.with_unknown_file,
+                                        {{"metadata/snapshot", snapshot}});
 
     const auto result = drill(backup.repository, changed, backup.files.path());
     INFO(result.output << result.error_output);
@@ -110,7 +111,7 @@ TEST_CASE("other contents are a finding with the first message, unreadable ones 
     const auto uncompared = lines_of(result, "not_compared");
     REQUIRE(uncompared.size() == 1);
     CHECK(uncompared[0].at("queue") == "third");
-    CHECK_THAT(uncompared[0].at("reason").get<std::string>(), Catch::Contains("is missing"));
+    CHECK_THAT(uncompared[0].at("reason").get<std::string>(), Catch::Contains("unknown file"));
     CHECK(result.line("summary").at("counts").at("queues_compared") == 3);
 }
 
