@@ -56,6 +56,7 @@ void QueueCapture::flush() {
 
 void QueueCapture::store_transient() {
     const auto census = take_census(broker_, CensusMode::count, first_flush_timeout);
+    dead_lettered_at_export_ = census.dead_lettered;
     for (const auto& [name, queue] : census.queues) {
         if (queue.classic && !queue.responded) {
             transient_failed_[name] = export_failure_text("no_answer");
@@ -103,8 +104,8 @@ OwnCount QueueCapture::held_at_pause(const QueueName& queue, const OwnCount& bef
 Coverage QueueCapture::conclude(QueueStatisticsFile& statistics,
                                 std::vector<std::string>& warnings) const {
     Coverage coverage{.transient_requested = with_transient_};
-    coverage.dead_letters_at_risk =
-        after_.dead_lettered - std::min(after_.dead_lettered, flushed_->dead_lettered);
+    const auto safe = with_transient_ ? dead_lettered_at_export_ : flushed_->dead_lettered;
+    coverage.dead_letters_at_risk = after_.dead_lettered - std::min(after_.dead_lettered, safe);
     std::vector<QueueName> unflushed;
     std::map<std::string, std::vector<QueueName>> unread;  // by reason
     for (const auto& [name, queue] : flushed_->queues) {

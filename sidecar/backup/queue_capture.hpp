@@ -31,6 +31,7 @@ private:
     bool with_transient_;
     std::optional<Census> flushed_;
     Census after_;
+    std::uint64_t dead_lettered_at_export_ = 0;
     std::map<QueueName, OwnCount> transient_stored_;
     std::map<QueueName, std::string> transient_failed_;  // with the reason
 };

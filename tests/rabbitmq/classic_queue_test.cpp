@@ -253,7 +253,6 @@ TEST_CASE("an export adds the live transient messages of a classic queue, each o
         .add("written later", 1, 0)
         .add("on disk", 1, 0)
         .add_slot(1, 0, 1, std::string(16, 'x'))
-        .add("after the export", 1, 0)
         .write(data, queue_directory + "0");
     data.files[vhost_directory + "msg_store_transient/0.rdq"] =
         shared_message('x', binary_term("large"));
@@ -266,7 +265,7 @@ TEST_CASE("an export adds the live transient messages of a classic queue, each o
     const auto open = [&] { return open_classic_queue(data, "/", "q", std::nullopt, true); };
     auto& exported = data.files[hot_backup::transient_export_path("/", "q")];
     exported =
-        record(1, 1, 6) + message(1, "in memory") + message(3, "written later") + record(0, 0, 0);
+        record(1, 1, 0) + message(1, "in memory") + message(3, "written later") + record(0, 0, 0);
 
     CHECK(read_all(*open()) ==
           terms({"in memory", "persistent", "written later", "on disk", "large"}));
@@ -276,7 +275,7 @@ TEST_CASE("an export adds the live transient messages of a classic queue, each o
         exported.pop_back();
         CHECK(read_all(*open()) == terms({"persistent"}));
     }
-    exported = record(1, 1, 6) + message(3, "a") + message(1, "b") + record(0, 0, 0);
+    exported = record(1, 1, 0) + message(3, "a") + message(1, "b") + record(0, 0, 0);
     CHECK_THROWS_WITH(open(), Contains("invalid record"));
 }
 

@@ -30,7 +30,7 @@ classic_queues() ->
     SharedV2 = <<3, (21 + byte_size(Message)):32, 7:128, Message/binary>>,
     [lists:join("||", [Index, Store, "", "", "", "", [1, SharedV2, <<2, 7:32, 0:16>>, SharedV2]]),
      lists:join("||", [Index, Store, Shared, "", "", "", "",
-                       [<<1, 0:64, 9:64, 2, 4:64, Size:64>>, Term, <<0, 0:128>>]]),
+                       [<<1, 0:128, 2, 4:64, Size:64>>, Term, <<0, 0:128>>]]),
      lists:join("||", [Index, Store, [Shared, <<0:80>>, Shared]]),
      lists:join("||", ["", "", Shared, Segment, Journal, "{segment_entry_count, 2048}."])].
 

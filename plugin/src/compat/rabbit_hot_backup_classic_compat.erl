@@ -17,7 +17,7 @@
 
 -type sequence() :: non_neg_integer().
 
--type lane() :: {First :: sequence(), End :: sequence(), InMemory :: [sequence()]}.
+-type lane() :: {First :: sequence(), InMemory :: [sequence()]}.
 %% The transient messages of one priority. Index entries below First are from before a restart.
 
 %% The depth of wrappers around a backing queue: priorities, mirroring, plugins.
@@ -95,7 +95,7 @@ list_memory(Queue, Timeout) ->
 -spec list_lane(tuple()) -> lane().
 list_lane(Lane) ->
     {Ready, Unacknowledged, First} = fields(Lane),
-    {First, next_sequence(Lane),
+    {First,
      [Sequence || Status <- Ready ++ maps:values(Unacknowledged),
                   {Sequence, _} <- only_in_memory(Status)]}.
 

@@ -61,8 +61,8 @@ export(Name, Write, Sink) ->
 -spec lanes(pid(), pos_integer(), [rabbit_hot_backup_classic_compat:lane()], write(Sink), Sink) -> Sink.
 lanes(_, _, [], Write, Sink) ->
     Write(<<?END, 0:128>>, Sink);
-lanes(Queue, Number, [{First, End, Sequences} | Lanes], Write, Sink) ->
-    Begun = Write(<<?LANE, First:64, End:64>>, Sink),
+lanes(Queue, Number, [{First, Sequences} | Lanes], Write, Sink) ->
+    Begun = Write(<<?LANE, First:64, 0:64>>, Sink),
     lanes(Queue, Number + 1, Lanes, Write, pages(Queue, Number, lists:sort(Sequences), Write, Begun)).
 
 -spec pages(pid(), Lane :: pos_integer(), [non_neg_integer()], write(Sink), Sink) -> Sink.

@@ -131,15 +131,14 @@ private:
             // The queue may have written a message after it was exported.
             const bool is_exported =
                 next != transient.messages.end() && next->sequence == entry.sequence;
-            if (entry.is_persistent || (!is_exported && transient.first <= entry.sequence &&
-                                        entry.sequence < transient.end)) {
+            if (entry.is_persistent || (!is_exported && entry.sequence >= transient.first)) {
                 add(entry, lane, unresolved);
             }
         };
         const std::size_t first = locations_.size();
         read_classic_index(data_, vhost_directory, directory, add_indexed,
-                           transient.first < transient.end);
-        add_exported_below(transient.end);
+                           transient.first != UINT64_MAX);
+        add_exported_below(UINT64_MAX);
         check_newest_records(first);
     }
 

@@ -19,19 +19,19 @@ std::vector<TransientLane> read_transient_export(DataDirectory& data, const Data
     for (std::uint64_t at = 0; at + header_size <= file.size; at += header_size) {
         const auto header = data.read(file, at, header_size);
         const std::uint64_t sequence = load_big_endian<8>(&header[1]);
-        const std::uint64_t value = load_big_endian<8>(&header[9]);
+        const std::uint64_t size = load_big_endian<8>(&header[9]);
         if (header[0] == end_tag) {
             return lanes;
         }
         if (header[0] == lane_tag) {
-            lanes.push_back({sequence, value});
+            lanes.push_back({sequence});
             least_sequence = sequence;
         } else if (header[0] == message_tag && !lanes.empty() && sequence >= least_sequence &&
-                   sequence < lanes.back().end && value <= UINT32_MAX) {
+                   size <= UINT32_MAX) {
             lanes.back().messages.push_back(
-                {sequence, at + header_size, static_cast<std::uint32_t>(value)});
+                {sequence, at + header_size, static_cast<std::uint32_t>(size)});
             least_sequence = sequence + 1;
-            at += value;
+            at += size;
         } else {
             throw corrupt_file(file, at, "invalid record");
         }

@@ -16,8 +16,7 @@ struct TransientLane {
         std::uint64_t offset = 0;  // of its term in the export
         std::uint32_t size = 0;
     };
-    std::uint64_t first = 0;  // transient index entries are live in [first, end)
-    std::uint64_t end = 0;
+    std::uint64_t first = UINT64_MAX;    // transient index entries are live from this one on
     std::vector<Message> messages = {};  // by sequence number
 };
 
