@@ -21,7 +21,7 @@
 namespace hot_backup {
 namespace {
 
-// A started node lacks only its transient messages, so this command restores exactly those.
+// Restores what the node discards at startup.
 std::string restore_missing_command(const Repository& repository, const std::string& id,
                                     const std::string& node) {
     return "rabbitmq-hot-backup restore " + id + " --all --missing --into " + shell_word(node) +

@@ -90,6 +90,10 @@ void print_transient_step(const Restored& restored, Output& output) {
         "connect, run:");
     output.line("");
     print_commands({restored.transient_command}, output);
+    output.line("");
+    output.line(
+        "It also restores messages that have expired, or that a shovel has moved, since the "
+        "backup. To skip such queues, name the others with --queue in place of --all.");
 }
 
 void add_start(const Restored& restored, OrderedJson& json) {
