@@ -3,11 +3,13 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/queue/transient_export.hpp"
 
+#include <algorithm>
+
 namespace hot_backup {
 namespace {
 
 // The guarantee depends on the first flush. The other nodes of a cluster may wait for later ones.
-constexpr std::chrono::seconds first_flush_timeout{5};
+constexpr std::chrono::seconds first_flush_timeout{10};
 constexpr std::chrono::seconds later_census_timeout{1};
 
 std::string describe_some(const std::vector<QueueName>& queues) {
@@ -35,20 +37,24 @@ std::optional<std::uint64_t> unless_zero(std::uint64_t number) {
 }  // namespace
 
 void QueueCapture::flush() {
-    if (with_transient_ && !flushed_) {
-        store_transient();
-    }
-    const auto begin = CreationLog::Clock::now();
-    auto census = take_census(broker_, CensusMode::flush,
-                              flushed_ ? later_census_timeout : first_flush_timeout);
     if (!flushed_) {
+        if (with_transient_) {
+            store_transient();
+        }
+        const auto begin = CreationLog::Clock::now();
+        flushed_ = take_census(broker_, CensusMode::flush, first_flush_timeout);
         log_.flushed(begin);
-    } else {
-        // An earlier flush of this backup still satisfies the guarantee.
-        for (auto& [name, queue] : census.queues) {
-            if (!queue.responded) {
-                queue = flushed_->queues[name];
-            }
+        // After a timeout, the flush of the other queues is seconds old.
+        if (std::ranges::all_of(flushed_->queues,
+                                [](const auto& queue) { return queue.second.responded; })) {
+            return;
+        }
+    }
+    auto census = take_census(broker_, CensusMode::flush, later_census_timeout);
+    // An earlier flush of this backup still satisfies the guarantee.
+    for (auto& [name, queue] : census.queues) {
+        if (!queue.responded) {
+            queue = flushed_->queues[name];
         }
     }
     flushed_ = std::move(census);

@@ -14,9 +14,10 @@ run(Flush, Timeout, HandOver) ->
     DeadLettered = #{dead_lettered => rabbit_hot_backup_classic_compat:dead_lettered()},
     Queues = rabbit_hot_backup_queue_compat:local(),
     %% Sources first, so that this flush cannot remove a dead letter from the files of its source
-    %% before its target has written it.
-    {Sources, Others} = lists:partition(fun(#{dead_letters := Is}) -> Is end, Queues),
-    Items = [Item || Group <- [Sources, Others], Item <- survey(Group, Flush, Timeout)],
+    %% before its target has written it. Quorum queues too, so that they do not delay the pause.
+    IsEarly = fun(#{dead_letters := IsSource, server := Server}) -> IsSource orelse is_tuple(Server) end,
+    {Early, Late} = lists:partition(IsEarly, Queues),
+    Items = [Item || Group <- [Early, Late], Item <- survey(Group, Flush, Timeout)],
     VHosts = lists:usort([VHost || Flush, #{name := {VHost, _}, server := Server} <- Queues,
                                    is_pid(Server)]),
     Stores = [#{unflushed_store => VHost}
