@@ -235,7 +235,11 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     }
     const auto image = take_image(broker, copy, pacer, work.plan.max_pause, work.plan.busy_patience,
                                   calls, work.log);
-    auto entries = std::async([&copy] { return copy.take_entries(); });
+    auto entries = std::async([&copy] {
+        auto files = copy.take_entries();
+        auto warning = unknown_files_warning(files);
+        return std::pair(std::move(files), std::move(warning));
+    });
     summary.instant = image.instant;
     summary.cut = image.cut;
     if (summary.part) {
@@ -255,8 +259,8 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     }
     counted.write(work.writer, summary);
 
-    auto files = entries.get();
-    for (const auto& warning : {unknown_files_warning(files), tiered_streams_warning(summary)}) {
+    auto [files, unknown_files] = entries.get();
+    for (const auto& warning : {unknown_files, tiered_streams_warning(summary)}) {
         if (warning) {
             work.warnings.push_back(*warning);
         }

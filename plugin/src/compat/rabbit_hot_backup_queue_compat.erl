@@ -46,12 +46,20 @@ durable() ->
 %% The classic and quorum queues that this node leads, and that survive a restart.
 local() ->
     [#{name => name(Queue), server => Server, dead_letters => has_dead_letter_exchange(Queue)}
-     || Queue <- rabbit_amqqueue:list(), is_stored(Queue), Server <- [amqqueue:get_pid(Queue)],
+     || Queue <- all(), is_stored(Queue), Server <- [amqqueue:get_pid(Queue)],
         case type(Queue) of
             <<"classic">> when node(Server) =:= node() -> true;
             <<"quorum">> when element(2, Server) =:= node() -> true;
             _ -> false
         end].
+
+-spec all() -> [term()].
+%% rabbit_amqqueue:list/0 would wait for the other nodes. Before 3.12 the metadata is in Mnesia.
+all() ->
+    case rabbit_hot_backup_compat:has(rabbit_db_queue, get_all, 0) of
+        true -> rabbit_db_queue:get_all();
+        false -> ets:tab2list(rabbit_queue)
+    end.
 
 -spec is_stored(term()) -> boolean().
 is_stored(Queue) ->

@@ -34,9 +34,10 @@ survey(Queues, Flush, Timeout) ->
      || {#{name := {VHost, Name}, server := Server}, #{} = Known} <- Asked ++ States].
 
 -spec peek(queue()) -> map() | awake | empty.
+%% Hibernation discards the stack. Asking for the current function would schedule each process.
 peek(#{name := Name, server := Server}) ->
-    case is_pid(Server) andalso process_info(Server, [current_function, status]) of
-        [{_, {erlang, hibernate, 3}}, {_, waiting}] ->
+    case is_pid(Server) andalso process_info(Server, [stack_size, status]) of
+        [{_, Words}, {_, waiting}] when Words =< 1 ->
             case rabbit_hot_backup_statistics:at_hibernation(Name) of
                 unknown ->
                     #{};
