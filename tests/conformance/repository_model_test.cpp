@@ -15,7 +15,7 @@ TEST_CASE("no sequence of commands and faults destroys a backup on the server") 
     const char* only = std::getenv("HOT_BACKUP_SEED");
     const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
     const unsigned seeds = only == nullptr && std::getenv("HOT_BACKUP_SOAK") != nullptr ? 12 : 1;
-    Coverage coverage;
+    Situations coverage;
     for (unsigned seed = first; seed < first + seeds; ++seed) {
         CAPTURE(seed);
         const auto storage = seed / 2 % 2 == 0 ? Storage::cached_objects : Storage::object_storage;

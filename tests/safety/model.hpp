@@ -43,13 +43,13 @@ struct Place {
 };
 
 // How often each situation came about: a model that never gets there proves nothing.
-using Coverage = std::map<std::string, unsigned>;
+using Situations = std::map<std::string, unsigned>;
 
 class Model {
     using Ids = std::vector<std::string>;
 
 public:
-    Model(unsigned seed, Storage storage, bool encrypted, Coverage& coverage,
+    Model(unsigned seed, Storage storage, bool encrypted, Situations& coverage,
           const Server& server = {})
         : random_(seed),
           encrypted_(encrypted),
@@ -566,7 +566,7 @@ private:
 
     std::mt19937 random_;
     const bool encrypted_;
-    Coverage& coverage_;
+    Situations& coverage_;
     Place home_;    // of rabbit@a and rabbit@b
     Place other_;   // of rabbit@c
     Place copies_;  // of all, by `copy`

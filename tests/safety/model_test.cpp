@@ -12,7 +12,7 @@ TEST_CASE("no sequence of commands and faults destroys a backup or publishes one
     const unsigned seeds = only != nullptr                             ? 1
                            : std::getenv("HOT_BACKUP_SOAK") != nullptr ? 1600
                                                                        : 16;
-    Coverage coverage;
+    Situations coverage;
     for (unsigned seed = first; seed < first + seeds; ++seed) {
         const auto storage = std::array{Storage::disk, Storage::object_storage,
                                         Storage::disk_without_holes, Storage::cached_objects}
