@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <csignal>
 #include <fstream>
+#include <future>
 #include <iterator>
 #include <map>
 #include <set>
@@ -357,6 +358,38 @@ TEST_CASE("a queue that drops restored messages fails the restore, and a consume
     CHECK(consumed.line("summary").at("warnings").empty());
     CHECK(consumed.line("queue").at("lost") == 0);
     delete_queues(queues);
+}
+
+TEST_CASE("an import survives a restart of the stream's writer") {
+    if (!harness::has_streams()) {
+        harness::skip("streams exist from RabbitMQ 3.9 on");
+    }
+    // More than may be unconfirmed at once, so that some are sent after the restart.
+    constexpr std::size_t messages = 2000;
+    const std::string padding(10'000, '.');
+    const auto& broker = shared_node().broker;
+    AmqpClient(broker.amqp_port()).declare_queue("restarting", of_type("stream"));
+    const auto with_writer = [&](const std::string& expression) {
+        return broker.eval(R"({ok, Q} = rabbit_amqqueue:lookup({resource, <<"/">>, queue, )"
+                           R"(<<"restarting">>}), P = amqqueue:get_pid(Q), )" +
+                           expression);
+    };
+    std::string lines;
+    for (std::size_t n = 0; n < messages; ++n) {
+        lines += "{\"body\":\"" + std::to_string(n) + padding + "\"}\n";
+    }
+    with_writer("sys:suspend(P).");
+    auto imported = std::async([&] { return import_into("restarting", lines); });
+    harness::wait_for("the unconfirmed messages", 1min, [&] {
+        return with_writer("element(2, process_info(P, message_queue_len)).").as_unsigned() >= 50U;
+    });
+    with_writer("exit(P, kill).");
+    REQUIRE(imported.get().exit_code == 0);
+    const auto delivered = consume_all(broker, "/", "restarting", messages);
+    for (std::size_t n = 0; n < messages; ++n) {
+        REQUIRE(delivered.at(n).body == std::to_string(n) + padding);
+    }
+    delete_queues({"restarting"});
 }
 
 TEST_CASE("an import that outgrows the retention of a stream fails") {

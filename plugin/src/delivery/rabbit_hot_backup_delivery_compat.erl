@@ -22,6 +22,8 @@
                  forms = [] :: [rabbit_hot_backup_stored_form:form()],
                  %% Of a stream, from its first chunk on.
                  writer :: {rabbit_hot_backup_osiris:writer(), Monitor :: reference()} | undefined,
+                 %% A message's sequence number minus the number that the queue confirms.
+                 offset :: integer() | undefined,
                  converted = 0 :: non_neg_integer()}).
 
 -type release() :: #{queue_type := module(), containers := boolean(), options := boolean(),
@@ -180,12 +182,12 @@ deliver({_, _, {_, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes}, _, _, _)
   when FormSize + PropertiesSize > byte_size(Bytes); BodyAt + BodySize > byte_size(Bytes) ->
     {error, <<"a message is shorter than its declared size">>};
 deliver({Exchange, RoutingKey, {Encoding, FormSize, PropertiesSize, BodyAt, BodySize}, Bytes},
-        Received, Sequence, #target{queue = Queue, state = State, release = Release} = Target) ->
+        Received, Sequence, Target) ->
     <<Form:FormSize/binary, Properties:PropertiesSize/binary, _/binary>> = Bytes,
     case rabbit_hot_backup_stored_form:message(Encoding, Form, {Exchange, RoutingKey},
                                                Target#target.forms) of
         {ok, Message} ->
-            told(hand_over(Release, Queue, Message, Sequence, State), Target);
+            enqueue(Message, Sequence, Target);
         refused ->
             deliver({Exchange, RoutingKey, Properties, binary:part(Bytes, BodyAt, BodySize)},
                     Received, Sequence, Target#target{converted = Target#target.converted + 1})
@@ -195,11 +197,10 @@ deliver(Kept, _, Sequence, #target{queue = delayed} = Target) ->
         ok -> {ok, Target, [{settled, [Sequence]}]};
         {error, Reason} -> {error, Reason}
     end;
-deliver(Published, Received, Sequence,
-        #target{queue = Queue, state = State, release = Release} = Target) ->
+deliver(Published, Received, Sequence, Target) ->
     case message(Published, Target) of
         {ok, Message} ->
-            told(hand_over(Release, Queue, received_at(Received, Message), Sequence, State), Target);
+            enqueue(received_at(Received, Message), Sequence, Target);
         {error, Reason} ->
             {error, Reason}
     end.
@@ -221,6 +222,16 @@ message({Exchange, RoutingKey, Properties, Body},
         #{containers := true} -> mc_amqpl:message(XName, RoutingKey, Content);
         #{containers := false} -> rabbit_basic:message(XName, RoutingKey, Content)
     end.
+
+-spec enqueue(term(), Sequence :: non_neg_integer(), target()) ->
+          {ok, target(), [outcome()]} | deleted | {error, term()}.
+%% Numbers the messages from 1, as a channel does. After a restart of a stream's writer, RabbitMQ
+%% 3.10 resends them with these numbers in place of its own, which start at 1.
+enqueue(Message, Sequence, #target{offset = undefined} = Target) ->
+    enqueue(Message, Sequence, Target#target{offset = Sequence - 1});
+enqueue(Message, Sequence,
+        #target{queue = Queue, state = State, release = Release, offset = Offset} = Target) ->
+    told(hand_over(Release, Queue, Message, Sequence - Offset, State), Target).
 
 -spec hand_over(release(), term(), term(), non_neg_integer(), term()) -> term().
 hand_over(#{options := true}, Queue, Message, Sequence, State) ->
@@ -245,7 +256,7 @@ event({'DOWN', Monitor, process, _, _}, #target{writer = {_, Monitor}}) ->
     {error, no_leader};
 event({queue_event, Name, Event},
       #target{name = Name, state = State, release = #{queue_type := Type}} = Target) ->
-    told(Type:handle_event(Name, Event, State), Target);
+    told(Type:handle_event(Name, Event, State), follow_leader(Event, Target));
 event({confirm, _, _} = Event, #target{name = Name} = Target) ->
     event({queue_event, Name, Event}, Target);
 event({reject_publish, _, _} = Event, #target{name = Name} = Target) ->
@@ -265,9 +276,18 @@ event({'DOWN', _, process, Pid, Reason},
 event(_, _) ->
     ignored.
 
+-spec follow_leader(Event :: term(), target()) -> target().
+%% With each message, a stream's client may take the leader from the queue's record again.
+follow_leader({stream_leader_change, Leader}, #target{queue = Queue} = Target) ->
+    Target#target{queue = amqqueue:set_pid(Queue, Leader)};
+follow_leader(_, Target) ->
+    Target.
+
 -spec told(term(), target()) -> {ok, target(), [outcome()]} | deleted | {error, term()}.
 told({ok, State, Actions}, Target) ->
-    {ok, Target#target{state = State}, outcomes(Actions)};
+    {ok, Target#target{state = State},
+     [{Outcome, [Number + Target#target.offset || Number <- Numbers]}
+      || {Outcome, Numbers} <- outcomes(Actions)]};
 told(eol, _) -> deleted;
 told({eol, _}, _) -> deleted;
 told({eol, _, _}, _) -> deleted;
