@@ -86,14 +86,12 @@ void print_transient_step(const Restored& restored, Output& output) {
     output.line(
         "The backup includes " +
         plural(restored.coverage->transient_included, "transient message", "transient messages") +
-        ", which RabbitMQ discards at startup. Once the node is running, and before consumers "
-        "connect, run:");
+        ", which RabbitMQ discards at startup. The following command restores them, and also "
+        "messages that have expired or that a shovel has moved since the backup; to skip such "
+        "queues, name the others with --queue in place of --all. Once the node is running, and "
+        "before consumers connect, run:");
     output.line("");
     print_commands({restored.transient_command}, output);
-    output.line("");
-    output.line(
-        "It also restores messages that have expired, or that a shovel has moved, since the "
-        "backup. To skip such queues, name the others with --queue in place of --all.");
 }
 
 void add_start(const Restored& restored, OrderedJson& json) {

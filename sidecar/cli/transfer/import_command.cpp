@@ -173,7 +173,7 @@ private:
             output_.warning(
                 plural(transient_, "message is", "messages are") +
                 " transient: a classic queue loses transient messages when the broker restarts, "
-                "and backups omit them. "
+                "and backups omit them by default. "
                 "To make a message persistent, set \"delivery_mode\": 2 in its \"properties\"");
         }
         print_renamed(delivery_->renamed(), queue_, output_);
