@@ -11,7 +11,7 @@ add_hot_backup_test(rabbitmq.salvage LABEL unit SOURCES ${salvage_tests} LIBRARI
 set(readers sidecar/rabbitmq/queue)
 file(GLOB classic_sources RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/sidecar/rabbitmq/*/classic_*.cpp)
 add_fuzzer(fuzz_classic_queue ${classic_sources} ${readers}/data_directory.cpp ${readers}/known_files.cpp sidecar/rabbitmq/salvage/repaired_directory.cpp
-    sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stored_messages.cpp)
+    ${readers}/transient_export.cpp sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stored_messages.cpp)
 add_fuzzer(fuzz_stream_queue ${readers}/batch_codecs.cpp ${readers}/stream_chunk.cpp ${readers}/stream_queue.cpp
     ${readers}/data_directory.cpp ${readers}/known_files.cpp sidecar/rabbitmq/zlib_checksums.cpp sidecar/rabbitmq/stream_files.cpp
     ${readers}/stream_tracking.cpp sidecar/rabbitmq/salvage/queue_names.cpp sidecar/rabbitmq/salvage/repaired_directory.cpp
@@ -25,7 +25,9 @@ add_fuzzer(fuzz_quorum_queue ${raft_check_sources} sidecar/rabbitmq/message/reta
 if(HOT_BACKUP_FUZZ)
     target_link_libraries(fuzz_quorum_queue PRIVATE erlang_port hot_backup_base ${ZLIB_LIBRARY})
     target_link_libraries(fuzz_classic_queue PRIVATE hot_backup_rabbitmq ${ZLIB_LIBRARY})
-    target_link_libraries(fuzz_stream_queue PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
+    # The reader and the salvage check each have a SegmentScan.
+    set_target_properties(fuzz_stream_queue PROPERTIES UNITY_BUILD OFF)
+    target_link_libraries(fuzz_stream_queue PRIVATE hot_backup_base ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
 endif()
 
 file(GLOB stored_form_sources RELATIVE ${PROJECT_SOURCE_DIR}
