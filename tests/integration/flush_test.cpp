@@ -88,6 +88,15 @@ TEST_CASE("a queue that does not respond is named, and does not stop the backup"
     CHECK(drain(scene.broker, "stuck").size() == 3);
 }
 
+TEST_CASE("the queues of a shared store that cannot be flushed are named") {
+    const Scene scene;
+    fill_without_confirms(scene.broker, "orders", 7);
+    const Patch patch(scene.broker, "rabbit_hot_backup_classic_compat",
+                      "sync_stores(_, _) -> exit(noproc).");
+    CHECK_THAT(scene.create().at("warnings").dump(), Contains("queue orders"));
+    CHECK(scene.shown("orders").at("unflushed") == true);
+}
+
 TEST_CASE("a hibernating queue is counted, but not woken") {
     const Scene scene;
     AmqpClient client(scene.broker.amqp_port());

@@ -21,7 +21,7 @@ run(Flush, Timeout, HandOver) ->
     VHosts = lists:usort([VHost || Flush, #{name := {VHost, _}, server := Server} <- Queues,
                                    is_pid(Server)]),
     Stores = [#{unflushed_store => VHost}
-              || {VHost, #{state := <<"no_answer">>}}
+              || {VHost, #{state := _}}
                      <- rabbit_hot_backup_inventory:ask_all(fun flush_stores/2, VHosts, Timeout)],
     send([DeadLettered | Stores ++ Items], rabbit_hot_backup_metadata:sink(HandOver)).
 
