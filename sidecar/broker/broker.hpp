@@ -33,6 +33,7 @@ struct NodeIdentity {
     std::string metadata_store;        // "mnesia" or "khepri"
     std::vector<std::string> members;  // of the cluster, running or not, this node too
     DataIdentity data = {};            // empty: the plugin is older
+    std::string state = {};  // for parse_node_state(); empty: the plugin knows no timelines
 };
 
 // One of the node's configuration files; either content or the reason why the node could not read

@@ -6,7 +6,7 @@
 #include "sidecar/cli/output/verbosity.hpp"
 #include "sidecar/cli/standby_arguments.hpp"
 #include "sidecar/repository/format/codec.hpp"
-#include "sidecar/repository/maintenance/retention.hpp"
+#include "sidecar/repository/maintenance/retention_rules.hpp"
 #include "sidecar/transfer/amqp/amqp_endpoint.hpp"
 #include "sidecar/transfer/message_choice.hpp"
 
@@ -118,6 +118,7 @@ struct PruneArguments {
     std::string named_zone;  // such as Europe/Berlin; replaces local time
     bool yes = false;        // asks nothing on a terminal
     std::string identity;    // empty: each
+    std::string timeline;    // empty: each
 };
 
 struct CopyArguments {
@@ -217,7 +218,8 @@ struct Arguments {
     std::optional<Timestamp> moment;
     // restore, prune: the node or cluster whose backups are meant; restore: or their identity.
     std::string source;
-    bool all = false;  // verify, copy: backups; show, restore --into: queues
+    std::string node_state;  // list, prune, history: JSON from the plugin; empty: none
+    bool all = false;        // verify, copy: backups; show, restore --into: queues
     ShowArguments show;
     HistoryArguments history;
     std::string output_file;      // definitions, archive; empty: standard output

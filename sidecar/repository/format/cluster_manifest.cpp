@@ -71,6 +71,7 @@ OrderedJson to_json(const ClusterPart& part) {
                      {"new_bytes", part.new_bytes}};
     json["cut"]["began_us"] = part.began_us;
     json["cut"]["ended_us"] = part.ended_us;
+    add_stamp(json, part.stamp);
     return json;
 }
 
@@ -166,6 +167,7 @@ ClusterPart read_part(const Fields& fields) {
     part.stored_bytes = fields.number("stored_bytes");
     // Before there was such a key, all was new.
     part.new_bytes = fields.has("new_bytes") ? fields.number("new_bytes") : part.stored_bytes;
+    part.stamp = read_stamp(fields);
     return part;
 }
 

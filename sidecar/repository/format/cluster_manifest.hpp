@@ -68,6 +68,7 @@ struct ClusterPart {
     std::uint64_t bytes = 0;
     std::uint64_t stored_bytes = 0;
     std::uint64_t new_bytes = 0;  // that it added to its repository
+    BackupStamp stamp = {};
     bool operator==(const ClusterPart&) const = default;
 };
 

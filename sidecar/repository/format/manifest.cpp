@@ -49,6 +49,7 @@ OrderedJson to_json(const Summary& summary) {
                      {"plugins", plugins},
                      {"data_dir", summary.data_dir}};
     add_identity(json, summary.identity);
+    add_stamp(json, summary.stamp);
     if (const auto& part = summary.part) {
         json["part"] = {{"cluster_backup", part->cluster_backup},
                         {"node", part->node},
@@ -155,6 +156,7 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
     summary.node = fields.text("node");
     summary.cluster = fields.text("cluster");
     summary.identity = read_identity(fields);
+    summary.stamp = read_stamp(fields);
     summary.rabbitmq_version = fields.text("rabbitmq_version");
     summary.erlang_version = fields.text("erlang_version");
     summary.plugin_version = fields.text("plugin_version");

@@ -8,6 +8,7 @@
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/format/checksummed_text.hpp"
 #include "sidecar/repository/format/coverage.hpp"
+#include "sidecar/repository/format/data_identity.hpp"
 #include "sidecar/repository/format/file_lists.hpp"
 #include "sidecar/repository/format/log_event.hpp"
 
@@ -83,13 +84,6 @@ struct PartSummary {
     bool operator==(const PartSummary&) const = default;
 };
 
-// The identity of the data that a backup came from: docs/identity.md.
-struct DataIdentity {
-    std::string id = {};                       // empty in older backups
-    std::vector<std::string> supersedes = {};  // other identities that the operator acknowledged
-    bool operator==(const DataIdentity&) const = default;
-};
-
 inline constexpr std::string_view part_kind = "part";
 
 struct Summary {
@@ -101,6 +95,7 @@ struct Summary {
     std::string node;
     std::string cluster;
     DataIdentity identity = {};
+    BackupStamp stamp = {};
     std::string rabbitmq_version;
     std::string erlang_version;
     std::string plugin_version;

@@ -59,6 +59,19 @@ void add_identity(OrderedJson& summary, const DataIdentity& identity) {
     if (!identity.supersedes.empty()) {
         summary["supersedes"] = identity.supersedes;
     }
+    if (identity.timeline != initial_timeline) {
+        summary["timeline"] = identity.timeline;
+    }
+    for (const auto& [timeline, through] : identity.succeeds) {
+        summary["succeeds"].push_back({{"timeline", timeline}, {"through", through}});
+    }
+}
+
+void add_stamp(OrderedJson& summary, const BackupStamp& stamp) {
+    if (!stamp.instance.empty()) {
+        summary["stamp"] = {
+            {"instance", stamp.instance}, {"sequence", stamp.sequence}, {"offline", stamp.offline}};
+    }
 }
 
 MetadataSummary read_metadata(const Fields& fields) {
@@ -139,7 +152,25 @@ DataIdentity read_identity(const Fields& summary) {
             identity.supersedes.emplace_back(*other.text());
         }
     }
+    if (summary.has("timeline")) {
+        identity.timeline = summary.text("timeline");
+    }
+    if (summary.has("succeeds")) {
+        for (const JsonValue& json : summary.array("succeeds")) {
+            const Fields succession(json);
+            identity.succeeds.push_back(
+                {succession.text("timeline"), succession.number("through")});
+        }
+    }
     return identity;
+}
+
+BackupStamp read_stamp(const Fields& summary) {
+    if (!summary.has("stamp")) {
+        return {};
+    }
+    const Fields stamp = summary.object("stamp");
+    return {stamp.text("instance"), stamp.number("sequence"), stamp.boolean("offline")};
 }
 
 }  // namespace hot_backup

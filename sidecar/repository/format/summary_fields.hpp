@@ -14,8 +14,9 @@ OrderedJson to_json(const Counts& counts);
 OrderedJson to_json(const MessageTotals& messages);
 OrderedJson to_json(const Coverage& coverage);
 OrderedJson to_json(const CutSummary& cut);
-// Adds "identity" and "supersedes" to a summary, each unless it is empty.
+// Each adds only the keys that differ from their defaults.
 void add_identity(OrderedJson& summary, const DataIdentity& identity);
+void add_stamp(OrderedJson& summary, const BackupStamp& stamp);
 
 // Each throws BadField.
 MetadataSummary read_metadata(const Fields& fields);
@@ -24,5 +25,6 @@ MessageTotals read_messages(const Fields& fields);
 Coverage read_coverage(const Fields& fields);
 CutSummary read_cut(const Fields& fields);
 DataIdentity read_identity(const Fields& summary);
+BackupStamp read_stamp(const Fields& summary);
 
 }  // namespace hot_backup

@@ -184,6 +184,8 @@ std::string_view name_of(RetentionReason reason) {
             return "no_intact_is_kept";
         case RetentionReason::locked:
             return "locked";
+        case RetentionReason::pinned:
+            return "pinned";
         case RetentionReason::other_node:
             return "other_node";
         case RetentionReason::other_identity:

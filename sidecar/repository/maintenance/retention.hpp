@@ -10,6 +10,7 @@
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/repository/maintenance/retention_rules.hpp"
 
 #include <functional>
 #include <optional>
@@ -18,19 +19,6 @@
 #include <vector>
 
 namespace hot_backup {
-
-// How many periods each rule keeps a backup of; 0: there is no such rule.
-struct RetentionRules {
-    // Every backup whose instant is less than this before now.
-    std::chrono::milliseconds within{0};
-    unsigned last = 0;  // backups, whenever they were made
-    unsigned hourly = 0;
-    unsigned daily = 0;
-    unsigned weekly = 0;  // weeks of ISO 8601, which begin on Monday
-    unsigned monthly = 0;
-    unsigned yearly = 0;
-    bool operator==(const RetentionRules&) const = default;
-};
 
 struct RetentionBackup {
     std::string id;
@@ -58,6 +46,7 @@ enum class RetentionReason {
     unreadable,         // nobody knows what it is
     no_intact_is_kept,  // damaged, but nothing newer is kept that is known to be intact
     locked,             // no rule keeps it, but the store does: never of apply_retention()
+    pinned,             // the same: it is being read
     other_node,         // the same: prune was restricted to another node
     other_identity,     // the same: to another identity
 };

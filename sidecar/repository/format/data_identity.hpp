@@ -1,0 +1,39 @@
+// Data identity: which data a backup came from, and its place in the history of that data.
+// docs/identity.md; docs/internals/format.md, "Identity and timeline".
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace hot_backup {
+
+// The timeline of data that was never restored or cloned, and of backups that record none.
+inline constexpr std::string_view initial_timeline = "initial";
+
+// An administrator's confirmation that a timeline has ended.
+struct Succession {
+    std::string timeline;
+    std::uint64_t through = 0;  // its highest sequence number then; a higher one voids this
+    bool operator==(const Succession&) const = default;
+};
+
+struct DataIdentity {
+    std::string id = {};                       // empty in older backups
+    std::vector<std::string> supersedes = {};  // other identities that the operator acknowledged
+    std::string timeline = std::string(initial_timeline);
+    std::vector<Succession> succeeds = {};
+    bool operator==(const DataIdentity&) const = default;
+};
+
+// What a node issues for each of its backups.
+struct BackupStamp {
+    std::string instance = {};   // differs for a new node under an old name; empty: no stamp
+    std::uint64_t sequence = 0;  // increases with each backup, whatever the clock does
+    // Made from a stopped node's files. `sequence` is then that of the node's last backup.
+    bool offline = false;
+    bool operator==(const BackupStamp&) const = default;
+};
+
+}  // namespace hot_backup
