@@ -3,6 +3,7 @@
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/lock_file.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -36,6 +37,10 @@ Lock::Lock(FileSystem& file_system, const Path& directory, std::string_view comm
 }
 
 Lock::~Lock() = default;
+
+const Path& Lock::path() const noexcept {
+    return file_->path();
+}
 
 void Lock::throw_unless_held() const {
     if (file_->is_held()) {

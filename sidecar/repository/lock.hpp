@@ -6,7 +6,8 @@
 // steps that concern the whole repository: the parts form a group.
 #pragma once
 
-#include "sidecar/repository/lock_file.hpp"
+#include "sidecar/repository/lock_holder.hpp"
+#include "sidecar/storage/file_system.hpp"
 
 #include <chrono>
 #include <functional>
@@ -15,6 +16,8 @@
 #include <vector>
 
 namespace hot_backup {
+
+class LockFile;
 
 class Lock {
 public:
@@ -28,8 +31,8 @@ public:
     Lock(const Lock&) = delete;
     Lock& operator=(const Lock&) = delete;
 
-    // Error locked: the lock's file was removed, so another process may hold the lock by now. What
-    // the lock protects is left alone then: a writer asks before each step that cannot be undone.
+    // Error locked: the lock has expired or was removed, so another process may hold it by now. A
+    // writer calls this before each irreversible step.
     void throw_unless_held() const;
 
     // Runs a step that concerns the whole repository while no other one of the group runs one.
@@ -48,7 +51,7 @@ public:
 
     const std::string& group() const noexcept { return self_.group; }
     // The lock's file.
-    const Path& path() const noexcept { return file_->path(); }
+    const Path& path() const noexcept;
 
 private:
     Path lock_path() const { return directory_ / "lock"; }

@@ -6,7 +6,7 @@
 // system may not share the flock.
 #pragma once
 
-#include "sidecar/base/process_identity.hpp"
+#include "sidecar/repository/lock_holder.hpp"
 #include "sidecar/storage/file_system.hpp"
 
 #include <memory>
@@ -15,16 +15,6 @@
 #include <string_view>
 
 namespace hot_backup {
-
-// What the content of such a file says.
-struct LockHolder {
-    ProcessIdentity process;
-    std::string command;
-    std::string since;
-    std::string group;    // the cluster backup whose parts are written; else empty
-    std::string backup;   // the ID of the part; empty until it is chosen, and in `lock`
-    bool moment = false;  // it holds the file for a short step only: who needs it too waits
-};
 
 // The Error locked of a LockFile whose holder is at work.
 struct HeldByOther : Error {

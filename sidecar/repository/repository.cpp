@@ -6,6 +6,7 @@
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/lock_file.hpp"
 #include "sidecar/storage/file_server.hpp"
 
 #include <algorithm>
