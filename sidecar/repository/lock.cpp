@@ -50,14 +50,14 @@ void Lock::throw_unless_held() const {
         throw Error(ErrorCode::locked,
                     "repository " + directory_.string() +
                         " is no longer locked by this process: the object storage was unreachable "
-                        "for minutes, or someone removed " +
+                        "or this process was suspended for minutes, or someone removed " +
                         path().string(),
                     "Check the network, then try again.");
     }
     throw Error(
         ErrorCode::locked,
         "repository " + directory_.string() +
-            " is no longer locked by this process: its lock was removed",
+            " is no longer locked by this process: its lock was removed or has expired",
         "Do not remove " + path().string() +
             " while a backup or deletion runs. Make sure that no other writer is running, then try "
             "again.");

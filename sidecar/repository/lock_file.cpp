@@ -8,6 +8,8 @@ namespace {
 
 // A lock has about 200 bytes; more is not a lock.
 constexpr std::size_t max_content = 4096;
+// Version 1.0.0 does not renew its locks, so they must outlast any command.
+constexpr std::chrono::hours unrenewed_lock_duration{24};
 
 std::string read_content(OpenFile& file) {
     std::string content(max_content, '\0');
@@ -44,7 +46,8 @@ std::string content_for(const LockHolder& self) {
                      {"boot_id", self.process.boot_id},
                      {"machine_id", self.process.machine_id},
                      {"command", self.command},
-                     {"since", self.since}};
+                     {"since", self.since},
+                     {"lease", true}};
     if (!self.group.empty()) {
         json["group"] = self.group;
     }
@@ -84,19 +87,75 @@ Error nameless_error(const Path& repository, const Path& file) {
             "If no other process writes to it, remove " + file.string() + '.'};
 }
 
-// Who holds a file whose flock nobody has; nothing when it is stale. Without a line feed at its end
-// the content is not whole: its writer died, or its disk was full.
-std::optional<LockHolder> holder_by_content(OpenFile& file, const Path& repository,
-                                            const Path& path, const ProcessIdentity& self) {
-    const std::string content = read_content(file);
-    if (!content.ends_with('\n')) {
-        return std::nullopt;
+bool declares_lease(const std::string& content) {
+    try {
+        return parse_object(content).boolean("lease");
+    } catch (const BadField&) {
+        return false;
     }
-    auto holder = parse_holder(content);
-    if (!holder) {
+}
+
+// `flocked`: another process has the flock. It is suspended, or a file server keeps the flock of a
+// machine that crashed.
+bool has_lock_expired(const Path& path, const std::string& content, bool flocked) {
+    const bool is_lease = declares_lease(content);
+    if (is_in_store(path) || (flocked && !is_lease)) {
+        return false;
+    }
+    const auto is_old = [&] {
+        return time_since_written(path) >= (is_lease ? lease_duration : unrenewed_lock_duration);
+    };
+    if (flocked && is_old()) {
+        // The flock may also belong to a writer that is replacing the file right now.
+        std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    }
+    return is_old();
+}
+
+enum class LockState {
+    held,
+    expired,   // its holder may still be running
+    unowned,   // new, or its holder has ended
+    replaced,  // its holder has finished and removed the file
+};
+
+struct LockInspection {
+    LockState state;
+    std::optional<LockHolder> holder = {};
+};
+
+// Takes the file's flock if it is free. Error locked: the content is not that of a lock.
+LockInspection inspect_lock(FileSystem& file_system, OpenFile& file, const Path& path,
+                            const Path& repository, const ProcessIdentity& self) {
+    const bool flocked = !file.try_lock();
+    if (!flocked && !file_system.is_called(path, file)) {
+        return {LockState::replaced};
+    }
+    const std::string content = read_content(file);
+    // Without a line feed the content is incomplete: its writer died, or its disk was full.
+    if (!flocked && !content.ends_with('\n')) {
+        return {LockState::unowned};
+    }
+    const auto holder = parse_holder(content);
+    if (!flocked && holder && is_gone(holder->process, self)) {
+        return {LockState::unowned};
+    }
+    if (has_lock_expired(path, content, flocked)) {
+        return {LockState::expired, holder};
+    }
+    if (!flocked && !holder) {
         throw nameless_error(repository, path);
     }
-    return is_gone(holder->process, self) ? std::nullopt : std::move(holder);
+    return {LockState::held, holder};
+}
+
+// Empties a file that cannot be removed: it then names no holder, and its holder notices the loss.
+void revoke_lock(FileSystem& file_system, OpenFile& file, const Path& path) {
+    try {
+        file_system.remove(path);
+    } catch (const SystemError&) {
+        file.clear();
+    }
 }
 
 }  // namespace
@@ -110,11 +169,13 @@ Error locked_error(const Path& repository, const Path& file,
     }
     const ProcessIdentity& process = holder->process;
     std::string hint = "Wait until it finishes, then try again.";
-    if (is_in_store(repository)) {
-        hint += " If it was interrupted, its lock expires after ten minutes.";
-    } else if (process.host != self.host) {
+    if (is_in_store(repository) || !is_same_id(process.boot_id, self.boot_id)) {
+        hint += " If it was interrupted, its lock expires after ten minutes";
+        hint += is_in_store(repository) ? "." : " (that of version 1.0.0 after a day).";
+    }
+    if (!is_in_store(repository) && process.host != self.host) {
         hint += " If host " + process.host + " is known to be down, remove " + file.string() + '.';
-    } else if (!is_same_id(process.boot_id, self.boot_id)) {
+    } else if (!is_in_store(repository) && !is_same_id(process.boot_id, self.boot_id)) {
         hint += " If the machine or container " + process.host +
                 " that created the lock is known to be down, remove " + file.string() + '.';
     }
@@ -126,8 +187,11 @@ Error locked_error(const Path& repository, const Path& file,
 }
 
 LockFile::LockFile(FileSystem& file_system, const Path& path, const Path& repository,
-                   const LockHolder& self)
-    : file_system_(file_system), path_(path), repository_(repository) {
+                   const LockHolder& self, std::chrono::milliseconds renewal_interval)
+    : file_system_(file_system),
+      path_(path),
+      repository_(repository),
+      renewal_interval_(renewal_interval) {
     // A lease is found by its file.
     if (self.group.empty() || self.moment) {
         file_ = file_system_.open_claim(path_, content_for(self));
@@ -139,12 +203,7 @@ LockFile::LockFile(FileSystem& file_system, const Path& path, const Path& reposi
     // A file that is no longer called so when its flock is ours was removed by a holder that had
     // finished: each further try means that one more has.
     for (int tries = 0; !is_claim_ && tries < 100; ++tries) {
-        file_ = file_system_.open_or_create(path_);
-        if (!file_->try_lock()) {
-            break;
-        }
-        if (is_held()) {
-            take(self);
+        if (try_to_take(self)) {
             return;
         }
     }
@@ -153,20 +212,34 @@ LockFile::LockFile(FileSystem& file_system, const Path& path, const Path& reposi
 }
 
 LockFile::~LockFile() {
+    renewal_ = {};
     try {
         // Removed before the flock goes: who waits for it then finds that the file is no longer the
         // lock.
-        if (!is_claim_ && is_held()) {
-            file_system_.remove(path_);
+        if (!is_claim_ && is_own_file()) {
+            revoke_lock(file_system_, *file_, path_);
         }
     } catch (const Error&) {
     }
 }
 
-void LockFile::take(const LockHolder& self) {
-    if (const auto holder = holder_by_content(*file_, repository_, path_, self.process)) {
+bool LockFile::try_to_take(const LockHolder& self) {
+    file_ = file_system_.open_or_create(path_);
+    const auto [state, holder] =
+        inspect_lock(file_system_, *file_, path_, repository_, self.process);
+    if (state == LockState::held) {
         throw HeldByOther(locked_error(repository_, path_, holder, self.process), holder);
     }
+    if (state == LockState::expired) {
+        // Not overwritten: version 1.0.0 notices the loss only if the file is a different one.
+        revoke_lock(file_system_, *file_, path_);
+    } else if (state == LockState::unowned) {
+        take(self);
+    }
+    return state == LockState::unowned;
+}
+
+void LockFile::take(const LockHolder& self) {
     try {
         file_system_.inherit_owner(path_);
         write(self);
@@ -178,33 +251,69 @@ void LockFile::take(const LockHolder& self) {
         }
         file_->clear();
     }
+    if (!is_in_store(path_)) {
+        renewal_ = repeat_in_background(renewal_interval_, [this] {
+            const std::lock_guard lock(mutex_);
+            renew();
+            return true;
+        });
+    }
 }
 
 void LockFile::write(const LockHolder& self) {
+    const std::lock_guard lock(mutex_);
+    const std::string content = content_for(self);
     file_->clear();
-    file_->append(content_for(self));
+    content_.clear();
+    file_->append(content);
     file_->sync();
+    content_ = content;
 }
 
-bool LockFile::is_held() const {
-    return file_system_.is_called(path_, *file_);
+// Every lock begins with the same byte, so this never changes a file that was taken over.
+void LockFile::renew() {
+    const auto begun = time_since_boot();
+    try {
+        file_->write_at(0, content_.substr(0, 1));
+        file_->sync();
+        renewed_ = begun;
+    } catch (const SystemError& error) {
+        // A copy-on-write file system that is full must not keep `delete` from freeing space.
+        if (!error.no_space()) {
+            throw;
+        }
+    }
+}
+
+bool LockFile::is_own_file() {
+    if (!file_system_.is_called(path_, *file_)) {
+        return false;
+    }
+    // Where the flock is not shared, another machine may have written into the same file.
+    return is_in_store(path_) || content_.empty() || read_content(*file_) == content_;
+}
+
+bool LockFile::is_held() {
+    const std::lock_guard lock(mutex_);
+    if (!is_in_store(path_) && time_since_boot() - renewed_ > 2 * renewal_interval_ &&
+        is_own_file()) {
+        renew();
+    }
+    return is_own_file();
 }
 
 std::optional<LockHolder> find_holder(FileSystem& file_system, const Path& path,
                                       const Path& repository, const ProcessIdentity& self) {
     try {
         const auto file = file_system.open_for_lock(path);
-        if (!file->try_lock()) {
-            return parse_holder(read_content(*file)).value_or(LockHolder{});
+        const auto [state, holder] = inspect_lock(file_system, *file, path, repository, self);
+        if (state == LockState::held) {
+            return holder.value_or(LockHolder{});
         }
-        if (!file_system.is_called(path, *file)) {
-            return std::nullopt;
+        if (state != LockState::replaced) {
+            revoke_lock(file_system, *file, path);
         }
-        auto holder = holder_by_content(*file, repository, path, self);
-        if (!holder) {
-            file_system.remove(path);
-        }
-        return holder;
+        return std::nullopt;
     } catch (const Error& error) {
         if (error.code() != ErrorCode::not_found) {
             throw;

@@ -34,6 +34,7 @@ struct StoredObject {
     StoreTime written{};
     StoreTime retained_until{};  // by object lock; only find() knows
     bool archived = false;       // in cold storage: readable only while a restored copy exists
+    StoreTime observed{};        // when the storage responded; only find() knows
 };
 
 // An object that is written in parts. Without complete() there is none; its destructor lets the

@@ -73,7 +73,8 @@ TEST_CASE("a lock says who holds it, and goes with its holder") {
         CHECK(json.at("machine_id") == self.machine_id);
         CHECK(json.at("command") == "create");
         CHECK(parse_timestamp(json.at("since").get<std::string>()));
-        CHECK(json.size() == 7);
+        CHECK(json.at("lease") == true);
+        CHECK(json.size() == 8);
         CHECK(self.process_start > 0);
         CHECK(self.boot_id.size() == 36);
         CHECK_FALSE(self.host.empty());
@@ -249,7 +250,7 @@ TEST_CASE("a holder whose lock was removed is told so") {
     CHECK(has(error.hint(), "Do not remove " + place.lock().string()));
 }
 
-TEST_CASE("a lock of another host is never taken over") {
+TEST_CASE("a recent lock of another host is not taken over") {
     Place place;
     ProcessIdentity holder = dead_process();
     holder.host = "elsewhere";
@@ -271,14 +272,19 @@ TEST_CASE("a lock left by a container of this machine that is gone is taken over
     CHECK_FALSE(place.locked());
 }
 
-TEST_CASE("a lock that its own process could not remove is taken over by it") {
+TEST_CASE("a lock that its own process could not remove is taken over") {
     Place place;
     {
         FaultyFileSystem faulty(place.disk, {.at = 1, .error = EIO, .calls = {Call::remove}});
         const Lock lock(faulty, place.directory.path(), "create");
     }
     CHECK(std::filesystem::exists(place.lock()));
-    CHECK_FALSE(place.locked());
+    SECTION("by itself") {
+        CHECK_FALSE(place.locked());
+    }
+    SECTION("by another process") {
+        CHECK(Child([&] { return place.locked() ? 7 : 8; }).wait() == 8);
+    }
     CHECK_FALSE(std::filesystem::exists(place.lock()));
 }
 

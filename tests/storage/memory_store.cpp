@@ -109,8 +109,12 @@ std::optional<StoredObject> MemoryStore::find(const std::string& key) {
     const std::lock_guard lock(contents_->mutex);
     contents_->requests.push_back("HEAD " + key);
     const auto found = contents_->objects.find(key);
-    return found == contents_->objects.end() ? std::nullopt
-                                             : std::optional(told(key, found->second));
+    if (found == contents_->objects.end()) {
+        return std::nullopt;
+    }
+    StoredObject object = told(key, found->second);
+    object.observed = StoreTime(contents_->clock);
+    return object;
 }
 
 std::size_t MemoryStore::read(const std::string& key, std::uint64_t offset,
@@ -147,6 +151,9 @@ void MemoryStore::remove(const std::vector<std::string>& keys) {
     const std::lock_guard lock(contents_->mutex);
     for (const auto& key : keys) {
         contents_->requests.push_back("DELETE " + key);
+        if (contents_->undeletable && contents_->undeletable(key)) {
+            throw Error(ErrorCode::failed, "cannot delete " + key, "Release its hold.");
+        }
         contents_->objects.erase(key);
     }
 }

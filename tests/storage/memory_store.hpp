@@ -31,6 +31,8 @@ struct Contents {
     std::map<unsigned, std::string> uploads;  // key of each that was begun and has not ended
     // May falsify the answer to a listing of this prefix.
     std::function<void(const std::string& prefix, ObjectStore::Listing&)> falsify;
+    // Whether the deletion of this key is refused.
+    std::function<bool(const std::string& key)> undeletable;
     // "PUT key", "LIST prefix" and so on; a listing once for each page of 1,000 keys.
     std::vector<std::string> requests;
     unsigned last_number = 0;

@@ -112,10 +112,13 @@ TEST_CASE("a claim is renewed while its holder works") {
     MemoryStore store(contents);
     const auto held = StoreLock::make(store, place, {.renewed_every = 5ms});
     REQUIRE(held);
-    contents->pass(20min);
-    harness::wait_for("a renewal", 10s,
-                      [&] { return store.list(place, {}).objects.front().written == store.now(); });
-    CHECK(held->is_held());
+    for (int round = 0; round < 7; ++round) {
+        contents->pass(3min);
+        harness::wait_for("a renewal", 10s, [&] {
+            return store.list(place, {}).objects.front().written == store.now();
+        });
+    }
+    CHECK(held->confirm());
     contents->pass(5s);
     CHECK_FALSE(StoreLock::make(store, place, {}));
 }

@@ -90,7 +90,10 @@ struct HeldRing {
     KeyRing ring;
     KeyRing::Opened opened;
 
-    void write() { ring.write(repository.file_system(), repository.keys()); }
+    void write() {
+        lock->throw_unless_held();
+        ring.write(repository.file_system(), repository.keys());
+    }
 
     // Writes the ring with a new master key, and returns its number.
     std::uint32_t write_rotated() {

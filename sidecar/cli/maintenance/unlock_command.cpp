@@ -3,18 +3,25 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
+#include <set>
+
 namespace hot_backup {
 namespace {
 
 // The lock, the leases of a cluster backup, and the claims that are the lock in object storage.
-std::size_t count_locks(FileSystem& file_system, const Path& directory) {
-    std::size_t count = file_system.probe(directory / "lock") ? 1 : 0;
-    for (const char* name : {"writers", "lock.claims"}) {
-        if (is_in_store(directory) || file_system.status(directory / name)) {
-            count += file_system.list(directory / name).size();
+std::set<Path> list_locks(FileSystem& file_system, const Path& directory) {
+    std::set<Path> locks;
+    if (file_system.probe(directory / "lock")) {
+        locks.insert(directory / "lock");
+    }
+    for (const Path& folder : {directory / "writers", directory / "lock.claims"}) {
+        if (is_in_store(directory) || file_system.status(folder)) {
+            for (const std::string& name : file_system.list(folder)) {
+                locks.insert(folder / name);
+            }
         }
     }
-    return count;
+    return locks;
 }
 
 }  // namespace
@@ -28,14 +35,22 @@ ExitCode unlock_command(const Arguments& arguments, Output& output) {
     } catch (const NoKey&) {
         // Locks are not encrypted.
     }
-    const auto found = count_locks(file_system, directory);
+    const auto found = list_locks(file_system, directory);
+    auto removed = found.size();
     // An idle repository is not locked even briefly: that could make a backup fail.
-    if (found > 0) {
+    if (!found.empty()) {
         const Lock lock(file_system, directory, "unlock");
+        for (const Path& path : found) {
+            if (path != lock.path() && file_system.probe(path)) {
+                output.warning("cannot remove the stale lock " + path.string() +
+                               "; it does not block backups");
+                --removed;
+            }
+        }
     }
-    output.line(found == 0 ? "the repository is not locked"
-                           : "removed " + plural(found, "stale lock", "stale locks"));
-    output.summary({{"removed", found}});
+    output.line(found.empty() ? "the repository is not locked"
+                              : "removed " + plural(removed, "stale lock", "stale locks"));
+    output.summary({{"removed", removed}});
     return exit_done;
 }
 

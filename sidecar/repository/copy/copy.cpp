@@ -9,6 +9,7 @@
 #include "sidecar/repository/maintenance/pack_editor.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/pack_damage.hpp"
+#include "sidecar/repository/write/publication.hpp"
 
 #include <algorithm>
 
@@ -524,6 +525,7 @@ void BackupCopy::publish(const std::string& backup_id, const std::vector<std::st
         retain_backup(target_, *file, manifest, of_node.empty() ? "" : *of_node.rbegin(),
                       check_lock);
         file->commit(check_lock);
+        confirm_publication(target_, lock_, manifest.backup_id());
         of_node.insert(manifest.backup_id());
     }
     if (cluster) {

@@ -6,6 +6,7 @@
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/pack_damage.hpp"
+#include "sidecar/repository/write/publication.hpp"
 
 #include <algorithm>
 
@@ -260,14 +261,21 @@ Summary BackupWriter::publish(Summary summary, Timestamp finished,
                               const std::function<void()>& after_sync) {
     Step step(*this, State::idle);
     check_kind(summary);
-    // Who removed the lock may have let in a writer that took our packs for left over ones.
-    lock_.throw_unless_held();
-    write_lists(after_sync);
-    packs_.finish(after_sync);
-    punch_unnamed(after_sync);
-    summary.finished = finished;
-    fill_in(summary);
-    publish_manifest(summary, after_sync);
+    try {
+        write_lists(after_sync);
+        packs_.finish(after_sync);
+        punch_unnamed(after_sync);
+        summary.finished = finished;
+        fill_in(summary);
+        publish_manifest(summary, after_sync);
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::not_found) {
+            // A writer that took over the lock has collected our files as garbage.
+            lock_.throw_unless_held();
+        }
+        throw;
+    }
+    confirm_publication(repository_, lock_, id_);
     step.done(State::published);
     return summary;
 }
@@ -439,6 +447,7 @@ ManifestReader BackupWriter::read_back(OpenFile& file) const {
         if (error.code() != ErrorCode::damaged) {
             throw;
         }
+        lock_.throw_unless_held();
         throw not_readable(error.what());
     }
 }

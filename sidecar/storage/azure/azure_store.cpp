@@ -19,8 +19,13 @@ std::optional<StoredObject> described_blob(const std::string& key, const HttpAns
     if (!size || !written || tag.empty() || answer.header("x-ms-blob-type").empty()) {
         return std::nullopt;
     }
-    return StoredObject{key,      *size, tag,
-                        *written, {},    answer.header("x-ms-access-tier") == "Archive"};
+    return StoredObject{key,
+                        *size,
+                        tag,
+                        *written,
+                        {},
+                        answer.header("x-ms-access-tier") == "Archive",
+                        parse_http_date(answer.header("date")).value_or(StoreTime())};
 }
 
 class AzureStore : public ObjectStore {

@@ -160,7 +160,8 @@ FileStatus LockedObject::status() {
 
 bool LockedObject::try_lock_for(std::string_view holder) {
     claim_ = ask_store(path(), "lock", [&] {
-        return StoreLock::make(context_.store, key_ + ".claims/", context_.times, holder, &rivals_);
+        return StoreLock::make(context_.store, key_ + ".claims/", context_.times, holder, &rivals_,
+                               &context_.abandoned);
     });
     if (rivals_.found_dead) {
         context_.found_dead = true;
@@ -172,9 +173,11 @@ bool LockedObject::try_lock_for(std::string_view holder) {
     return claim_ != nullptr;
 }
 
-bool LockedObject::holds_claim_and_finds(const std::string& key) const {
-    const auto found = ask_store(path(), "examine", [&] { return context_.store.find(key); });
-    return found && claim_ && claim_->is_held();
+bool LockedObject::is_held() const {
+    return ask_store(path(), "examine", [&] {
+        const auto found = context_.store.find(key_);
+        return found && claim_ && claim_->confirm_at(found->observed);
+    });
 }
 
 std::size_t ClaimedLock::read_at(std::uint64_t offset, std::span<char> buffer) {

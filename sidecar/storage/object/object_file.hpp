@@ -101,6 +101,7 @@ struct LockContext {
     ObjectIndex& index;
     const StoreLockTimes times;
     std::atomic<bool> found_dead = false;  // a holder has died, and may have left uploads
+    AbandonedClaims abandoned{store};
 };
 
 // A small file that is locked, and may say by whom. Nothing of it is remembered: others write it,
@@ -116,13 +117,12 @@ public:
     std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
     FileStatus status() override;
     bool try_lock() override { return try_lock_for({}); }
-    // Asks the store whether somebody has removed it.
-    virtual bool is_held() const { return holds_claim_and_finds(key_); }
+    // Asks the store whether it has expired or was removed.
+    virtual bool is_held() const;
 
 protected:
     bool try_lock_for(std::string_view holder);
-    bool holds_claim_and_finds(const std::string& key) const;
-    const StoreLock* claim() const noexcept { return claim_.get(); }
+    StoreLock* claim() const noexcept { return claim_.get(); }
     const std::string& rival() const noexcept { return rivals_.holder; }
 
 private:
@@ -144,7 +144,8 @@ public:
     std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
     bool try_lock() override { return try_lock_for(holder_); }
     bool is_held() const override {
-        return claim() != nullptr && holds_claim_and_finds(claim()->key());
+        return claim() != nullptr &&
+               ask_store(path(), "examine", [&] { return claim()->confirm(); });
     }
 
 private:

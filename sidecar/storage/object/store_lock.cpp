@@ -16,6 +16,8 @@ namespace hot_backup {
 namespace {
 
 constexpr std::size_t longest_claim = 4096;
+// Replaces the content of a claim that the storage refuses to delete.
+constexpr std::string_view released_claim = "{\"released\":true}\n";
 
 std::string link_target(const char* path) {
     std::error_code error;
@@ -74,10 +76,11 @@ void pause_for_a_random_while(int looks) {
 
 std::unique_ptr<StoreLock> StoreLock::make(ObjectStore& store, const std::string& prefix,
                                            const StoreLockTimes& times, std::string_view holder,
-                                           RivalClaims* rivals) {
-    std::unique_ptr<StoreLock> claim(new StoreLock(store, prefix + random_uuid(), times, holder));
+                                           RivalClaims* rivals, AbandonedClaims* abandoned) {
+    std::unique_ptr<StoreLock> claim(
+        new StoreLock(store, prefix + random_uuid(), times, holder, abandoned));
     claim->put();
-    const auto give_up = Clock::now() + 2 * times.undecided_for;
+    const auto give_up = time_since_boot() + 2 * times.undecided_for;
     for (int looks = 0;; ++looks) {
         const auto others = claim->look(prefix);
         if (rivals != nullptr) {
@@ -85,12 +88,12 @@ std::unique_ptr<StoreLock> StoreLock::make(ObjectStore& store, const std::string
         }
         if (others.first.empty()) {
             claim->renewal_ =
-                std::jthread([&own = *claim](const std::stop_token& stop) { own.renew(stop); });
+                repeat_in_background(times.renewed_every, [&own = *claim] { return own.renew(); });
             return claim;
         }
         // The first one by name waits for the others to give up: else all might do so, again and
         // again.
-        if (!others.undecided || others.first < claim->key_ || Clock::now() > give_up) {
+        if (!others.undecided || others.first < claim->key_ || time_since_boot() > give_up) {
             return nullptr;
         }
         pause_for_a_random_while(looks);
@@ -98,54 +101,92 @@ std::unique_ptr<StoreLock> StoreLock::make(ObjectStore& store, const std::string
 }
 
 StoreLock::StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times,
-                     std::string_view holder)
-    : store_(store), key_(std::move(key)), times_(times), owner_(describe_owner(holder)) {
-    held_until_ = (Clock::now() + times_.held_for).time_since_epoch().count();
-}
+                     std::string_view holder, AbandonedClaims* abandoned)
+    : store_(store),
+      key_(std::move(key)),
+      times_(times),
+      owner_(describe_owner(holder)),
+      abandoned_(abandoned),
+      held_until_(times_.clock() + times_.held_for) {}
 
 StoreLock::~StoreLock() {
-    if (renewal_.joinable()) {
-        renewal_.request_stop();
-        renewal_.join();
+    renewal_ = {};
+    try {
+        release();
+    } catch (const std::exception&) {
+        if (abandoned_ != nullptr) {
+            abandoned_->add(key_);
+        }
     }
+}
+
+void StoreLock::release() {
+    // Storage that does not respond is not waited for twice.
+    const auto deadline = times_.clock() + std::chrono::seconds(2);
     try {
         store_.remove({key_});
-    } catch (const std::exception&) {
-        // It dies by itself.
+    } catch (const Error&) {
+        if (!written_ || times_.clock() > deadline) {
+            throw;
+        }
+        store_.put(key_, released_claim);
     }
 }
 
 bool StoreLock::is_held() const {
-    return Clock::now().time_since_epoch().count() < held_until_;
+    const std::lock_guard lock(mutex_);
+    return times_.clock() < held_until_;
+}
+
+// The lease has to last until the next renewal.
+bool StoreLock::may_have_expired(StoreTime written, StoreTime time) const {
+    return time - written >= times_.dead_after - times_.renewed_every;
+}
+
+bool StoreLock::confirm() {
+    const auto claim = store_.find(key_);
+    const std::lock_guard lock(mutex_);
+    // Each renewal follows a confirmation. So a long gap between two timestamps means that the
+    // machine was paused in between, and its renewal may have re-created a removed claim.
+    if (!claim || may_have_expired(claim->written, claim->observed) ||
+        (written_ && may_have_expired(*written_, claim->written))) {
+        held_until_ = std::chrono::milliseconds::min();
+    } else {
+        written_ = std::max(written_.value_or(claim->written), claim->written);
+    }
+    return times_.clock() < held_until_;
+}
+
+bool StoreLock::confirm_at(StoreTime time) {
+    std::unique_lock lock(mutex_);
+    const bool is_recent = written_ && !may_have_expired(*written_, time);
+    lock.unlock();
+    return is_recent ? is_held() : confirm();
 }
 
 void StoreLock::put() {
-    const auto begun = Clock::now();
+    const auto begun = times_.clock();
     store_.put(key_, owner_);
-    // One that came too late is of no use: somebody may have taken the old one for dead.
-    if (is_held()) {
-        held_until_ = (begun + times_.held_for).time_since_epoch().count();
+    const std::lock_guard lock(mutex_);
+    // A late renewal does not count: another writer may have seen the claim expire.
+    if (times_.clock() < held_until_) {
+        held_until_ = begun + times_.held_for;
     }
 }
 
-void StoreLock::renew(const std::stop_token& stop) {
-    std::unique_lock lock(mutex_);
-    while (is_held()) {
-        wakeup_.wait_for(lock, stop, times_.renewed_every, [] { return false; });
-        if (stop.stop_requested() || !is_held()) {
-            return;
-        }
-        try {
-            put();
-        } catch (const std::exception&) {
-            // There is time for another try.
-        }
+bool StoreLock::renew() {
+    if (is_held() && confirm()) {
+        put();
     }
+    return is_held();
 }
 
-StoreLock::Others StoreLock::look(const std::string& prefix) const {
+StoreLock::Others StoreLock::look(const std::string& prefix) {
     auto claims = store_.list(prefix).objects;
-    std::erase_if(claims, [&](const StoredObject& claim) { return claim.key == key_; });
+    if (const auto own = std::ranges::find(claims, key_, &StoredObject::key); own != claims.end()) {
+        written_ = own->written;
+        claims.erase(own);
+    }
     Others others;
     if (claims.empty()) {
         return others;
@@ -154,9 +195,10 @@ StoreLock::Others StoreLock::look(const std::string& prefix) const {
     std::vector<std::string> dead;
     others.undecided = true;
     for (const StoredObject& claim : claims) {
-        const bool has_expired = now - claim.written >= times_.dead_after;
-        const auto content = has_expired ? std::nullopt : read(claim);
-        if (has_expired || (content && has_owner_ended(*content))) {
+        const bool is_stale = now - claim.written >= times_.dead_after ||
+                              (abandoned_ != nullptr && abandoned_->contains(claim.key));
+        const auto content = is_stale ? std::nullopt : read(claim);
+        if (is_stale || (content && (*content == released_claim || has_owner_ended(*content)))) {
             dead.push_back(claim.key);
             continue;
         }
@@ -170,7 +212,14 @@ StoreLock::Others StoreLock::look(const std::string& prefix) const {
         others.undecided = others.undecided && now - claim.written < times_.undecided_for;
     }
     if (!dead.empty()) {
-        store_.remove(dead);
+        try {
+            store_.remove(dead);
+        } catch (const Error& error) {
+            // A stale claim that remains blocks nobody, and its holder cannot confirm it.
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
+            }
+        }
         others.claims.found_dead = true;
     }
     return others;

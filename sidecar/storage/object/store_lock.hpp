@@ -5,16 +5,15 @@
 // includes all earlier writes, so the second of two contenders sees the first: both may give up,
 // but both never hold the lock.
 //
-// A thread renews the lock. A lock is stale if it was not renewed for long, by the storage's clock,
-// or if its process ran on this machine and has ended. The holder detects a failed renewal by its
-// own clock, long before the lock becomes stale.
+// The lock is a lease, which a thread renews. It is stale if it has expired by the storage's clock,
+// if it was released, or if its process ran on this machine and has ended. The holder detects a
+// failed renewal by its own clock, and a pause of its machine by the storage's. A lost lease is
+// never regained.
 #pragma once
 
-#include "sidecar/storage/object_store.hpp"
+#include "sidecar/storage/object/abandoned_claims.hpp"
 
-#include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -24,13 +23,14 @@
 namespace hot_backup {
 
 struct StoreLockTimes {
-    std::chrono::milliseconds renewed_every = std::chrono::minutes(1);
+    std::chrono::milliseconds renewed_every = lease_renewal_interval;
     // After the last renewal. What was begun until then, a store tries for up to five minutes, and
     // it must have ended before somebody else takes the lock.
     std::chrono::milliseconds held_for = std::chrono::minutes(4);
-    std::chrono::milliseconds dead_after = std::chrono::minutes(10);
+    std::chrono::milliseconds dead_after = lease_duration;
     // How old a claim may be for its owner not to have decided yet.
     std::chrono::milliseconds undecided_for = std::chrono::seconds(1);
+    std::function<std::chrono::milliseconds()> clock = time_since_boot;
 };
 
 // What an attempt to lock has learned from the claims of others.
@@ -43,10 +43,12 @@ class StoreLock {
 public:
     // `prefix` is that of all claims to the same thing. Nothing when somebody else has it. Of some
     // who come at once, one gets it. `holder` is stored in the claim, for those who come later.
+    // `abandoned` outlives the lock, and takes over its claim if that cannot be removed.
     static std::unique_ptr<StoreLock> make(ObjectStore& store, const std::string& prefix,
                                            const StoreLockTimes& times,
                                            std::string_view holder = {},
-                                           RivalClaims* rivals = nullptr);
+                                           RivalClaims* rivals = nullptr,
+                                           AbandonedClaims* abandoned = nullptr);
     // Takes it away, as far as the store can be reached.
     ~StoreLock();
     StoreLock(const StoreLock&) = delete;
@@ -54,22 +56,25 @@ public:
 
     // False when it could not be renewed in time: somebody else may have got it.
     bool is_held() const;
-    const std::string& key() const noexcept { return key_; }
+    // As is_held(), and proves by one request that the claim exists and has never expired.
+    bool confirm();
+    // The same for a caller that has just learned the storage's time; usually without a request.
+    bool confirm_at(StoreTime time);
 
 private:
-    using Clock = std::chrono::steady_clock;
-
     StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times,
-              std::string_view holder);
+              std::string_view holder, AbandonedClaims* abandoned);
     void put();
-    void renew(const std::stop_token& stop);
+    bool renew();
+    void release();
+    bool may_have_expired(StoreTime written, StoreTime time) const;
     struct Others {
         std::string first;       // key; empty: there are none
         bool undecided = false;  // all of them came just now
         RivalClaims claims;
     };
     // Those that live. The dead ones are removed.
-    Others look(const std::string& prefix) const;
+    Others look(const std::string& prefix);
     // Nothing when it was given back meanwhile.
     std::optional<std::string> read(const StoredObject& claim) const;
 
@@ -77,9 +82,10 @@ private:
     const std::string key_;
     const StoreLockTimes times_;
     const std::string owner_;
-    std::atomic<Clock::rep> held_until_;
-    std::mutex mutex_;  // for the wakeup alone
-    std::condition_variable_any wakeup_;
+    AbandonedClaims* const abandoned_;
+    mutable std::mutex mutex_;  // guards the next two
+    std::chrono::milliseconds held_until_;
+    std::optional<StoreTime> written_;  // the claim's newest timestamp that was seen
     std::jthread renewal_;
 };
 

@@ -62,8 +62,13 @@ std::optional<StoredObject> described_object(const std::string& key, const HttpA
     // The second header is Intelligent-Tiering's, which has it only in its archive tiers.
     const bool archived = is_cold_storage(answer.header("x-amz-storage-class")) ||
                           !answer.header("x-amz-archive-status").empty();
-    return StoredObject{key,      *size,           object_tag(etag, *size, *written),
-                        *written, *retained_until, archived};
+    return StoredObject{key,
+                        *size,
+                        object_tag(etag, *size, *written),
+                        *written,
+                        *retained_until,
+                        archived,
+                        parse_http_date(answer.header("date")).value_or(StoreTime())};
 }
 
 }  // namespace

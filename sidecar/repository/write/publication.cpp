@@ -1,0 +1,27 @@
+#include "sidecar/repository/write/publication.hpp"
+
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/verify.hpp"
+
+namespace hot_backup {
+
+void confirm_publication(const Repository& repository, const Lock& lock,
+                         const std::string& manifest_id) {
+    if (!is_in_store(repository.directory())) {
+        return;
+    }
+    try {
+        lock.throw_unless_held();
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::locked) {
+            repository.file_system().refresh_listing(repository.directory());
+            // The new holder may have copied the same backup, which must then stay.
+            if (!verify_backup(repository, manifest_id).whole()) {
+                repository.file_system().remove(repository.manifest_path(manifest_id));
+            }
+        }
+        throw;
+    }
+}
+
+}  // namespace hot_backup
