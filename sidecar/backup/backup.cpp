@@ -408,6 +408,9 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
                                             progress, result.warnings, log, parent_backup,
                                             job.known, part ? &*part : nullptr, request.original});
         listing.reset();
+        if (const auto warning = writer.cleanup_warning()) {
+            result.warnings.push_back(*warning);
+        }
         auto coverage = result.summary.coverage;
         if (part) {
             progress("waiting for the other nodes", 0);

@@ -218,7 +218,11 @@ BackupResult back_up_files(const NodeDirectory& directory, CheckedNode& checked,
     }
     log.publishing();
     summary.log = log.take();
-    return {writer.id(), writer.publish(std::move(summary)), std::move(warnings)};
+    auto published = writer.publish(std::move(summary));
+    if (const auto warning = writer.cleanup_warning()) {
+        warnings.push_back(*warning);
+    }
+    return {writer.id(), std::move(published), std::move(warnings)};
 }
 
 }  // namespace hot_backup

@@ -266,7 +266,8 @@ std::vector<std::string> AnnotationIndex::subjects_of(std::string_view annotatio
     return subjects;
 }
 
-void AnnotationIndex::collect_garbage(const std::vector<std::string_view>& backup_ids) const {
+std::vector<std::string> AnnotationIndex::strays(
+    const std::vector<std::string_view>& backup_ids) const {
     FileSystem& file_system = repository_.file_system();
     std::vector<std::string> stray;
     std::ranges::copy_if(names_, std::back_inserter(stray), [&](const std::string& name) {
@@ -280,20 +281,7 @@ void AnnotationIndex::collect_garbage(const std::vector<std::string_view>& backu
                 !(file_system.probe(repository_.manifest_path(id)) ||
                   file_system.probe(repository_.cluster_path(id))));
     });
-    if (stray.empty()) {
-        return;
-    }
-    try {
-        // Who writes a mark just now has such a temporary file.
-        const AnnotationsLock lock(repository_, std::chrono::milliseconds{0});
-        for (const std::string& name : stray) {
-            file_system.remove(repository_.annotations() / name);
-        }
-    } catch (const Error& error) {
-        if (error.code() != ErrorCode::locked) {
-            throw;
-        }
-    }
+    return stray;
 }
 
 }  // namespace hot_backup

@@ -94,10 +94,9 @@ public:
     std::vector<std::string> once_damaged() const { return subjects_of(damaged_annotation); }
     // The packs that have a damage record.
     std::vector<std::string> damaged_packs() const { return subjects_of(corrupt_annotation); }
-    // Removes marks of backups other than `backup_ids`, which are in order, and those that were
-    // never finished. Leaves it to the next sweep when a mark is being written just now. Needs the
-    // Lock.
-    void collect_garbage(const std::vector<std::string_view>& backup_ids) const;
+    // The names of unfinished marks, and of marks of backups other than `backup_ids`, which are in
+    // order.
+    std::vector<std::string> strays(const std::vector<std::string_view>& backup_ids) const;
 
 private:
     std::vector<std::string> subjects_of(std::string_view annotation) const;

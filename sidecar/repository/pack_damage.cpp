@@ -80,7 +80,6 @@ void adopt_old_findings(const Repository& repository, const std::vector<std::str
                 }
             }
         }
-        repository.file_system().remove(annotation_path(repository, id, damaged_annotation));
     }
 }
 

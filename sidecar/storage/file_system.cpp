@@ -86,7 +86,14 @@ std::unique_ptr<NewFile> DiskFileSystem::new_file(const Path& path, Writers writ
     Path temporary = path;
     temporary += writers == Writers::several ? '.' + random_uuid() : "";
     temporary += temporary_suffix;
-    remove(temporary);
+    try {
+        remove(temporary);
+    } catch (const SystemError&) {
+        if (writers == Writers::several) {
+            throw;
+        }
+        return new_file(path, Writers::several);  // a stale file keeps the usual name
+    }
     auto file = std::make_unique<TemporaryFile>(*this, temporary, path);
     inherit_owner(temporary);
     return file;

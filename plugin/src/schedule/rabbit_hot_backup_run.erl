@@ -520,6 +520,8 @@ remove(Options, Run) ->
     case rabbit_hot_backup:prune(Options, {remove, ?PATIENCE}, rabbit_hot_backup_jobs:scheduler()) of
         {ok, Objects} ->
             ok = rabbit_hot_backup_monitor:done(prune),
+            _ = [rabbit_hot_backup_jobs:repeated(cleanup, "~ts", [Warning])
+                 || #{<<"cleanup_warning">> := Warning} <- Objects],
             {ok, Run#{removed => length([Id || #{<<"removed">> := Ids} <- Objects, Id <- Ids])}};
         {error, Error} ->
             {failed, prune, Error, Run}

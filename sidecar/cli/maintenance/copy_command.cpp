@@ -139,6 +139,9 @@ Outcome copy_all(const Repository& source, const Repository& target, const Lock&
         }
     }
     copy.finish();
+    if (const auto warning = copy.cleanup_warning()) {
+        output.warning(*warning);
+    }
     for (const auto& [pack, result] : copy.repairs()) {
         output.warning(target.pack_path(pack).string() +
                        " was missing or corrupt (extents repaired from the source: " +

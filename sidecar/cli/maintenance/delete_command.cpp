@@ -67,6 +67,9 @@ ExitCode delete_command(const Arguments& arguments, Output& output) {
         const bool of_cluster = repository.has_cluster(id);
         const auto removed = delete_backup(repository, *lock, id);
         output.line("deleted " + id + ", " + format_bytes(removed.bytes) + " freed");
+        if (const auto warning = removed.housekeeping.warning()) {
+            output.warning(*warning);
+        }
         if (removed.kept > 0) {
             output.warning(std::to_string(removed.kept) +
                            " packs are kept, because an unreadable manifest may refer to them; "

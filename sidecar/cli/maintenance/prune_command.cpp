@@ -130,6 +130,10 @@ void summarize(std::size_t backups, const PruneResult& result, const PruneArgume
     if (prune.rules.within.count() > 0) {
         json["keep_within"] = spell_out(prune.rules.within);
     }
+    if (result.cleanup_warning) {
+        output.warning(*result.cleanup_warning);
+        json["cleanup_warning"] = *result.cleanup_warning;
+    }
     output.summary(std::move(json));
 }
 

@@ -144,14 +144,16 @@ BackupCopy::BackupCopy(const Repository& source, const Repository& target, const
     for (const std::string& pack :
          list_by_suffix(target_.file_system(), target_.packs(), temporary_suffix)) {
         lock_.throw_unless_held();
-        target_.file_system().remove(target_.packs() / (pack + std::string(temporary_suffix)));
+        housekeeping_.attempt([&] {
+            target_.file_system().remove(target_.packs() / (pack + std::string(temporary_suffix)));
+        });
     }
-    adopt_old_findings(target_, AnnotationIndex(target_).once_damaged());
+    retire_old_findings(target_, AnnotationIndex(target_).once_damaged(), housekeeping_);
 }
 
 void BackupCopy::repair() {
     for (const std::string& pack : AnnotationIndex(target_).damaged_packs()) {
-        repair_from_source(pack);
+        housekeeping_.attempt([&] { repair_from_source(pack); });
     }
 }
 
@@ -551,7 +553,8 @@ std::string BackupCopy::file_at(const std::string& manifest_id, const std::strin
 }
 
 void BackupCopy::finish() {
-    collect_garbage(target_, lock_);
+    housekeeping_.attempt(
+        [&] { housekeeping_.merge(collect_garbage(target_, lock_).housekeeping); });
 }
 
 }  // namespace hot_backup

@@ -12,6 +12,7 @@
 #pragma once
 
 #include "sidecar/repository/format/needed_extents.hpp"
+#include "sidecar/repository/maintenance/housekeeping.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/repository.hpp"
 
@@ -69,6 +70,8 @@ public:
 
     // Removes what nobody needs, such as the packs of a backup that turned out to be damaged.
     void finish();
+    // Describes the cleanup that failed in the target; complete after finish().
+    std::optional<std::string> cleanup_warning() const { return housekeeping_.warning(); }
 
 private:
     std::vector<std::string> choose_manifest(const std::string& manifest_id) const;
@@ -97,6 +100,7 @@ private:
     const Repository& target_;
     const Lock& lock_;
     CopyCallbacks callbacks_;
+    Housekeeping housekeeping_;
     std::map<std::string, RepairResult> repairs_;
     std::set<std::string> inspected_;                     // packs, by repair_missing()
     std::map<std::string, std::set<std::string>> known_;  // manifests in the target, by node

@@ -21,13 +21,17 @@ bool is_spared(std::string_view name, std::string_view spared) {
 
 // Removes temporary files, and returns the names of those with the suffix, without it. One listing
 // serves both: a directory may have tens of thousands.
-std::vector<std::string> tidy(FileSystem& file_system, const Path& directory,
-                              std::string_view suffix, std::string_view spared) {
+std::vector<std::string> tidy(FileSystem& file_system, const Lock& lock, const Path& directory,
+                              std::string_view suffix, std::string_view spared,
+                              Housekeeping& housekeeping) {
     const auto is_ours = suffix == pack_suffix ? is_pack_name : is_backup_id;
     std::vector<std::string> stems;
     for (std::string& name : file_system.list(directory)) {
         if (name.ends_with(temporary_suffix) && !is_spared(name, spared)) {
-            file_system.remove(directory / name);
+            housekeeping.attempt([&] {
+                lock.throw_unless_held();
+                file_system.remove(directory / name);
+            });
         } else if (name.ends_with(suffix)) {
             name.resize(name.size() - suffix.size());
             if (is_ours(name)) {
@@ -59,32 +63,84 @@ void confirm_listing(const Repository& repository, const std::vector<std::string
     }
 }
 
+void remove_stray_annotations(const Repository& repository, const Lock& lock,
+                              const std::vector<std::string>& names, Housekeeping& housekeeping) {
+    if (names.empty()) {
+        return;
+    }
+    std::optional<AnnotationsLock> annotations_lock;
+    try {
+        annotations_lock.emplace(repository, std::chrono::milliseconds{0});
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::locked) {
+            throw;
+        }
+        return;  // a temporary file may belong to the mark that is being written
+    }
+    lock.throw_unless_held();
+    for (const std::string& name : names) {
+        housekeeping.attempt(
+            [&] { repository.file_system().remove(repository.annotations() / name); });
+    }
+}
+
+void remove_unused_packs(PackEditor& editor, const std::vector<std::string>& packs,
+                         GcResult& result) {
+    for (const std::string& pack : packs) {
+        const bool removed = result.housekeeping.attempt([&] {
+            if (const auto bytes = editor.remove_if_unused(pack)) {
+                result.packs += 1;
+                result.bytes += *bytes;
+            }
+        });
+        // A new backup must not get the ID of a pack that remains.
+        if (!removed && backup_of_pack(pack) > result.last_id) {
+            result.last_id = backup_of_pack(pack);
+        }
+    }
+}
+
 }  // namespace
+
+void retire_old_findings(const Repository& repository, const std::vector<std::string>& backup_ids,
+                         Housekeeping& housekeeping) {
+    adopt_old_findings(repository, backup_ids);
+    for (const std::string& id : backup_ids) {
+        housekeeping.attempt([&] {
+            repository.file_system().remove(annotation_path(repository, id, damaged_annotation));
+        });
+    }
+}
 
 GcResult collect_garbage(const Repository& repository, const Lock& lock,
                          const std::map<std::string, std::uint64_t>& released) {
     lock.throw_unless_held();
     FileSystem& file_system = repository.file_system();
     const std::string spared = lock.begin_of_others();
-    auto ids = tidy(file_system, repository.manifests(), manifest_suffix, spared);
+    GcResult result;
+    Housekeeping& housekeeping = result.housekeeping;
+    const auto sweep = [&](const Path& directory, std::string_view suffix) {
+        return tidy(file_system, lock, directory, suffix, spared, housekeeping);
+    };
+    auto ids = sweep(repository.manifests(), manifest_suffix);
     if (ids.empty()) {
         repository.throw_if_incomplete();
     }
-    const auto of_clusters =
-        file_system.status(repository.cluster_manifests())
-            ? tidy(file_system, repository.cluster_manifests(), cluster_suffix, spared)
-            : std::vector<std::string>();
-    const auto stored = tidy(file_system, repository.packs(), pack_suffix, spared);
+    const auto of_clusters = file_system.status(repository.cluster_manifests())
+                                 ? sweep(repository.cluster_manifests(), cluster_suffix)
+                                 : std::vector<std::string>();
+    const auto stored = sweep(repository.packs(), pack_suffix);
     if (spared.empty()) {
-        file_system.forget_unfinished(repository.directory());
+        housekeeping.attempt([&] { file_system.forget_unfinished(repository.directory()); });
     }
     std::vector<std::string_view> all;
     std::ranges::merge(ids, of_clusters, std::back_inserter(all));
     const AnnotationIndex annotations(repository);
-    annotations.collect_garbage(all);
+    housekeeping.attempt(
+        [&] { remove_stray_annotations(repository, lock, annotations.strays(all), housekeeping); });
 
-    GcResult result{.last_id = std::max(std::string(all.empty() ? "" : all.back()),
-                                        read_highest_id(repository))};
+    result.last_id =
+        std::max(std::string(all.empty() ? "" : all.back()), read_highest_id(repository));
     PackEditor editor(repository, lock, ids);
     // A pack that is missing may have a damage record.
     std::vector<std::string> packs;
@@ -103,15 +159,12 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
     if (!unused.empty() || !released.empty()) {
         confirm_listing(repository, ids, unused, spared);
     }
-    for (const std::string& pack : unused) {
-        if (const auto bytes = editor.remove_if_unused(pack)) {
-            result.packs += 1;
-            result.bytes += *bytes;
-        }
+    remove_unused_packs(editor, unused, result);
+    if (!released.empty()) {
+        housekeeping.attempt([&] { result.bytes += editor.free_unused(released, housekeeping); });
     }
-    result.bytes += released.empty() ? 0 : editor.free_unused(released);
     // Last, because it writes: the disk may have been full until now.
-    adopt_old_findings(repository, annotations.once_damaged());
+    retire_old_findings(repository, annotations.once_damaged(), housekeeping);
     result.manifests = std::move(ids);
     return result;
 }

@@ -93,7 +93,8 @@ std::optional<std::uint64_t> PackEditor::remove_if_unused(const std::string& pac
     return status ? std::optional(status->taken()) : std::nullopt;
 }
 
-std::uint64_t PackEditor::free_unused(const std::map<std::string, std::uint64_t>& released) {
+std::uint64_t PackEditor::free_unused(const std::map<std::string, std::uint64_t>& released,
+                                      Housekeeping& housekeeping) {
     // With several histories, as many bytes may be other ones.
     const bool one_history = repository_.version() <= usual_repository_version;
     std::vector<std::string> packs;
@@ -111,14 +112,8 @@ std::uint64_t PackEditor::free_unused(const std::map<std::string, std::uint64_t>
     }
     std::uint64_t bytes = 0;
     for (const auto& [pack, named] : live().extents_of(packs)) {
-        try {
-            bytes += named.complete ? shrink(pack, named, released.at(pack)) : 0;
-        } catch (const Error& error) {
-            // It stays as it is. `verify` reports damage, and a later deletion may have room.
-            const auto* of_system = dynamic_cast<const SystemError*>(&error);
-            if (!is_damage(error) && (of_system == nullptr || !of_system->no_space())) {
-                throw;
-            }
+        if (named.complete) {
+            housekeeping.attempt([&] { bytes += shrink(pack, named, released.at(pack)); });
         }
     }
     return bytes;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "sidecar/repository/format/needed_extents.hpp"
+#include "sidecar/repository/maintenance/housekeeping.hpp"
 #include "sidecar/repository/maintenance/live_packs.hpp"
 
 #include <functional>
@@ -56,7 +57,8 @@ public:
     // Frees what no manifest names in packs whose own backup is deleted: by punching holes, or by
     // repacking where that saves enough. `released`: the most that a deleted backup needed of each
     // pack. Returns the bytes freed.
-    std::uint64_t free_unused(const std::map<std::string, std::uint64_t>& released);
+    std::uint64_t free_unused(const std::map<std::string, std::uint64_t>& released,
+                              Housekeeping& housekeeping);
 
     // Makes the pack, `length` bytes long, hold these pieces, which are in order. Those that it has
     // are not written again, and all else that manifests name is kept. The content is durable when

@@ -280,7 +280,8 @@ PruneResult predict_prune(const Repository& repository, const PrunePlan& plan) {
 PruneResult prune(const Repository& repository, const Lock& lock, const PrunePlan& plan) {
     Removal removal(repository, lock);
     auto removed = removal.delete_manifests(ids_to_remove(plan), throw_if_interrupted);
-    return {std::move(removed), removal.finish().bytes};
+    const auto collected = removal.finish();
+    return {std::move(removed), collected.bytes, collected.housekeeping.warning()};
 }
 
 }  // namespace hot_backup

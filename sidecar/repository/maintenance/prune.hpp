@@ -46,6 +46,7 @@ using PrunePlan = std::vector<PruneDecision>;
 struct PruneResult {
     std::vector<std::string> removed;  // oldest first
     std::uint64_t bytes_freed = 0;
+    std::optional<std::string> cleanup_warning = {};
 };
 
 PrunePlan plan_prune(const Repository& repository, const PruneRequest& request);

@@ -64,6 +64,7 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
     const auto newest =
         std::max(last_of(repository_.list_manifests()), last_of(repository_.clusters()));
     std::vector<std::string> deleted;
+    Housekeeping deletions;
     for (auto next = backup_ids.begin(); next != backup_ids.end();) {
         std::vector<std::pair<std::string, std::vector<std::string>>> batch;
         for (; next != backup_ids.end() && batch.size() < under_one_lock; ++next) {
@@ -79,10 +80,17 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
                 if (id == newest || last_of(manifests) == newest) {
                     remember_id(repository_, lock_, highest_deleted_ = newest);
                 }
-                remove_manifests(id, manifests);
-                deleted.push_back(id);
+                if (deletions.attempt([&] { remove_manifests(id, manifests); })) {
+                    deleted.push_back(id);
+                }
             }
         }
+    }
+    if (const auto& failure = deletions.first_failure()) {
+        if (!deleted.empty()) {
+            deletions.attempt([&] { finish(); });
+        }
+        throw Error(*failure);
     }
     return deleted;
 }
@@ -104,7 +112,8 @@ void Removal::remove_manifests(const std::string& backup_id,
     // yet, so there they are left to the garbage collection.
     if (is_in_store(repository_.directory())) {
         for (const std::string& name : list_annotations(repository_, backup_id)) {
-            file_system.remove(repository_.annotations() / name);
+            // Garbage collection retries and reports a failure.
+            Housekeeping().attempt([&] { file_system.remove(repository_.annotations() / name); });
         }
     }
 }

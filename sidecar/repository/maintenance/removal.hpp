@@ -27,7 +27,8 @@ public:
     // Deletes the manifests of backups, readable or not; of a cluster backup also those of its
     // parts here, in doubt or not. Returns their IDs: a backup that is protected or under object
     // lock stays. Error not_found: there is no such backup; failed: it is a part of a cluster
-    // backup that exists. `before_each` may throw to end it.
+    // backup that exists. `before_each` may throw to end it. A backup that the storage
+    // refuses to delete does not stop the others: its error is thrown after their space is freed.
     std::vector<std::string> delete_manifests(
         const std::vector<std::string>& backup_ids,
         const std::function<void()>& before_each = [] {});

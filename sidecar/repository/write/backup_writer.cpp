@@ -357,7 +357,7 @@ void BackupWriter::for_each_extent(const std::function<void(const Extent&)>& tak
 }
 
 // What a later pass has copied again, or the node has deleted meanwhile.
-void BackupWriter::punch_unnamed(const std::function<void()>& after_each) const {
+void BackupWriter::punch_unnamed(const std::function<void()>& after_each) {
     constexpr std::uint64_t disk_block = 4096;
     RangesByPack named;
     for_each_extent([&](const Extent& extent) {
@@ -377,7 +377,8 @@ void BackupWriter::punch_unnamed(const std::function<void()>& after_each) const 
         std::erase_if(gaps, [](const ByteRange& gap) { return gap.size < disk_block; });
         if (!gaps.empty()) {
             lock_.throw_unless_held();
-            file_system_.punch_holes(repository_.pack_path(pack.name), gaps);
+            collected_.housekeeping.attempt(
+                [&] { file_system_.punch_holes(repository_.pack_path(pack.name), gaps); });
             after_each();
         }
     }

@@ -94,6 +94,8 @@ public:
 
     const std::string& id() const noexcept { return id_; }
     const GcResult& collected() const noexcept { return collected_; }
+    // Describes the space that could not be freed; complete after publish().
+    std::optional<std::string> cleanup_warning() const { return collected_.housekeeping.warning(); }
     // Its lists, and of files that are streamed its extents, are named again where they are the
     // same. Before the first file. Null: all is stored.
     void build_upon(std::shared_ptr<const ParentFiles> earlier) { earlier_ = std::move(earlier); }
@@ -139,7 +141,7 @@ private:
     void fill_in(Summary& summary) const;
     void write_lists(const std::function<void()>& after_sync);
     void for_each_extent(const std::function<void(const Extent&)>& take) const;
-    void punch_unnamed(const std::function<void()>& after_each) const;
+    void punch_unnamed(const std::function<void()>& after_each);
     std::vector<PackUse> uses() const;
     void publish_manifest(const Summary& summary, const std::function<void()>& after_sync);
     // Only a manifest that this program can read is published.

@@ -120,7 +120,11 @@ void S3ObjectLock::probe_once(std::chrono::sys_seconds until) {
         }
         throw;
     }
-    delete_object(client_, key);
+    try {
+        delete_object(client_, key);
+    } catch (const S3Refusal&) {
+        // Readers ignore a probe that remains.
+    }
     is_supported_ = true;
 }
 
