@@ -206,6 +206,11 @@ Repository Repository::open(FileSystem& file_system, const Path& directory, cons
 }
 
 void Repository::throw_if_incomplete() const {
+    // All backups were deleted, and a tool that skips empty directories uploaded the rest.
+    if (is_in_store(directory_) && !file_system_->status(manifests()) &&
+        !file_system_->status(packs()) && file_system_->status(directory_ / highest_id_file)) {
+        return;
+    }
     for (const char* name : {"manifests", "packs"}) {
         if (!file_system_->status(directory_ / name)) {
             throw missing_error(directory_, name);

@@ -141,6 +141,10 @@ BackupCopy::BackupCopy(const Repository& source, const Repository& target, const
     for (const std::string& id : target_.list_manifests()) {
         known_[target_.node_of(id)].insert(id);
     }
+    if (known_.empty()) {
+        target_.file_system().make_directory(target_.manifests());
+        target_.file_system().make_directory(target_.packs());
+    }
     for (const std::string& pack :
          list_by_suffix(target_.file_system(), target_.packs(), temporary_suffix)) {
         lock_.throw_unless_held();

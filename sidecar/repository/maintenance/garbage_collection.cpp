@@ -125,6 +125,8 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
     auto ids = sweep(repository.manifests(), manifest_suffix);
     if (ids.empty()) {
         repository.throw_if_incomplete();
+        file_system.make_directory(repository.manifests());
+        file_system.make_directory(repository.packs());
     }
     const auto of_clusters = file_system.status(repository.cluster_manifests())
                                  ? sweep(repository.cluster_manifests(), cluster_suffix)

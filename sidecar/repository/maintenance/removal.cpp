@@ -31,6 +31,15 @@ std::string last_of(const std::vector<std::string>& ids) {
     return ids.empty() ? "" : ids.back();
 }
 
+// Tools such as `mc mirror` upload no directory markers. Without them, the directories would
+// vanish with the last backup, and the repository would look corrupt.
+void put_directory_markers(const Repository& repository) {
+    if (is_in_store(repository.directory())) {
+        repository.file_system().make_directory(repository.manifests() / "");
+        repository.file_system().make_directory(repository.packs() / "");
+    }
+}
+
 }  // namespace
 
 Removal::Removal(const Repository& repository, const Lock& lock)
@@ -61,8 +70,8 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
                                                    const std::function<void()>& before_each) {
     // In a store the lock of the marks costs more than a deletion; but others wait for it.
     constexpr std::size_t under_one_lock = 20;
-    const auto newest =
-        std::max(last_of(repository_.list_manifests()), last_of(repository_.clusters()));
+    const auto last_manifest = last_of(repository_.list_manifests());
+    const auto newest = std::max(last_manifest, last_of(repository_.clusters()));
     std::vector<std::string> deleted;
     Housekeeping deletions;
     for (auto next = backup_ids.begin(); next != backup_ids.end();) {
@@ -77,6 +86,9 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
         for (const auto& [id, manifests] : batch) {
             before_each();
             if (!reason_to_keep(repository_, id)) {
+                if (last_of(manifests) == last_manifest) {
+                    put_directory_markers(repository_);
+                }
                 if (id == newest || last_of(manifests) == newest) {
                     remember_id(repository_, lock_, highest_deleted_ = newest);
                 }

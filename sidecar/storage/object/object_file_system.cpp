@@ -246,10 +246,10 @@ Space ObjectFileSystem::space(const Path&) {
 }
 
 void ObjectFileSystem::make_directory(const Path& path) {
-    if (status(path)) {
+    if (path.has_filename() && status(path)) {
         return;
     }
-    const auto key = key_of(path);
+    const auto key = key_of(path.has_filename() ? path : path.parent_path());
     ask_store(path, "create the directory", [&] { store_->put(key + '/', ""); });
     index_.note_written(key + '/');
 }

@@ -38,6 +38,7 @@ public:
     std::optional<FileStatus> status(const Path& path) override;
     std::vector<std::string> list(const Path& directory) override;
     Space space(const Path& path) override;
+    // With a trailing slash, it puts the marker even if other objects already imply the directory.
     void make_directory(const Path& path) override;
     bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override;
     void remove(const Path& path) override;
