@@ -279,7 +279,8 @@ std::vector<std::string> AnnotationIndex::strays(
         return is_backup_id(id) && !name.ends_with(corrupt_annotation) &&
                (!name.ends_with(protected_annotation) ||
                 !(file_system.probe(repository_.manifest_path(id)) ||
-                  file_system.probe(repository_.cluster_path(id))));
+                  file_system.probe(repository_.cluster_path(id)) ||
+                  !repository_.parts_here(id).empty()));
     });
     return stray;
 }

@@ -4,7 +4,9 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/writer_lock.hpp"
+#include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>
@@ -154,6 +156,22 @@ std::vector<std::string> ask_about(const Repository& repository, const PruneRequ
     return std::move(predicted.removed);
 }
 
+// Without a lock, it only prints them.
+void discard_failed_backups(const Repository& repository, const Lock* lock, Output& output) {
+    Housekeeping housekeeping;
+    for (const std::string& id : failed_cluster_backups(repository)) {
+        if (lock == nullptr ||
+            housekeeping.attempt([&] { discard_doubtful(repository, *lock, id); })) {
+            output.line(id + (lock == nullptr ? "  would remove" : "  remove") +
+                        "  parts of a failed cluster backup");
+            output.message({{"message_type", "discarded"}, {"backup", id}});
+        }
+    }
+    if (const auto warning = housekeeping.warning()) {
+        output.warning(*warning);
+    }
+}
+
 }  // namespace
 
 ExitCode prune_command(const Arguments& arguments, Output& output) {
@@ -174,6 +192,7 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
     const auto lock = wanted.dry_run
                           ? nullptr
                           : lock_for_writing(repository, "prune", arguments.retry_lock, output);
+    discard_failed_backups(repository, lock.get(), output);
     auto plan = plan_prune(repository, request());
     const auto backups = plan.size();
     if (confirmed) {

@@ -2,6 +2,7 @@
 #include "sidecar/cli/maintenance/newest_backup.hpp"
 #include "sidecar/cli/maintenance/node_inquiry.hpp"
 #include "sidecar/cli/moment.hpp"
+#include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/open.hpp"
 
 namespace hot_backup {
@@ -36,6 +37,14 @@ OrderedJson report_repository_status(const Repository& repository, Output& outpu
                      {"used_bytes", used},
                      {"last_good", nullptr},
                      {"newer_corrupt", newest.bad}};
+    json["in_doubt"] = OrderedJson::array();
+    for (const auto& [id, parts] : parts_in_doubt(repository)) {
+        status_line(
+            "in doubt",
+            id + ", " + plural(parts.size(), "part", "parts") + " of an unfinished cluster backup",
+            output);
+        json["in_doubt"].push_back(id);
+    }
     if (space.total > 0) {
         json["free_bytes"] = space.available;
     }

@@ -167,15 +167,7 @@ GcResult discard_doubtful(const Repository& repository, const Lock& lock,
                         ": its manifest is in repository " + repository.directory().string(),
                     "To remove it, use `delete`.");
     }
-    GcResult collected;
-    lock.exclusively([&] {
-        lock.throw_unless_held();
-        for (const std::string& part : repository.parts_here(cluster_id)) {
-            repository.file_system().remove(repository.manifest_path(part));
-        }
-        collected = collect_garbage(repository, lock);
-    });
-    return collected;
+    return delete_backup(repository, lock, cluster_id);
 }
 
 std::uint64_t bytes_freed_without(const Repository& repository,

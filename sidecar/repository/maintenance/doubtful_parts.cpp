@@ -1,0 +1,85 @@
+#include "sidecar/repository/maintenance/doubtful_parts.hpp"
+
+#include "sidecar/repository/annotations.hpp"
+#include "sidecar/repository/maintenance/removal.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+namespace hot_backup {
+namespace {
+
+// Whether the cluster backup has the nodes and the data of these parts.
+bool covers_parts(const ClusterManifest& cluster, const std::vector<Summary>& parts) {
+    return std::ranges::all_of(parts, [&](const Summary& part) {
+        return std::ranges::count(cluster.parts, part.node, &ClusterPart::node) > 0 &&
+               (part.identity.id.empty() || part.identity.id == cluster.summary.identity.id);
+    });
+}
+
+// The number of nodes in the first complete backup among `ids` that covers the parts, if all of
+// them wrote to this repository; otherwise 0.
+std::size_t nodes_sharing(const Repository& repository, const auto& ids,
+                          const std::vector<Summary>& parts) {
+    for (const std::string& id : ids) {
+        const auto cluster = repository.read_cluster(id);
+        if (cluster.missing.empty() && covers_parts(cluster, parts) &&
+            !was_found_damaged(repository, id)) {
+            const bool shared = std::ranges::all_of(cluster.parts, [&](const ClusterPart& part) {
+                return part.repository == repository.id() && repository.has_part(part);
+            });
+            return shared ? cluster.parts.size() : 0;
+        }
+    }
+    return 0;
+}
+
+bool was_written_to_shared(const Repository& repository, const std::vector<std::string>& clusters,
+                           const std::string& cluster_id,
+                           const std::vector<std::string>& part_ids) {
+    std::vector<Summary> parts;
+    for (const std::string& id : part_ids) {
+        parts.push_back(repository.read_manifest(id).summary());
+    }
+    const auto next = std::ranges::upper_bound(clusters, cluster_id);
+    const auto nodes =
+        nodes_sharing(repository, std::ranges::subrange(next, clusters.end()), parts);
+    const std::ranges::subrange earlier(std::make_reverse_iterator(next), clusters.rend());
+    return nodes > 0 && (nodes == parts.size() || nodes_sharing(repository, earlier, parts) > 0);
+}
+
+}  // namespace
+
+PartsByCluster parts_in_doubt(const Repository& repository) {
+    auto parts = repository.parts_by_cluster();
+    std::erase_if(parts, [&](const auto& entry) { return repository.has_cluster(entry.first); });
+    return parts;
+}
+
+std::vector<std::string> failed_cluster_backups(const Repository& repository) {
+    const auto clusters = repository.clusters();
+    if (clusters.empty()) {
+        return {};
+    }
+    const auto is_kept = [&](const std::string& id) {
+        return reason_to_keep(repository, id).has_value();
+    };
+    std::vector<std::string> failed;
+    for (const auto& [id, parts] : parts_in_doubt(repository)) {
+        try {
+            if (was_written_to_shared(repository, clusters, id, parts) &&
+                !repository.file_system().probe(repository.cluster_path(id)) && !is_kept(id) &&
+                std::ranges::none_of(parts, is_kept)) {
+                failed.push_back(id);
+            }
+        } catch (const Error& error) {
+            // An unreadable manifest proves nothing.
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
+            }
+        }
+    }
+    return failed;
+}
+
+}  // namespace hot_backup
