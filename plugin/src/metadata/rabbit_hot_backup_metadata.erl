@@ -77,7 +77,12 @@ await_tables() ->
                       failed, "Mnesia has not loaded the table ~ts yet", [Table],
                       "Try again when the node has finished starting. If a node with a replica of "
                       "the table is down, start it: Mnesia is waiting for it.")};
-        _ ->
+        {error, Reason} ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "cannot wait for Mnesia to load its tables: ~ts",
+                      [rabbit_hot_backup_reason:describe(Reason)],
+                      "Check that the node is running, then try again.")};
+        Loaded when Loaded =:= ok; Loaded =:= false ->
             ok
     end.
 
