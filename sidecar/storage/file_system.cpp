@@ -86,13 +86,12 @@ std::unique_ptr<NewFile> DiskFileSystem::new_file(const Path& path, Writers writ
     Path temporary = path;
     temporary += writers == Writers::several ? '.' + random_uuid() : "";
     temporary += temporary_suffix;
-    try {
-        remove(temporary);
-    } catch (const SystemError&) {
-        if (writers == Writers::several) {
-            throw;
+    if (writers == Writers::one) {
+        try {
+            remove(temporary);
+        } catch (const SystemError&) {
+            return new_file(path, Writers::several);  // a stale file keeps the usual name
         }
-        return new_file(path, Writers::several);  // a stale file keeps the usual name
     }
     auto file = std::make_unique<TemporaryFile>(*this, temporary, path);
     inherit_owner(temporary);

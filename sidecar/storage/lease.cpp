@@ -5,9 +5,8 @@
 
 #include <algorithm>
 #include <array>
-#include <condition_variable>
 #include <ctime>
-#include <mutex>
+#include <future>
 
 namespace hot_backup {
 
@@ -32,10 +31,10 @@ std::optional<std::chrono::seconds> time_since_written(const std::filesystem::pa
 
 std::jthread repeat_in_background(std::chrono::milliseconds interval, std::function<bool()> step) {
     return std::jthread([interval, run = std::move(step)](const std::stop_token& stop) {
-        std::mutex mutex;
-        std::condition_variable_any wakeup;
-        std::unique_lock lock(mutex);
-        while (!wakeup.wait_for(lock, stop, interval, [&] { return stop.stop_requested(); })) {
+        std::promise<void> stopping;
+        const auto stopped = stopping.get_future();
+        const std::stop_callback wake(stop, [&] { stopping.set_value(); });
+        while (stopped.wait_for(interval) == std::future_status::timeout) {
             try {
                 if (!run()) {
                     return;

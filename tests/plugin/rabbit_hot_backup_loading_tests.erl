@@ -16,6 +16,7 @@ loading_test_() ->
      fun({_, Both}) ->
              [{Name, {timeout, 120, fun() -> start_first_alone(Both), Test(Both) end}}
               || {Name, Test} <- [{"a backup", fun a_backup_waits_and_then_names_the_table/1},
+                                  {"an error", fun an_error_of_mnesia_is_reported/1},
                                   {"a sandbox", fun a_sandbox_waits_for_no_other_node/1}]]
      end}.
 
@@ -28,6 +29,17 @@ a_backup_waits_and_then_names_the_table([First, Second]) ->
     ok = call(Second, fun mnesia:start/0),
     ?assertMatch({ok, #{tables := [<<"schema">>, <<"of_a_plugin">>]}},
                  hot_backup_vms:answer(Waiting)).
+
+%% Mnesia's controller is gone for a moment while Mnesia stops.
+an_error_of_mnesia_is_reported([First, _]) ->
+    Await = fun() ->
+                    Controller = whereis(mnesia_controller),
+                    true = unregister(mnesia_controller),
+                    try rabbit_hot_backup_metadata:await_tables()
+                    after register(mnesia_controller, Controller)
+                    end
+            end,
+    ?assertMatch({error, #{message := <<"cannot wait for Mnesia", _/binary>>}}, call(First, Await)).
 
 a_sandbox_waits_for_no_other_node([First, _]) ->
     LoadTables = fun() -> call(First, fun rabbit_hot_backup_sandbox:load_tables/0) end,

@@ -1,6 +1,7 @@
 // Cluster backups in a repository: published, listed, in doubt, deleted.
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/archive.hpp"
+#include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/repository/cluster_sample.hpp"
 #include "tests/repository/faulty_file_system.hpp"
@@ -345,6 +346,58 @@ TEST_CASE("a power cut or a failure while a cluster manifest is published leaves
             break;
         }
     }
+}
+
+TEST_CASE("parts in doubt count as failed only in a repository that was shared") {
+    const std::string before = "20261122T060000.000Z";
+    const std::string failed = "20261122T080000.000Z";
+    const std::string after = "20261122T090000.000Z";
+    Place place;
+    const auto& repository = place.repository;
+    const auto write_unshared = [&](const std::string& id) {
+        const Place other;
+        publish_sample(repository,
+                       {write_part(repository, "rabbit@a", true, id),
+                        write_part(other.repository, "rabbit@b", false, id)},
+                       id);
+    };
+    std::vector<std::string> expected;
+    SECTION("shared before and after") {
+        write_cluster(repository, before);
+        write_part(repository, "rabbit@a", true, failed);
+        CHECK(failed_cluster_backups(repository).empty());
+        write_cluster(repository, after);
+        expected = {failed};
+    }
+    SECTION("all parts are here") {
+        write_cluster(repository, failed);
+        if (GENERATE(false, true)) {
+            protect(repository, failed, {sample_time(), ""});
+        } else {
+            expected = {failed};
+        }
+        place.disk.remove(repository.cluster_path(failed));
+        write_cluster(repository, after);
+    }
+    SECTION("shared only afterwards") {
+        if (GENERATE(false, true)) {
+            write_unshared(before);
+        }
+        write_part(repository, "rabbit@a", true, failed);
+        write_cluster(repository, after);
+    }
+    SECTION("shared only before") {
+        write_cluster(repository, before);
+        write_part(repository, "rabbit@a", true, failed);
+        write_unshared(after);
+    }
+    SECTION("shared by another cluster") {
+        write_cluster(repository, before);
+        write_part(repository, "rabbit@z", true, failed);
+        write_cluster(repository, after);
+    }
+    CHECK(parts_in_doubt(repository).size() == 1);
+    CHECK(failed_cluster_backups(repository) == expected);
 }
 
 }  // namespace cluster_cases

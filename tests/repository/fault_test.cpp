@@ -377,4 +377,34 @@ TEST_CASE("who publishes can answer others between the syncs") {
     }
 }
 
+TEST_CASE("backups continue on a disk that refuses every removal and every hole") {
+    MemoryFileSystem disk;
+    Repository::open_or_create(disk, "/r");
+    const std::string id = next_backup_id(first_time, "");
+    disk.put("/r/packs/20200101T000000.000Z.0001.pack", "x");
+    disk.put("/r/manifests/" + id + ".manifest.tmp", "x");
+    FaultyFileSystem refusing(
+        disk,
+        {.at = 1, .error = EPERM, .lasting = true, .calls = {Call::remove, Call::punch_holes}});
+    const auto repository = Repository::open(refusing, "/r");
+    CHECK(write_sample(repository, first_time) == id);
+    require_whole(disk, "/r");
+
+    const Lock lock(refusing, "/r", "create");
+    BackupWriter writer(repository, lock, second_time);
+    writer.store(sample_bytes(10'000));  // no file names it
+    writer.publish(sample_summary());
+    CHECK(has(writer.cleanup_warning().value_or(""), "3 steps remain"));
+    CHECK(repository.list().size() == 2);
+}
+
+TEST_CASE("housekeeping gives up when its failures take too long, and does not hide a lost lock") {
+    Housekeeping housekeeping(std::chrono::milliseconds{0});
+    CHECK_THROWS(housekeeping.attempt([] { throw Error(ErrorCode::locked, "lost"); }));
+    CHECK_FALSE(housekeeping.warning());
+    CHECK_FALSE(housekeeping.attempt([] { throw Error(ErrorCode::failed, "timed out"); }));
+    CHECK_FALSE(housekeeping.attempt([] {}));
+    CHECK(housekeeping.warning() == "repository cleanup is incomplete (2 steps remain): timed out");
+}
+
 }  // namespace fault_cases

@@ -1,7 +1,9 @@
 // The lock: one holder at a time, whatever happened to the one before.
 #include "sidecar/repository/lock.hpp"
 #include "sidecar/base/json.hpp"
+#include "sidecar/repository/lock_file.hpp"
 #include "tests/harness/temp_dir.hpp"
+#include "tests/harness/wait.hpp"
 #include "tests/repository/child.hpp"
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
@@ -17,6 +19,7 @@ namespace lock_cases {
 
 using namespace hot_backup;
 using namespace repository_test;
+using namespace std::chrono_literals;
 
 namespace {
 
@@ -34,6 +37,9 @@ struct Place {
             REQUIRE(error.code() == ErrorCode::locked);
             return true;
         }
+    }
+    void set_age(std::chrono::minutes age) const {
+        std::filesystem::last_write_time(lock(), std::chrono::file_clock::now() - age);
     }
     // Leaves a lock of the given process.
     void leave(const ProcessIdentity& holder) {
@@ -122,9 +128,9 @@ TEST_CASE("the lock of a process that was killed is taken over") {
         child.wait();
     }
     SECTION("while it is a zombie, which has closed its files") {
-        while (place.content().empty() || process_start_of(child.pid())) {
-            std::this_thread::yield();
-        }
+        // Waits for all of its threads, without reaping it.
+        siginfo_t ended{};
+        REQUIRE(::waitid(P_PID, static_cast<id_t>(child.pid()), &ended, WEXITED | WNOWAIT) == 0);
     }
     CHECK(std::filesystem::exists(place.lock()));
     CHECK_FALSE(place.locked());
@@ -451,6 +457,61 @@ TEST_CASE("patience for the lock has an end, and can be interrupted") {
     CHECK(interrupted.code() == ErrorCode::interrupted);
     CHECK(wait({}, [](std::chrono::milliseconds, const Error&) { FAIL("nobody waits"); }).code() ==
           ErrorCode::locked);
+}
+
+TEST_CASE("the lock of another machine expires, that of version 1.0.0 later") {
+    const bool is_lease = GENERATE(true, false);
+    const std::chrono::minutes duration = is_lease ? 10min : 24h;
+    Place place;
+    place.leave({"elsewhere", 7, 1, other_boot, ""});
+    if (is_lease) {
+        harness::write_file(place.lock(), place.content().insert(1, "\"lease\":true,"));
+    }
+    const auto holders_file = place.disk.open(place.lock());
+    place.set_age(duration - 1min);
+    CHECK(place.locked());
+    CHECK(time_since_written(place.lock()) >= duration - 2min);  // an attempt does not renew it
+    place.set_age(duration + 1min);
+    const Lock lock(place.disk, place.directory.path(), "create");
+    CHECK_FALSE(place.disk.is_called(place.lock(), *holders_file));
+}
+
+TEST_CASE("a running writer of version 1.0.0 keeps its lock at any age") {
+    Place place;
+    place.leave({"elsewhere", 7, 1, other_boot, ""});
+    const auto file = place.disk.open_for_lock(place.lock());
+    REQUIRE(file->try_lock());
+    place.set_age(1000h);
+    CHECK(place.locked());
+}
+
+TEST_CASE("a suspended writer loses its lock, and leaves that of its successor alone") {
+    const std::string group = GENERATE("", "20261122T073241.512Z");
+    Place place;
+    auto suspended =
+        std::make_unique<Lock>(place.disk, place.directory.path(), "create", this_process(), group);
+    std::filesystem::last_write_time(suspended->path(), std::chrono::file_clock::now() - 11min);
+    const Lock next(place.disk, place.directory.path(), "prune");
+    CHECK(error_of([&] { suspended->throw_unless_held(); }).code() == ErrorCode::locked);
+    suspended.reset();
+    CHECK_NOTHROW(next.throw_unless_held());
+}
+
+TEST_CASE("a lock in a directory is renewed while its holder runs") {
+    Place place;
+    LockFile lock(place.disk, place.lock(), place.directory.path(),
+                  {this_process(), "create", "then", {}, {}}, 5ms);
+    place.set_age(11min);
+    harness::wait_for("a renewal", 30s, [&] { return time_since_written(place.lock()) < 1min; });
+    CHECK(place.locked());
+    CHECK(lock.is_held());
+}
+
+TEST_CASE("a holder notices that another machine has overwritten its lock") {
+    Place place;
+    const Lock lock(place.disk, place.directory.path(), "create");
+    place.disk.open_for_lock(place.lock())->write_at(0, "{\"host\":\"elsewhere\"");
+    CHECK(error_of([&] { lock.throw_unless_held(); }).code() == ErrorCode::locked);
 }
 
 }  // namespace lock_cases

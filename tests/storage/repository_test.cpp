@@ -318,4 +318,121 @@ TEST_CASE("backups that build upon each other are copied into a store and out of
     }
 }
 
+TEST_CASE("a writer that is paused at any request leaves no backup without packs") {
+    const std::string kind = GENERATE("backup", "part", "copy");
+    MemoryFileSystem disk;
+    const auto source = Repository::open_or_create(disk, "/r");
+    const auto id = write_sample(source, first_time);
+    for (unsigned paused_at = 1;; ++paused_at) {
+        CAPTURE(kind, paused_at);
+        const auto contents = std::make_shared<Contents>();
+        Process(contents).open();
+        std::atomic<unsigned> requests = 0;
+        Process paused(contents, [&] {
+            if (++requests == paused_at) {
+                contents->pass(11min);
+                Process other(contents);
+                collect_garbage(other.open(), Lock(other.files, root, "prune"));
+            }
+        });
+        try {
+            const auto repository = paused.open();
+            if (kind == "backup") {
+                write_sample(repository, first_time);
+            } else if (kind == "part") {
+                const Lock lock(paused.files, root, "create", this_process(), sample_cluster_id);
+                write_part(repository, "rabbit@a", true, sample_cluster_id, &lock);
+            } else {
+                const Lock lock(paused.files, root, "copy");
+                BackupCopy(source, repository, lock, {}).add(id);
+            }
+            REQUIRE(repository.list_manifests().size() == 1);
+        } catch (const Error& error) {
+            INFO(error.what());
+            REQUIRE(error.code() == ErrorCode::locked);
+        }
+        Process next(contents);
+        for (const std::string& manifest : next.open().list_manifests()) {
+            REQUIRE(verify_backup(next.open(), manifest).whole());
+        }
+        if (requests < paused_at) {
+            break;
+        }
+    }
+}
+
+TEST_CASE("an undeletable pack is reported, and stops neither the cleanup nor a backup") {
+    const auto contents = std::make_shared<Contents>();
+    Process process(contents);
+    const auto repository = process.open();
+    const auto id = write_sample(repository, first_time);
+    const auto pack = id + ".0001.pack";
+    contents->undeletable = [&](const std::string& key) { return key.ends_with(pack); };
+    const auto deleted = delete_backup(repository, Lock(process.files, root, "delete"), id);
+    CHECK(has(deleted.housekeeping.warning().value_or(""), pack));
+    CHECK(process.files.list(repository.packs()) == std::vector{pack});
+    contents->objects.erase("highest-id");
+    CHECK(write_sample(repository, first_time) > id);
+    contents->undeletable = {};
+    write_sample(repository, second_time);
+    require_whole(repository);
+    require_clean(*contents, repository);
+}
+
+TEST_CASE("backups and copies continue in a store that refuses every deletion") {
+    const auto contents = std::make_shared<Contents>();
+    contents->undeletable = [](const std::string&) { return true; };
+    Process process(contents);
+    const auto repository = process.open();
+    for (const char* key :
+         {"packs/20200101T000000.000Z.0001.pack", "packs/x.tmp", "manifests/x.tmp",
+          "marks/20200101T000000.000Z.verified", "writers/stale"}) {
+        contents->put(key, "x");
+    }
+    write_sample(Process(contents).open(), first_time);
+    MemoryFileSystem disk;
+    const auto source = Repository::open_or_create(disk, "/r");
+    const Lock lock(process.files, root, "copy");
+    BackupCopy copy(source, repository, lock, {});
+    copy.add(write_sample(source, second_time));
+    copy.finish();
+    CHECK(has(copy.cleanup_warning().value_or(""), "cannot delete"));
+    CHECK(repository.list().size() == 2);
+    require_whole(repository);
+}
+
+TEST_CASE("an undeletable manifest does not keep other backups from being deleted") {
+    const auto contents = std::make_shared<Contents>();
+    Process process(contents);
+    const auto repository = process.open();
+    const std::vector ids{write_sample(repository, first_time),
+                          write_sample(repository, second_time)};
+    contents->undeletable = [&](const std::string& key) {
+        return key.ends_with(ids[0] + ".manifest");
+    };
+    CHECK_THROWS_WITH(Removal(repository, Lock(process.files, root, "prune")).delete_manifests(ids),
+                      Catch::Contains(ids[0]));
+    CHECK(repository.list() == std::vector{ids[0]});
+    require_clean(*contents, repository);
+}
+
+TEST_CASE("a repository without directory markers survives the deletion of its last backup") {
+    const auto contents = std::make_shared<Contents>();
+    const auto id = write_sample(Process(contents).open(), first_time);
+    const auto mirror = [&] {
+        std::erase_if(contents->objects,
+                      [](const auto& object) { return object.first.ends_with('/'); });
+    };
+    mirror();
+    Process process(contents);
+    CHECK(delete_backup(process.open(), Lock(process.files, root, "delete"), id).packs > 0);
+    if (GENERATE(false, true)) {
+        mirror();
+    }
+    Process next(contents);
+    CHECK(next.open().list().empty());
+    write_sample(next.open(), second_time);
+    require_clean(*contents, next.open());
+}
+
 }  // namespace repository_cases

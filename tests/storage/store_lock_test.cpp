@@ -154,4 +154,59 @@ TEST_CASE("a claim that cannot be read counts until it is old") {
     CHECK(StoreLock::make(store, place, {}));
 }
 
+TEST_CASE("a holder that is paused before any request of a renewal never regains its lock") {
+    const int paused_at = GENERATE(3, 4, 5, 6);  // taking the lock needs two requests
+    const auto contents = std::make_shared<Contents>();
+    if (GENERATE(false, true)) {
+        contents->undeletable = [](const std::string&) { return true; };
+    }
+    MemoryStore other(contents);
+    std::atomic<int> requests = 0;
+    std::atomic<bool> taken_over = false;
+    MemoryStore store(contents, [&] {
+        if (++requests == paused_at) {
+            contents->pass(11min);
+            taken_over = StoreLock::make(other, place, {}) != nullptr;
+        }
+    });
+    const auto held =
+        StoreLock::make(store, place, {.renewed_every = 1ms, .clock = [] { return 0ms; }});
+    REQUIRE(held);
+    harness::wait_for("the loss", 30s, [&] { return !held->is_held(); });
+    CHECK(taken_over);
+    CHECK_FALSE(held->confirm());
+}
+
+TEST_CASE("a holder notices a suspend by its own clock") {
+    MemoryStore store(std::make_shared<Contents>());
+    auto time = 0ms;
+    const auto held = StoreLock::make(store, place, {.clock = [&] { return time; }});
+    time += 3min;
+    CHECK(held->confirm());
+    time += 2min;
+    CHECK_FALSE(held->confirm());
+}
+
+TEST_CASE("a claim that was abandoned during an outage blocks nobody afterwards") {
+    const auto contents = std::make_shared<Contents>();
+    std::atomic<bool> refused = false;
+    MemoryStore store(contents, [&] {
+        if (refused) {
+            throw Error(ErrorCode::failed, "access denied");
+        }
+    });
+    const bool in_background = GENERATE(false, true);
+    AbandonedClaims abandoned(store, in_background ? 1ms : 1h);
+    auto held = StoreLock::make(store, place, {}, {}, nullptr, &abandoned);
+    refused = true;
+    held.reset();
+    REQUIRE(contents->keys().size() == 1);
+    refused = false;
+    if (in_background) {
+        harness::wait_for("its removal", 30s, [&] { return contents->keys().empty(); });
+    } else {
+        CHECK(StoreLock::make(store, place, {}, {}, nullptr, &abandoned));
+    }
+}
+
 }  // namespace store_lock_cases
