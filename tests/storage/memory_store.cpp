@@ -113,7 +113,7 @@ std::optional<StoredObject> MemoryStore::find(const std::string& key) {
         return std::nullopt;
     }
     StoredObject object = told(key, found->second);
-    object.observed = StoreTime(contents_->clock);
+    object.observed = StoreTime(contents_->clock + contents_->response_skew);
     return object;
 }
 

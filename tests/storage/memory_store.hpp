@@ -37,6 +37,7 @@ struct Contents {
     std::vector<std::string> requests;
     unsigned last_number = 0;
     std::chrono::milliseconds clock{1'000'000'000};  // tests move it
+    std::chrono::milliseconds response_skew{0};      // added to StoredObject::observed
 
     void put(const std::string& key, std::string bytes);
     std::vector<std::string> keys();

@@ -177,6 +177,16 @@ TEST_CASE("a holder that is paused before any request of a renewal never regains
     CHECK_FALSE(held->confirm());
 }
 
+TEST_CASE("a holder tells an expired claim from a gateway whose clock is ahead") {
+    const auto contents = std::make_shared<Contents>();
+    contents->response_skew = GENERATE(0min, 11min);
+    MemoryStore store(contents);
+    const auto held = StoreLock::make(store, place, {});
+    CHECK(held->confirm());
+    contents->pass(11min);
+    CHECK_FALSE(held->confirm());
+}
+
 TEST_CASE("a holder notices a suspend by its own clock") {
     MemoryStore store(std::make_shared<Contents>());
     auto time = 0ms;

@@ -143,18 +143,27 @@ bool StoreLock::may_have_expired(StoreTime written, StoreTime time) const {
     return time - written >= times_.dead_after - times_.renewed_every;
 }
 
-bool StoreLock::confirm() {
-    const auto claim = store_.find(key_);
+std::optional<StoredObject> StoreLock::examine() {
+    auto claim = store_.find(key_);
     const std::lock_guard lock(mutex_);
-    // Each renewal follows a confirmation. So a long gap between two timestamps means that the
+    // Each renewal follows an examination. So a long gap between two timestamps means that the
     // machine was paused in between, and its renewal may have re-created a removed claim.
-    if (!claim || may_have_expired(claim->written, claim->observed) ||
-        (written_ && may_have_expired(*written_, claim->written))) {
+    if (!claim || (written_ && may_have_expired(*written_, claim->written))) {
         held_until_ = std::chrono::milliseconds::min();
     } else {
         written_ = std::max(written_.value_or(claim->written), claim->written);
     }
-    return times_.clock() < held_until_;
+    return times_.clock() < held_until_ ? claim : std::nullopt;
+}
+
+bool StoreLock::confirm() {
+    const auto claim = examine();
+    if (claim && may_have_expired(claim->written, claim->observed)) {
+        // A gateway may date responses by another clock. A new timestamp shows the true age.
+        put();
+        return examine().has_value();
+    }
+    return claim.has_value();
 }
 
 bool StoreLock::confirm_at(StoreTime time) {
@@ -175,7 +184,7 @@ void StoreLock::put() {
 }
 
 bool StoreLock::renew() {
-    if (is_held() && confirm()) {
+    if (is_held() && examine()) {
         put();
     }
     return is_held();

@@ -56,7 +56,7 @@ public:
 
     // False when it could not be renewed in time: somebody else may have got it.
     bool is_held() const;
-    // As is_held(), and proves by one request that the claim exists and has never expired.
+    // As is_held(), and proves that the claim exists and has never expired; usually one request.
     bool confirm();
     // The same for a caller that has just learned the storage's time; usually without a request.
     bool confirm_at(StoreTime time);
@@ -64,6 +64,8 @@ public:
 private:
     StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times,
               std::string_view holder, AbandonedClaims* abandoned);
+    // Requests the claim's metadata. Nothing if the lock is lost.
+    std::optional<StoredObject> examine();
     void put();
     bool renew();
     void release();
