@@ -281,4 +281,28 @@ TEST_CASE("an archive has all parts, or one with the manifest of the whole") {
     CHECK(states(whole.line("summary")) == nlohmann::json{"whole", "whole"});
 }
 
+TEST_CASE("status shows parts in doubt, and prune deletes them from a shared repository") {
+    const Cluster cluster;
+    const auto& shared = cluster.shared;
+    make_part(shared, cid, "rabbit@c", false);
+    const auto in_doubt = [&] {
+        return cluster.run({"status", "-n", "absent@localhost"}, shared)
+            .line("summary")
+            .at("in_doubt")
+            .size();
+    };
+    CHECK(cluster.run({"prune", "--keep-last", "1"}, shared).exit_code == 0);
+    const std::string next = "20261123T073241.512Z";
+    publish_parts(
+        shared, next,
+        {make_part(shared, next, "rabbit@a", true), make_part(shared, next, "rabbit@b", false),
+         make_part(shared, next, "rabbit@c", false)});
+    CHECK_THAT(cluster.text({"prune", "--keep-last", "1", "--dry-run"}, shared),
+               Contains(cid + "  would remove"));
+    CHECK(in_doubt() == 1);
+    CHECK(cluster.run({"prune", "--keep-last", "1"}, shared).line("discarded")["backup"] == cid);
+    CHECK(in_doubt() == 0);
+    CHECK(cluster.run({"verify", next}, shared).exit_code == 0);
+}
+
 }  // namespace cluster_cases

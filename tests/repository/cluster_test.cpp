@@ -386,6 +386,11 @@ TEST_CASE("parts in doubt count as failed only in a repository that was shared")
         write_part(repository, "rabbit@a", true, failed);
         write_cluster(repository, after);
     }
+    SECTION("the node with its own repository has left") {
+        write_unshared(before);
+        write_part(repository, "rabbit@a", true, failed);
+        publish_sample(repository, {write_part(repository, "rabbit@a", true, after)}, after);
+    }
     SECTION("shared only before") {
         write_cluster(repository, before);
         write_part(repository, "rabbit@a", true, failed);

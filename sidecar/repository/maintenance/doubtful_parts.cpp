@@ -18,9 +18,9 @@ bool covers_parts(const ClusterManifest& cluster, const std::vector<Summary>& pa
 }
 
 // The number of nodes in the first complete backup among `ids` that covers the parts, if all of
-// them wrote to this repository; otherwise 0.
-std::size_t nodes_sharing(const Repository& repository, const auto& ids,
-                          const std::vector<Summary>& parts) {
+// them wrote to this repository; otherwise 0. Nothing if there is no such backup.
+std::optional<std::size_t> nodes_sharing(const Repository& repository, const auto& ids,
+                                         const std::vector<Summary>& parts) {
     for (const std::string& id : ids) {
         const auto cluster = repository.read_cluster(id);
         if (cluster.missing.empty() && covers_parts(cluster, parts) &&
@@ -31,7 +31,7 @@ std::size_t nodes_sharing(const Repository& repository, const auto& ids,
             return shared ? cluster.parts.size() : 0;
         }
     }
-    return 0;
+    return std::nullopt;
 }
 
 bool was_written_to_shared(const Repository& repository, const std::vector<std::string>& clusters,
@@ -45,7 +45,12 @@ bool was_written_to_shared(const Repository& repository, const std::vector<std::
     const auto nodes =
         nodes_sharing(repository, std::ranges::subrange(next, clusters.end()), parts);
     const std::ranges::subrange earlier(std::make_reverse_iterator(next), clusters.rend());
-    return nodes > 0 && (nodes == parts.size() || nodes_sharing(repository, earlier, parts) > 0);
+    if (nodes.value_or(0) == 0) {
+        return false;
+    }
+    // A coordinator with its own repository may have left the cluster since.
+    const auto nodes_before = nodes_sharing(repository, earlier, parts);
+    return nodes_before ? *nodes_before > 0 : nodes == parts.size();
 }
 
 }  // namespace
