@@ -3,6 +3,7 @@
 #include "sidecar/repository/annotations.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/port.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
 
@@ -285,8 +286,11 @@ TEST_CASE("status shows parts in doubt, and prune deletes them from a shared rep
     const Cluster cluster;
     const auto& shared = cluster.shared;
     make_part(shared, cid, "rabbit@c", false);
+    const harness::Port unused_epmd;
     const auto in_doubt = [&] {
-        return cluster.run({"status", "-n", "absent@localhost"}, shared)
+        return run_cli({"status", "-n", "absent@localhost", "-r", shared, "--json"},
+                       {.environment = {{"RABBITMQ_ERLANG_COOKIE", "cookie"},
+                                        {"ERL_EPMD_PORT", std::to_string(unused_epmd.number())}}})
             .line("summary")
             .at("in_doubt")
             .size();
