@@ -156,6 +156,7 @@ var keep_reasons = {
     monthly: 'monthly', yearly: 'yearly', protected: 'protected',
     other_node: 'belongs to another node', other_identity: 'different data identity',
     locked: 'under object lock',
+    pinned: 'pinned by a restore, copy or other reader',
     newest_intact: 'newest verified backup',
     newest_readable: 'newest backup not known to be corrupt',
     no_intact_is_kept: 'corrupt, but no newer intact backup is kept',

@@ -123,10 +123,11 @@ struct PruneArguments {
 
 struct CopyArguments {
     std::string to;
-    bool newer = false;     // than the last one that is there
+    bool newer = false;     // only what was never copied
     bool existing = false;  // begins no repository
     std::string key_file;   // of the other repository; empty: the same as of this one
     bool plain = false;     // --unencrypted
+    bool annotations_only = false;
 };
 
 struct KeyArguments {
@@ -245,7 +246,7 @@ struct Arguments {
     // restore
     std::string target_dir;
     std::string as_node;  // empty: it keeps its name
-    bool force = false;
+    bool force = false;   // also delete
     bool salvage = false;
     std::optional<std::string> owner;
     PeriodArguments

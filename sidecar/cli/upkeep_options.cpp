@@ -24,7 +24,11 @@ void add_copy(Parser& parser) {
         ->excludes(id);
     copy->add_flag(
         "--newer", arguments.copy.newer,
-        "Copy only backups newer than the last copy, so that pruned copies are not copied again.");
+        "Copy only backups that were never copied, so that pruned copies are not copied again.");
+    copy->add_flag("--annotations-only", arguments.copy.annotations_only,
+                   "Only update the protection and tags of existing copies.")
+        ->excludes(id)
+        ->excludes("--newer");
     copy->add_flag(
         "--existing", arguments.copy.existing,
         "Fail if the destination is not a repository yet, as when its disk is not mounted.");
@@ -42,8 +46,11 @@ void add_copy(Parser& parser) {
 }
 
 void add_annotations(Parser& parser) {
-    parser.add_retry_lock(*parser.add_several(
-        "delete", "Delete backups. Other backups are never affected.", Arguments::Command::remove));
+    auto* remove = parser.add_several("delete", "Delete backups. Other backups are never affected.",
+                                      Arguments::Command::remove);
+    remove->add_flag("--force", parser.arguments.force,
+                     "Delete a backup even if a running or unfinished restore has pinned it.");
+    parser.add_retry_lock(*remove);
     parser
         .add_several("protect", "Protect backups from delete and prune.",
                      Arguments::Command::protect)

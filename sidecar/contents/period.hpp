@@ -15,6 +15,12 @@ struct Period {
     std::vector<std::string> backups = {};  // those with an instant in it, oldest first
     // Those after it, oldest first. A stream may still have messages of the period there.
     std::vector<std::string> later = {};
+
+    std::vector<std::string> all_backups() const {
+        auto ids = backups;
+        ids.insert(ids.end(), later.begin(), later.end());
+        return ids;
+    }
 };
 
 }  // namespace hot_backup

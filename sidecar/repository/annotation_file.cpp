@@ -49,22 +49,25 @@ Path annotation_path(const Repository& repository, std::string_view backup_id,
     return repository.annotations() / annotation_name(backup_id, annotation);
 }
 
-void write_annotation(const Repository& repository, const AnnotationsLock& /*held*/,
-                      std::string_view backup_id, std::string_view annotation,
-                      const std::vector<OrderedJson>& lines) {
+void write_mark_file(const Repository& repository, const std::string& name,
+                     std::string_view content, Writers writers) {
     FileSystem& file_system = repository.file_system();
-    if (!is_pack_name(backup_id) && !repository.has_backup(backup_id)) {
-        throw repository.no_such_backup(backup_id);
-    }
     file_system.make_directory(repository.annotations());
     file_system.inherit_owner(repository.annotations());
     file_system.sync_directory(repository.directory());
-
-    // On a network file system that does not share the flock, two writers still do not meet.
-    const auto file =
-        file_system.new_file(annotation_path(repository, backup_id, annotation), Writers::several);
-    file->append(text_of(backup_id, annotation, lines));
+    const auto file = file_system.new_file(repository.annotations() / name, writers);
+    file->append(content);
     file->commit();
+}
+
+void write_annotation(const Repository& repository, const AnnotationsLock& /*held*/,
+                      std::string_view backup_id, std::string_view annotation,
+                      const std::vector<OrderedJson>& lines) {
+    if (!is_pack_name(backup_id) && !repository.has_backup(backup_id)) {
+        throw repository.no_such_backup(backup_id);
+    }
+    write_mark_file(repository, annotation_name(backup_id, annotation),
+                    text_of(backup_id, annotation, lines));
 }
 
 std::vector<Fields> read_annotation(const Repository& repository, std::string_view backup_id,

@@ -34,6 +34,10 @@ std::string annotation_name(std::string_view backup_id, std::string_view annotat
 Path annotation_path(const Repository& repository, std::string_view backup_id,
                      std::string_view annotation);
 
+// Creates or replaces any file in marks/, durably. A network file system may not share the flock,
+// so by default each writer has its own temporary file.
+void write_mark_file(const Repository& repository, const std::string& name,
+                     std::string_view content, Writers writers = Writers::several);
 // Replaces the mark, for who holds the lock; of a mark that was there before, the old or the new
 // one survives a power cut. It is on stable storage when this returns. Error not_found: there is no
 // such backup.

@@ -13,8 +13,6 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view protected_annotation = "protected";
-
 struct CheckWords {
     std::string_view annotation;
     std::string_view good;

@@ -11,6 +11,8 @@
 
 namespace hot_backup {
 
+inline constexpr std::string_view protected_annotation = "protected";
+
 // A protected backup is not deleted.
 struct Protection {
     std::optional<Timestamp> when;  // none: the mark cannot be read, and protects all the same
@@ -88,6 +90,10 @@ class AnnotationIndex {
 public:
     explicit AnnotationIndex(const Repository& repository);
 
+    // All files in marks/, sorted.
+    const std::vector<std::string>& names() const noexcept { return names_; }
+    // The backups or packs that have this annotation, sorted.
+    std::vector<std::string> subjects_of(std::string_view annotation) const;
     // As read_annotations(), without asking for those that are not there. Safe in any thread.
     Annotations read(std::string_view backup_id) const;
     // The backups that have the `damaged_annotation`.
@@ -99,8 +105,6 @@ public:
     std::vector<std::string> strays(const std::vector<std::string_view>& backup_ids) const;
 
 private:
-    std::vector<std::string> subjects_of(std::string_view annotation) const;
-
     const Repository& repository_;
     std::vector<std::string> names_;
 };

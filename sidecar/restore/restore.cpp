@@ -84,6 +84,7 @@ private:
     }
 
     void write_files() {
+        show_progress(0);
         ContentWriter writer(repository_, backup_id_, ownership_,
                              {.salvage = options_.salvage, .write_through = options_.durable},
                              [this](std::uint64_t done) {

@@ -106,7 +106,10 @@ std::optional<Round> Follower::step() {
         if (is_new) {
             state_.source_name = newest->name;
         }
-        auto round = replica_.apply(is_new ? newest->id : std::string(state_.backup), compare);
+        const std::string backup = is_new ? newest->id : state_.backup;
+        // A check for drift is short and frequent, and not worth the requests of a pin.
+        auto round = is_new || compare ? replica_.apply_pinned(backup, compare)
+                                       : replica_.apply(backup, false);
         last_round_ = std::chrono::steady_clock::now();
         return round;
     } catch (const Error& error) {
@@ -177,7 +180,8 @@ Round promote_standby(PluginTarget& target, const std::vector<Repository>& repos
                     "`list` shows the backups. `standby promote --as-is` needs none.");
     }
     Replica replica(target, repositories, state);
-    auto round = replica.apply(backup->id, false);
+    // A failover to the newest backup must not wait for a lock that the failed primary holds.
+    auto round = until ? replica.apply_pinned(backup->id, false) : replica.apply(backup->id, false);
     replica.release_held_back();
     if (!until && !damaged.empty()) {
         state.problems.push_back("the later backup " + damaged.front() + " is corrupt");

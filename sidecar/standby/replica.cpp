@@ -1,11 +1,15 @@
 #include "sidecar/standby/replica.hpp"
 
 #include "sidecar/backup/coverage_notices.hpp"
+#include "sidecar/repository/pins.hpp"
 #include "sidecar/standby/standby_operations.hpp"
 #include "sidecar/standby/stream_sync.hpp"
 #include "sidecar/transfer/retained_messages.hpp"
 
 #include <numeric>
+
+#include <algorithm>
+#include <list>
 
 namespace hot_backup {
 namespace {
@@ -58,6 +62,21 @@ Replica::Replica(PluginTarget& target, const std::vector<Repository>& repositori
       repositories_(repositories),
       state_(state),
       definitions_(target, state.own, state.quorum) {}
+
+Round Replica::apply_pinned(const std::string& backup, bool compare) {
+    std::list<BackupPin> pins;
+    for (const Repository& repository : repositories_) {
+        pins.emplace_back(repository, std::vector{backup}, "standby");
+    }
+    auto round = apply(backup, compare);
+    // The cause names another file in each round, so it would be reported again and again.
+    if (std::ranges::any_of(pins, [](const BackupPin& pin) { return pin.failure().has_value(); })) {
+        round.definitions.notices.emplace_back(
+            "cannot pin backups, which needs write access to the repository: retention may delete "
+            "one while it is applied");
+    }
+    return round;
+}
 
 Round Replica::apply(const std::string& backup, bool compare) {
     const auto boots = activity_on_standby(standby_).boots;

@@ -29,6 +29,8 @@ public:
     // The backup may be the one that was applied last, which repairs drift, or an earlier one.
     // `compare`: by content, whatever is known. A queue that fails is left in StandbyState::behind.
     Round apply(const std::string& backup, bool compare);
+    // As apply(), with the backup pinned. A failure to pin it becomes a notice of the round.
+    Round apply_pinned(const std::string& backup, bool compare);
     // After apply(), for a promotion: restores retained MQTT messages, and declares shovels and the
     // like, which begin to move messages at once.
     void release_held_back();

@@ -11,13 +11,14 @@ using hot_backup::SystemError;
 struct MemoryFileSystem::Node {
     FileStatus::Type type = FileStatus::Type::file;
     std::uint64_t inode = 0;
+    std::chrono::milliseconds created{};
     bool locked = false;
     std::string content;
     std::string durable_content;
     std::map<std::string, NodePointer> entries;
     std::map<std::string, NodePointer> durable_entries;
 
-    FileStatus status() const { return {type, content.size(), {1, inode}}; }
+    FileStatus status() const { return {type, content.size(), {1, inode}, created}; }
 };
 
 namespace {
@@ -90,6 +91,7 @@ MemoryFileSystem::MemoryFileSystem() : root_(make_node(FileStatus::Type::directo
 
 MemoryFileSystem::MemoryFileSystem(const MemoryFileSystem& other)
     : DiskFileSystem(),
+      clock(other.clock),
       root_(copy_of(other.root_)),
       last_inode_(other.last_inode_),
       refuses_holes_(other.refuses_holes_) {}
@@ -98,6 +100,7 @@ MemoryFileSystem::NodePointer MemoryFileSystem::make_node(FileStatus::Type type)
     auto node = std::make_shared<Node>();
     node->type = type;
     node->inode = ++last_inode_;
+    node->created = clock;
     return node;
 }
 
@@ -237,6 +240,7 @@ MemoryFileSystem::NodePointer MemoryFileSystem::after_cut(
     const Node& node, const std::function<bool()>& survives,
     const std::function<std::size_t(std::size_t)>& up_to) {
     NodePointer left = make_node(node.type);
+    left->created = node.created;
     left->content = node.durable_content;
     if (node.content != node.durable_content && survives()) {
         // The length may have survived where the bytes have not.

@@ -40,6 +40,9 @@ public:
     void sync_directory(const Path& directory) override;
     void sync_parent(const Path& path) override;
 
+    // Stamps the files that are created. Only tests move it.
+    std::chrono::milliseconds clock{};
+
     // As NFS 3 and FAT do.
     void refuse_holes() { refuses_holes_ = true; }
 

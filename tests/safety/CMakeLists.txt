@@ -3,6 +3,9 @@ add_hot_backup_test(safety.rules
     LABEL unit
     SOURCES rules_test.cpp site.cpp source_node.cpp
     LIBRARIES hot_backup_backup storage_test_support snapshot_builder)
+add_hot_backup_test(safety.pins
+    LABEL unit
+    SOURCES pins_test.cpp)
 # What the schedule costs in object storage, and that its savings weaken no rule.
 add_hot_backup_test(safety.cost
     LABEL unit

@@ -79,8 +79,8 @@ TEST_CASE("a round with nothing new takes few requests, however many backups are
         const std::size_t for_keys = encrypted ? 8 : 0;
         CHECK(keeping.size() <= 30 + for_keys);
         CHECK(puts_and_lists(keeping) <= 13);
-        CHECK(deleting.size() <= 41 + for_keys);
-        CHECK(puts_and_lists(deleting) <= 16);
+        CHECK(deleting.size() <= 42 + for_keys);
+        CHECK(puts_and_lists(deleting) <= 17);
         counts.insert(counts.end(), {deleting.size(), keeping.size()});
     }
     CHECK(counts[2] == counts[0]);

@@ -74,6 +74,17 @@ void Site::recover(std::mt19937& random) {
     }
 }
 
+Timestamp Site::time() const {
+    return Timestamp(store_ ? store_->clock : disk_.clock);
+}
+
+void Site::pass(std::chrono::milliseconds duration) {
+    disk_.clock += duration;
+    if (store_) {
+        store_->pass(duration);
+    }
+}
+
 std::vector<std::string> Site::names() {
     std::vector<std::string> names;
     if (raw_) {

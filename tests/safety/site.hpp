@@ -33,6 +33,9 @@ public:
     const Repository& open(unsigned dies_at = 0);
     // What follows a death: the power is cut, or the locks in the store expire.
     void recover(std::mt19937& random);
+    // The clock of storage in memory, by which pins expire.
+    hot_backup::Timestamp time() const;
+    void pass(std::chrono::milliseconds duration);
     const hot_backup::KeySource& keys() const noexcept { return keys_; }
     hot_backup::Path cache() const { return key_directory_ / "cache"; }
     // Null on a disk and on a server.

@@ -59,6 +59,7 @@ TEST_CASE("scheduled backups are copied, and the copies have a retention of thei
     std::filesystem::create_directory(files / "copies");
     REQUIRE(run_now(broker) == "done");
     expect_last_failure(broker, "job => copy");
+    CHECK_THAT(last_failure(broker), !Catch::Contains("--existing"));
     CHECK(std::filesystem::is_empty(files / "copies"));
     // When it is back, the copies are made up for.
     std::filesystem::remove(files / "copies");
@@ -69,6 +70,19 @@ TEST_CASE("scheduled backups are copied, and the copies have a retention of thei
     wait_for_copies(files / "copies", {id_of(listed[3]), id_of(listed[4])});
     expect_last_failure(broker, "none");
     CHECK(run_cli({"verify", "--all", "-r", files / "copies"}).exit_code == 0);
+
+    // A backup is protected between the copy and the retention of the copies.
+    const auto program = "'" + cli_path().string() + "'";
+    write_hook(files / "program", "case \"$*\" in *verify*/copies*) " + program + " protect " +
+                                      id_of(listed[3]) + " -r '" + broker.repository().string() +
+                                      "' > /dev/null;; esac\nexec " + program + " \"$@\"\n");
+    set(broker, "executable", '"' + (files / "program").string() + '"');
+    made = {id_of(listed[3])};
+    for (int i = 0; i < 2; ++i) {
+        REQUIRE(run_now(broker) == "done");
+        made.push_back(id_of(backups(broker.repository()).back()));
+    }
+    wait_for_copies(files / "copies", made);
 }
 
 TEST_CASE("a copy is verified, and one that is damaged is reported and removes nothing") {

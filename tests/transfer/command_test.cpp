@@ -1,5 +1,7 @@
 // `restore ID --into NODE` as an operator runs it: a backup, booted, into the live node that it is
 // of. And what `messages` says when it needs a booted broker.
+#include "sidecar/repository/open.hpp"
+#include "sidecar/repository/pins.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/skip.hpp"
@@ -158,6 +160,8 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
         slow.signal(SIGKILL);
         slow.wait(10s);
     }
+    const auto repository = hot_backup::open_repository(scene.repository);
+    CHECK(hot_backup::live_pins(repository, hot_backup::now() + 24h).size() == 1);
     // A booted broker may give another order.
     CHECK(scene.run({"--queue", "//shop.quorum", "--boot"}).exit_code == 2);
     // As a killed restore with --boot leaves it.
@@ -169,6 +173,7 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
     CHECK(resumed.line("summary")["earlier"] > 0);
     CHECK(resumed.line("summary")["doubtful"] == 0);
     check_contents(scene.broker, "quorum");
+    CHECK(hot_backup::live_pins(repository).empty());
     // Neither scratch directories nor journals are left.
     CHECK(std::distance(std::filesystem::directory_iterator(scene.directory.path()), {}) == 1);
 }

@@ -264,7 +264,8 @@ void check_resumed(Scene& scene, const Texts& bodies) {
     }
     scene.publish({"too late"});
     scene.back_up();
-    scene.run({"delete", scene.backups[3]});
+    scene.run({"delete", scene.backups[3]}, 13);
+    scene.run({"delete", "--force", scene.backups[3]});
     const auto resumed = scene.run(command, 1);
     CHECK(resumed.line("summary")["earlier"] > 0);
     CHECK_THAT(resumed.line("not_restored")["reason"].get<std::string>(),

@@ -2,7 +2,7 @@
 %%
 %% Whoever has made a backup asks for it and does not wait: a network that hangs is not to keep the
 %% next backup from being made. One copy runs at a time. What is asked for meanwhile is done after
-%% it, once: a copy takes along all that is newer than the last one there.
+%% it, once: a copy takes along every backup that was not copied yet.
 -module(rabbit_hot_backup_copies).
 
 -behaviour(gen_server).
@@ -170,6 +170,15 @@ copy(Directory, Backup) ->
                               result := #{<<"to_id">> := There, <<"copied">> := Copied}}} ->
                     ok = remember(Directory, There, Known),
                     verify_and_prune(Directory, to_verify(Copied, Backup), Backup);
+                {job_ended, #{id := Id, error := Error,
+                              result := #{<<"to_id">> := There, <<"copied">> := [_ | _] = Copied}}} ->
+                    %% An old backup that fails in every run must not stop the retention of the copies.
+                    ok = remember(Directory, There, Known),
+                    case lists:member(Backup, Copied)
+                        andalso verify_and_prune(Directory, to_verify(Copied, Backup), Backup) of
+                        {error, _, _} = Failed -> Failed;
+                        _ -> {error, Error, Id}
+                    end;
                 {job_ended, #{id := Id, error := Error}} ->
                     {error, Error, Id};
                 {job_ended, #{id := Id}} ->
@@ -234,8 +243,19 @@ prune(Directory) ->
             Arguments = ["prune", "--repository", Directory,
                          ["--retry-lock=", integer_to_list(?PATIENCE div 1000)]
                          | rabbit_hot_backup_catalogue:own_backups() ++ Rules],
-            case rabbit_hot_backup_program:run(Arguments, ?PATIENCE + ?REMOVE) of
+            case sync_and_prune(Directory, Arguments) of
                 {ok, Objects} -> {ok, [Id || #{<<"removed">> := Ids} <- Objects, Id <- Ids]};
                 {error, Error} -> {error, Error}
             end
+    end.
+
+-spec sync_and_prune(Directory :: binary(), PruneArguments :: [iodata()]) ->
+          {ok, [rabbit_hot_backup_program:object()]} | {error, rabbit_hot_backup_protocol:error()}.
+%% A backup may have been protected or tagged during the copy and its verification, which can take hours.
+sync_and_prune(Directory, PruneArguments) ->
+    Sync = ["copy", "--annotations-only", "--to", Directory,
+            "--repository", rabbit_hot_backup_settings:repository()],
+    case rabbit_hot_backup_program:run(Sync, ?REMOVE) of
+        {ok, _} -> rabbit_hot_backup_program:run(PruneArguments, ?PATIENCE + ?REMOVE);
+        {error, Error} -> {error, Error}
     end.

@@ -3,6 +3,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/framed_output.hpp"
 #include "sidecar/cli/output/output_file.hpp"
+#include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/repository/copy/archive.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -41,6 +42,8 @@ void write_framed(const Arguments& arguments, Output& output) {
     try {
         const auto repository = open_repository(arguments.repository);
         const auto id = choose_backup(repository, arguments.backups.front(), output);
+        ReaderPins pins("archive", output, ReaderPins::Report::warning_only);
+        pins.add_one({repository}, id);
         const Archive archive(repository, id);
         frames.write_frame(to_line(OrderedJson{
             {"backup", id}, {"name", archive.name() + ".tar"}, {"bytes", archive.bytes()}}));
@@ -73,6 +76,8 @@ ExitCode archive_command(const Arguments& arguments, Output& output) {
     }
     const auto repository = open_repository(arguments.repository);
     const auto id = choose_backup(repository, arguments.backups.front(), output);
+    ReaderPins pins("archive", output, ReaderPins::Report::warning_only);
+    pins.add_one({repository}, id);
     const Archive archive(repository, id);
     if (arguments.output_file.empty()) {
         write_to_standard_output(archive, output);

@@ -2,9 +2,14 @@
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/shell_word.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/writer_lock.hpp"
+#include "sidecar/repository/copy/annotation_sync.hpp"
+#include "sidecar/repository/copy/copy_ledger.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -42,14 +47,17 @@ Repository open_target(const Repository& source, const CopyArguments& copy) {
     const KeySource keys = keys_of_target(copy);
     // What was encrypted does not become plain because nobody thought of it.
     const bool needs_key = source.master_keys() && !copy.plain && !keys.is_given();
-    if (!copy.existing && !needs_key) {
+    const bool must_exist = copy.existing || copy.annotations_only;
+    if (!must_exist && !needs_key) {
         return Repository::open_or_create(file_system, copy.to, {}, keys);
     }
     auto target = open_existing(
         file_system, copy, keys,
-        copy.existing
-            ? "Check that its disk is mounted. Omit --existing to initialize a new repository "
-              "there."
+        must_exist
+            ? "Check that its disk is mounted. To initialize a new repository there, run "
+              "`rabbitmq-hot-backup copy --repository " +
+                  shell_word(source.directory().string()) + " --to " + shell_word(copy.to) +
+                  "` once."
             : "Specify its key with --to-key-file FILE, or initialize it with `key create`.");
     target.refuse_if_plain(keys);
     if (source.master_keys() && !copy.plain && !target.master_keys()) {
@@ -68,134 +76,264 @@ void refuse_same_directory(const Repository& source, const CopyArguments& copy) 
     }
 }
 
-// The oldest first.
-std::vector<std::string> choose(const Repository& source, const Arguments& arguments,
-                                Output& output) {
-    if (arguments.all) {
-        return source.list();
-    }
-    std::vector<std::string> ids;
+// Sorted by ID.
+std::vector<std::string> choose_named(const Repository& source, const Arguments& arguments,
+                                      Output& output) {
+    std::set<std::string> ids;
     for (const auto& text : arguments.backups) {
-        ids.push_back(resolve_whole(source, choose_backup(source, text, output)));
+        ids.insert(resolve_whole(source, choose_backup(source, text, output)));
     }
-    std::ranges::sort(ids);
-    ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
-    return ids;
+    return {ids.begin(), ids.end()};
 }
 
-struct Outcome {
-    std::vector<std::string> copied;
-    std::vector<std::string> not_copied;
-    std::optional<Error> first_error;
-    std::string last_damaged;
-    std::size_t there = 0;
-    std::uint64_t bytes = 0;
-    RepairResult repairs;
-};
-
-void report_not_copied(const std::string& id, const NotCopied& error, Outcome& outcome,
-                       Output& output) {
-    output.line(id + "  NOT COPIED: " + printable(error.what()));
-    output.message({{"message_type", "not_copied"},
-                    {"backup", id},
-                    {"damaged", error.code() == ErrorCode::damaged},
-                    {"reason", error.what()}});
-    outcome.not_copied.push_back(id);
-    if (error.code() == ErrorCode::damaged) {
-        outcome.last_damaged = id;
+std::vector<std::string> update_copies(const Repository& source, const Repository& target,
+                                       Output& output) {
+    auto updated = sync_annotations(source, target);
+    for (const std::string& id : updated) {
+        output.line("updated the protection or tags of " + id);
     }
-    if (!outcome.first_error || error.code() == ErrorCode::damaged) {
-        outcome.first_error = outcome.first_error.value_or(error);
-    }
+    return updated;
 }
 
-Outcome copy_all(const Repository& source, const Repository& target, const Lock& lock,
-                 const std::vector<std::string>& ids, Output& output) {
-    Outcome outcome;
-    std::string phase;
-    BackupCopy copy(
-        source, target, lock,
-        {[&](std::uint64_t done, std::uint64_t total) { output.progress(phase, done, total); },
-         throw_if_interrupted});
-    copy.repair();
-    for (const auto& id : ids) {
-        throw_if_interrupted();
-        if (has_copy(source, target, id)) {
-            copy.repair_missing(id);
-            ++outcome.there;
-            continue;
-        }
-        phase = "copy " + id;
+// One run of the command.
+class CopyRun {
+public:
+    CopyRun(const Repository& source, const Arguments& arguments, Output& output)
+        : source_(source),
+          arguments_(arguments),
+          output_(output),
+          listed_(source.list()),
+          requested_(arguments.all ? listed_ : choose_named(source, arguments, output)),
+          target_(open_target(source, arguments.copy)),
+          ledger_(source, target_, listed_),
+          pins_("copy", output) {}
+
+    void run() {
+        const auto ids = arguments_.copy.newer ? choose_outstanding() : requested_;
+        pin_absent(ids);
+        updated_ = update_copies(source_, target_, output_);
+        const auto lock = lock_for_writing(target_, "copy", arguments_.retry_lock, output_);
+        // First too: without a ledger, the gaps of an interrupted run would look like deletions.
+        ledger_.save(*lock);
+        BackupCopy copy(source_, target_, *lock,
+                        {[&](std::uint64_t done, std::uint64_t total) {
+                             output_.progress(phase_, done, total);
+                         },
+                         throw_if_interrupted});
+        copy.repair();
         try {
-            const auto bytes = copy.add(id);
-            output.line("copied " + id + ", " + format_bytes(bytes));
-            outcome.copied.push_back(id);
-            outcome.bytes += bytes;
-        } catch (const NotCopied& error) {
-            // Who asked for all of them has all that are left.
-            if (error.code() != ErrorCode::not_found || ids.size() == 1) {
-                report_not_copied(id, error, outcome, output);
+            copy_each(copy, ids);
+            copy_successors(copy);
+        } catch (const Error&) {
+            save_progress(*lock);
+            throw;
+        }
+        // Otherwise the next run can reuse what was uploaded.
+        if (!lost_all() && (!first_error_ || first_error_->code() == ErrorCode::damaged)) {
+            copy.finish();
+        }
+        ledger_.save(*lock);
+        pins_.complete();
+        report(copy);
+        if (!last_damaged_.empty()) {
+            locate_damage({source_}, last_damaged_);
+        }
+        throw_unless_complete();
+    }
+
+private:
+    std::vector<std::string> choose_outstanding() {
+        auto ids = ledger_.outstanding(requested_);
+        std::vector<std::string> presumed;
+        for (const std::string& id : requested_) {
+            if (!ledger_.is_present(id) && !std::ranges::binary_search(ids, id)) {
+                ++skipped_;
+                if (std::ranges::binary_search(ledger_.presumed_deleted(), id)) {
+                    presumed.push_back(id);
+                }
+            }
+        }
+        if (!presumed.empty()) {
+            output_.warning(
+                "the destination has no record of earlier copies, so these older backups are "
+                "assumed to have been deleted there: " +
+                joined(presumed, ", ") + ". To copy them, run `copy` without --newer");
+        }
+        return ids;
+    }
+
+    void save_progress(const Lock& lock) {
+        try {
+            ledger_.save(lock);
+        } catch (const Error&) {
+            // The next run records the copies that it finds.
+        }
+    }
+
+    // Pinning all backups would starve the retention that the schedule runs at the same time.
+    void pin_absent(std::vector<std::string> ids) {
+        if (!arguments_.copy.newer && arguments_.all) {
+            std::erase_if(ids, [&](const std::string& id) { return ledger_.is_present(id); });
+        }
+        pins_.add({source_}, ids);
+    }
+
+    void copy_each(BackupCopy& copy, const std::vector<std::string>& ids) {
+        for (const auto& id : ids) {
+            throw_if_interrupted();
+            if (has_copy(source_, target_, id)) {
+                copy.repair_missing(id);
+                ledger_.record(id);
+                ++present_;
+            } else if (ledger_.is_present(id) && !source_.has_backup(id)) {
+                ++present_;
+            } else {
+                copy_one(copy, id);
             }
         }
     }
-    copy.finish();
-    if (const auto warning = copy.cleanup_warning()) {
-        output.warning(*warning);
-    }
-    for (const auto& [pack, result] : copy.repairs()) {
-        output.warning(target.pack_path(pack).string() +
-                       " was missing or corrupt (extents repaired from the source: " +
-                       std::to_string(result.repaired) + ", still corrupt: " +
-                       std::to_string(result.left) + "). Run `verify --all` in that repository");
-        outcome.repairs.repaired += result.repaired;
-        outcome.repairs.left += result.left;
-    }
-    return outcome;
-}
 
-void throw_if_incomplete(const Outcome& outcome, const Repository& target) {
-    if (!outcome.first_error) {
-        return;
+    void copy_one(BackupCopy& copy, const std::string& id) {
+        phase_ = "copy " + id;
+        try {
+            const auto bytes = copy.add(id);
+            ledger_.record(id);
+            output_.line("copied " + id + ", " + format_bytes(bytes));
+            copied_.push_back(id);
+            bytes_ += bytes;
+        } catch (const NotCopied& error) {
+            if (error.code() == ErrorCode::not_found && arguments_.all) {
+                output_.warning("backup " + id + " was deleted before it could be copied");
+                vanished_.push_back(id);
+            } else {
+                report_not_copied(id, error);
+            }
+        }
     }
-    const auto count = outcome.not_copied.size();
-    const auto& error = *outcome.first_error;
-    throw Error(error.code(),
-                (count == 1 ? "backup " + outcome.not_copied.front() + " is"
-                            : std::to_string(count) + " backups are") +
-                    " not copied to " + target.directory().string() + ": " + error.what(),
-                error.code() == ErrorCode::damaged
-                    ? "Run `verify` to list all corrupt data, and create a new backup."
-                    : error.hint());
-}
+
+    // Backups that are not pinned may age out during the copy. Their successors share most of the
+    // data that was uploaded, so each pass is shorter.
+    void copy_successors(BackupCopy& copy) {
+        constexpr int most_passes = 5;
+        std::size_t replaced = 0;
+        for (int pass = 0; pass < most_passes && vanished_.size() > replaced; ++pass) {
+            replaced = vanished_.size();
+            const auto known = std::exchange(listed_, source_.list());
+            std::vector<std::string> ids;
+            std::ranges::set_difference(listed_, known, std::back_inserter(ids));
+            pin_absent(ids);
+            copy_each(copy, ids);
+        }
+    }
+
+    bool lost_all() const { return !vanished_.empty() && copied_.empty(); }
+
+    void report_not_copied(const std::string& id, const NotCopied& error) {
+        output_.line(id + "  NOT COPIED: " + printable(error.what()));
+        output_.message({{"message_type", "not_copied"},
+                         {"backup", id},
+                         {"damaged", error.code() == ErrorCode::damaged},
+                         {"reason", error.what()}});
+        not_copied_.push_back(id);
+        if (error.code() == ErrorCode::damaged) {
+            last_damaged_ = id;
+        }
+        first_error_ = first_error_.value_or(error);
+    }
+
+    void report(const BackupCopy& copy) const {
+        if (const auto warning = copy.cleanup_warning()) {
+            output_.warning(*warning);
+        }
+        RepairResult repairs;
+        for (const auto& [pack, result] : copy.repairs()) {
+            output_.warning(target_.pack_path(pack).string() +
+                            " was missing or corrupt (extents repaired from the source: " +
+                            std::to_string(result.repaired) +
+                            ", still corrupt: " + std::to_string(result.left) +
+                            "). Run `verify --all` in that repository");
+            repairs.repaired += result.repaired;
+            repairs.left += result.left;
+        }
+        if (requested_.empty()) {
+            output_.warning("the source repository has no backups");
+        }
+        output_.line(
+            plural(copied_.size(), "backup", "backups") + " copied to " +
+            target_.directory().string() + ", " + format_bytes(bytes_) +
+            (present_ > 0 ? "; " + std::to_string(present_) + " already present" : "") +
+            (skipped_ > 0 ? "; " + std::to_string(skipped_) + " skipped (deleted there)" : ""));
+        output_.summary({{"to", target_.directory().string()},
+                         {"to_id", target_.id()},
+                         {"copied", copied_},
+                         {"there", present_},
+                         {"not_copied", not_copied_},
+                         {"vanished", vanished_},
+                         {"skipped", skipped_},
+                         {"updated", updated_},
+                         {"bytes", bytes_},
+                         {"repaired_extents", repairs.repaired},
+                         {"corrupt_extents", repairs.left},
+                         {"warnings", output_.warnings()}});
+    }
+
+    void throw_unless_complete() const {
+        if (first_error_) {
+            const auto count = not_copied_.size();
+            throw Error(first_error_->code(),
+                        (count == 1 ? "backup " + not_copied_.front() + " is"
+                                    : std::to_string(count) + " backups are") +
+                            " not copied to " + target_.directory().string() + ": " +
+                            first_error_->what(),
+                        first_error_->code() == ErrorCode::damaged
+                            ? "Run `verify` to list all corrupt data, and create a new backup. "
+                              "Each copy retries a corrupt backup until it is repaired or deleted."
+                            : first_error_->hint());
+        }
+        if (lost_all()) {
+            throw Error(ErrorCode::not_found,
+                        "nothing was copied to " + target_.directory().string() + ": " +
+                            plural(vanished_.size(), "backup was", "backups were") +
+                            " deleted from the source during the copy",
+                        "Run the command again. It reuses the data that was transferred.");
+        }
+    }
+
+    const Repository& source_;
+    const Arguments& arguments_;
+    Output& output_;
+    std::vector<std::string> listed_;  // all backups of the source
+    const std::vector<std::string> requested_;
+    const Repository target_;
+    CopyLedger ledger_;
+    ReaderPins pins_;
+    std::string phase_;
+    std::vector<std::string> copied_;
+    std::vector<std::string> not_copied_;
+    std::vector<std::string> vanished_;
+    std::vector<std::string> updated_;
+    std::optional<Error> first_error_;
+    std::string last_damaged_;
+    std::size_t present_ = 0;
+    std::size_t skipped_ = 0;
+    std::uint64_t bytes_ = 0;
+};
 
 }  // namespace
 
 ExitCode copy_command(const Arguments& arguments, Output& output) {
     const auto source = open_repository(arguments.repository);
     refuse_same_directory(source, arguments.copy);
-    auto ids = choose(source, arguments, output);
-    const auto target = open_target(source, arguments.copy);
-    const auto lock = lock_for_writing(target, "copy", arguments.retry_lock, output);
-    if (arguments.copy.newer) {
-        keep_newer(source, target, ids);
+    if (arguments.copy.annotations_only) {
+        const auto target = open_target(source, arguments.copy);
+        const auto updated = update_copies(source, target, output);
+        output.line(plural(updated.size(), "copy", "copies") + " updated in " +
+                    target.directory().string());
+        output.summary(
+            {{"to", target.directory().string()}, {"to_id", target.id()}, {"updated", updated}});
+    } else {
+        CopyRun(source, arguments, output).run();
     }
-    const auto outcome = copy_all(source, target, *lock, ids, output);
-    output.line(
-        plural(outcome.copied.size(), "backup", "backups") + " copied to " +
-        target.directory().string() + ", " + format_bytes(outcome.bytes) +
-        (outcome.there > 0 ? "; " + std::to_string(outcome.there) + " already present" : ""));
-    output.summary({{"to", target.directory().string()},
-                    {"to_id", target.id()},
-                    {"copied", outcome.copied},
-                    {"there", outcome.there},
-                    {"not_copied", outcome.not_copied},
-                    {"bytes", outcome.bytes},
-                    {"repaired_extents", outcome.repairs.repaired},
-                    {"corrupt_extents", outcome.repairs.left}});
-    if (!outcome.last_damaged.empty()) {
-        locate_damage({source}, outcome.last_damaged);
-    }
-    throw_if_incomplete(outcome, target);
     return exit_done;
 }
 

@@ -57,15 +57,18 @@ ExitCode delete_command(const Arguments& arguments, Output& output) {
     }
     std::sort(ids.begin(), ids.end());
     ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+    const auto honored = arguments.force ? HonoredPins::none : HonoredPins::of_restores;
+    const auto blocking_pins = honored_pins(repository, honored);
+    const auto all_pins = live_pins(repository);
     for (const auto& id : ids) {
-        if (const auto reason = reason_to_keep(repository, id)) {
+        if (const auto reason = reason_to_keep(repository, id, blocking_pins)) {
             throw Error(*reason);
         }
     }
     for (const auto& id : ids) {
         const auto elsewhere = parts_elsewhere(repository, id);
         const bool of_cluster = repository.has_cluster(id);
-        const auto removed = delete_backup(repository, *lock, id);
+        const auto removed = delete_backup(repository, *lock, id, honored);
         output.line("deleted " + id + ", " + format_bytes(removed.bytes) + " freed");
         if (const auto warning = removed.housekeeping.warning()) {
             output.warning(*warning);
@@ -76,6 +79,10 @@ ExitCode delete_command(const Arguments& arguments, Output& output) {
                            "see rabbitmq-hot-backup verify --all");
         }
         OrderedJson json{{"backup", id}, {"deleted", true}, {"bytes_freed", removed.bytes}};
+        if (const LivePin* pin = find_pin(all_pins, id)) {
+            output.warning("backup " + id + " was " + pin->describe());
+            json["overridden_pin"] = {{"holder", pin->holder}, {"until", to_text(pin->expires)}};
+        }
         auto remaining = report_remaining(elsewhere, output);
         if (of_cluster) {
             json["remaining"] = std::move(remaining);

@@ -4,6 +4,7 @@
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
+#include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/drill/restore_drill.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
@@ -163,6 +164,8 @@ ExitCode drill_command(const Arguments& arguments, Output& output) {
     const auto repositories = open_repositories(arguments);
     const auto& repository = repositories.front();
     const auto id = choose_backup(repository, arguments.backups.front(), output);
+    ReaderPins pins("drill", output);
+    pins.add_one(repositories, id);
     const auto backup = find_backup_set(repositories, id);
     const auto options = sandbox_options(arguments, backup);
 

@@ -5,6 +5,7 @@
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/restore/dry_run.hpp"
 #include "sidecar/cli/restore/neighbour_output.hpp"
 #include "sidecar/cli/restore/proven_renaming.hpp"
@@ -30,7 +31,7 @@ std::string restore_missing_command(const Repository& repository, const std::str
 
 // `cluster`: the backup that it is a part of, or empty.
 Restored restore(const Repository& repository, const std::string& id, const std::string& cluster,
-                 const Path& target, const Arguments& arguments, Output& output) {
+                 const Path& target, const Arguments& arguments, ReaderPins& pins, Output& output) {
     RestoreOptions options;
     options.target = target;
     options.force = arguments.force;
@@ -41,7 +42,9 @@ Restored restore(const Repository& repository, const std::string& id, const std:
     }
     RestoreCallbacks callbacks;
     callbacks.interrupt = throw_if_interrupted;
+    const auto task = id + ' ' + this_process().host + ' ' + absolute_directory(target).string();
     callbacks.progress = [&](std::uint64_t done, std::uint64_t total) {
+        pins.persist(task);  // not earlier: a rejected restore leaves no pin
         output.progress("restore " + id, done, total);
     };
     const auto start = std::chrono::steady_clock::now();
@@ -115,7 +118,8 @@ ExitCode finish_dry_run(OrderedJson json, const std::vector<Neighbour>& neighbou
 
 // A node's backup, or its part of a cluster's.
 ExitCode restore_one(const Repository& repository, const std::string& id,
-                     const BackupOrigin& origin, const Arguments& arguments, Output& output) {
+                     const BackupOrigin& origin, const Arguments& arguments, ReaderPins& pins,
+                     Output& output) {
     const std::string cluster = origin.of_cluster ? origin.id : std::string();
     const auto summary = repository.read_manifest(id).summary();
     require_bootable(repository, id, summary);
@@ -129,7 +133,9 @@ ExitCode restore_one(const Repository& repository, const std::string& id,
         json["source"] = to_json(origin);
         return finish_dry_run(std::move(json), neighbours, output);
     }
-    const auto restored = restore(repository, id, cluster, arguments.target_dir, arguments, output);
+    const auto restored =
+        restore(repository, id, cluster, arguments.target_dir, arguments, pins, output);
+    pins.complete();
     print(restored, output);
     auto json = to_json(restored);
     json["source"] = to_json(origin);
@@ -189,7 +195,7 @@ Path target_of(const Path& base, const std::string& node) {
 
 // Each part becomes TARGET/NODE.
 ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origin,
-                         const Arguments& arguments, Output& output) {
+                         const Arguments& arguments, ReaderPins& pins, Output& output) {
     const std::string& cluster = origin.id;
     const auto manifest = repository.read_cluster(cluster);
     const auto parts = find_parts(repository, cluster, manifest, output);
@@ -225,7 +231,8 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
     std::size_t lost = 0;
     std::optional<Restored> first;
     for (const auto& node : nodes) {
-        auto restored = restore(repository, node.backup, cluster, node.target, arguments, output);
+        auto restored =
+            restore(repository, node.backup, cluster, node.target, arguments, pins, output);
         print(restored, output);
         output.line("");
         json["parts"].push_back(to_json(restored));
@@ -234,6 +241,7 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
             first = std::move(restored);
         }
     }
+    pins.complete();
     output.line("Start all nodes of the cluster at the same time: each waits for the others.");
     add_others(repository, cluster, *first, neighbours, json, output);
     output.summary(std::move(json));
@@ -280,6 +288,10 @@ ExitCode restore_command(const Arguments& arguments, Output& output) {
     const auto origin = choose_backup_to_restore(
         repository, arguments, [&] { return destination_of(arguments); }, output);
     const std::string& id = origin.id;
+    ReaderPins pins(restore_pin_command, output);
+    if (!arguments.transfer.dry_run) {
+        pins.add_one({repository}, id);
+    }
     output.line(printable(describe_origin(origin)));
     if (!origin.of_cluster) {
         // One command for the nodes of any cluster, also for one that has a single node.
@@ -291,16 +303,16 @@ ExitCode restore_command(const Arguments& arguments, Output& output) {
                             " only, and has no part of " + printable(part),
                         "Omit --part.");
         }
-        return restore_one(repository, id, origin, arguments, output);
+        return restore_one(repository, id, origin, arguments, pins, output);
     }
     if (!arguments.as_node.empty()) {
         throw no_renaming_in_cluster();
     }
     if (!arguments.cluster.part.empty()) {
         return restore_one(repository, part_of(repository, id, arguments.cluster.part), origin,
-                           arguments, output);
+                           arguments, pins, output);
     }
-    return restore_cluster(repository, origin, arguments, output);
+    return restore_cluster(repository, origin, arguments, pins, output);
 }
 
 }  // namespace hot_backup

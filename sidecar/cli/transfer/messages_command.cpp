@@ -1,6 +1,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/message_printer.hpp"
 #include "sidecar/cli/transfer/message_server.hpp"
@@ -36,6 +37,10 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
     }
     const auto repositories = open_repositories(arguments);
     const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
+    ReaderPins pins("messages", output, ReaderPins::Report::warning_only);
+    if (!arguments.messages.page && !arguments.messages.serve) {
+        pins.add_one(repositories, id);
+    }
     const auto backup = find_backup_set(repositories, id);
     remove_abandoned_scratch(scratch_parent(arguments.sandbox));
     if (arguments.messages.page) {

@@ -4,6 +4,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
+#include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/occupied_queues.hpp"
 #include "sidecar/cli/transfer/period_restore.hpp"
@@ -50,11 +51,9 @@ public:
           wanted_(arguments.transfer),
           output_(output),
           repositories_(open_repositories(arguments)),
+          pins_(restore_pin_command, output),
           period_(choose_period_restore()),
-          origin_(period_ ? period_->origin()
-                          : choose_backup_to_restore(
-                                repositories_.front(), arguments,
-                                [&] { return running_destination(arguments); }, output)),
+          origin_(period_ ? period_->origin() : choose_one_backup()),
           backup_(find_backup_set(repositories_, origin_.id)),
           connection_(connect_to_target(arguments, arguments.transfer.into)),
           target_(*connection_),
@@ -92,6 +91,9 @@ public:
         } else {
             restore_messages();
         }
+        if (failures_.empty()) {
+            pins_.complete();
+        }
         // Only now, so that the journal is not kept: another run could not deliver these either.
         note(gaps_.losses());
         output_.summary({{"backup", origin_.id},
@@ -111,8 +113,18 @@ public:
     }
 
 private:
+    BackupOrigin choose_one_backup() {
+        auto origin = choose_backup_to_restore(
+            repositories_.front(), arguments_, [&] { return running_destination(arguments_); },
+            output_);
+        if (!wanted_.dry_run) {
+            pins_.add_one(repositories_, origin.id);
+        }
+        return origin;
+    }
+
     // Called before the target is connected, which would not wait for the backups to be listed.
-    std::optional<PeriodRestore> choose_period_restore() const {
+    std::optional<PeriodRestore> choose_period_restore() {
         if (!arguments_.period.since) {
             return std::nullopt;
         }
@@ -126,6 +138,9 @@ private:
             period = choose_period(
                 repositories_.front(), arguments_, [&] { return running_destination(arguments_); },
                 output_);
+        }
+        if (!wanted_.dry_run) {
+            pins_.add(repositories_, period->all_backups());
         }
         return PeriodRestore(repositories_, std::move(*period), arguments_, output_);
     }
@@ -343,6 +358,7 @@ private:
 
     void bring_messages(Journal& journal) {
         check_empty(journal);
+        pins_.persist(journal_name(target_.identity().cluster));
         survey(&journal);
         if (!needs_boot(plan_)) {
             deliver({}, journal);
@@ -452,12 +468,15 @@ private:
                 to_text(wanted_.messages)};
     }
 
+    std::string journal_path(const std::string& cluster) const {
+        return wanted_.journal
+                   ? *wanted_.journal
+                   : (scratch_parent(arguments_.sandbox) / journal_name(cluster)).string();
+    }
+
     // The same restore finds it again, through whichever node of the cluster; another one has
     // another.
-    std::string journal_path(const std::string& cluster) const {
-        if (wanted_.journal) {
-            return *wanted_.journal;
-        }
+    std::string journal_name(const std::string& cluster) const {
         const Path& place = repositories_.front().directory();
         const auto repository =
             is_in_store(place) ? place.string() : std::filesystem::canonical(place).string();
@@ -477,9 +496,8 @@ private:
         if (period.since) {
             all.push_back({{"period", period.typed}, {"source", arguments_.source}});
         }
-        return scratch_parent(arguments_.sandbox) /
-               ("rabbitmq-hot-backup-restore-" + (period.since ? "period" : origin_.id) + "-" +
-                checksum(to_line(all)).hex().substr(0, 16) + ".journal");
+        return "rabbitmq-hot-backup-restore-" + (period.since ? "period" : origin_.id) + "-" +
+               checksum(to_line(all)).hex().substr(0, 16) + ".journal";
     }
 
     TransferCallbacks transfer_callbacks() {
@@ -533,6 +551,7 @@ private:
     const TransferArguments& wanted_;
     Output& output_;
     std::vector<Repository> repositories_;
+    ReaderPins pins_;
     std::optional<PeriodRestore> period_;
     BackupOrigin origin_;
     BackupSet backup_;

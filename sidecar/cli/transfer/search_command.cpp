@@ -2,6 +2,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/moment.hpp"
+#include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/transfer/message_search.hpp"
 
 #include <algorithm>
@@ -58,6 +59,8 @@ ExitCode search_command(const Arguments& arguments, Output& output) {
     const auto repositories = open_repositories(arguments);
     const auto period = choose_period(
         repositories.front(), arguments, [] { return RestoreDestination(); }, output);
+    ReaderPins pins("search", output);
+    pins.add(repositories, period.all_backups());
     const auto& wanted = arguments.transfer;
     PeriodSelection selection(
         {wanted.queues, wanted.vhosts, wanted.queues.empty() && wanted.vhosts.empty()});

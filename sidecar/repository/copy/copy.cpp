@@ -128,13 +128,6 @@ bool has_copy(const Repository& source, const Repository& target,
     return false;  // whoever copies it is told why
 }
 
-void keep_newer(const Repository& source, const Repository& target, std::vector<std::string>& ids) {
-    const auto last = std::find_if(ids.rbegin(), ids.rend(), [&](const std::string& id) {
-        return has_copy(source, target, id);
-    });
-    ids.erase(ids.begin(), last.base());
-}
-
 BackupCopy::BackupCopy(const Repository& source, const Repository& target, const Lock& lock,
                        CopyCallbacks callbacks)
     : source_(source), target_(target), lock_(lock), callbacks_(std::move(callbacks)) {
@@ -505,13 +498,8 @@ void BackupCopy::copy_annotations(const std::string& backup_id) const {
         } catch (const Error&) {
             continue;  // removed meanwhile, or unreadable: the backup is worth having without it
         }
-        file_system.make_directory(target_.annotations());
-        file_system.inherit_owner(target_.annotations());
-        file_system.sync_directory(target_.directory());
         const AnnotationsLock annotations_lock(target_);
-        const auto file = file_system.new_file(path);
-        file->append(text);
-        file->commit();
+        write_mark_file(target_, name, text, Writers::one);
     }
 }
 

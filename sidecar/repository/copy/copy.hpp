@@ -8,7 +8,7 @@
 // of a pack that no backup in the target needs are holes, which a later copy may fill. An
 // interrupted copy resumes, unless another writer has garbage-collected the target since.
 //
-// The source is only read, and may change during the copy.
+// The source is only read, and may change during the copy: the caller pins what it needs.
 #pragma once
 
 #include "sidecar/repository/format/needed_extents.hpp"
@@ -42,10 +42,6 @@ public:
 // Whether the target has all of a backup that the source has of it. Of a cluster backup the target
 // may have more.
 bool has_copy(const Repository& source, const Repository& target, const std::string& backup_id);
-
-// Keeps those of `ids`, oldest first, that are newer than the last one that the target has: what
-// retention has deleted there does not come back.
-void keep_newer(const Repository& source, const Repository& target, std::vector<std::string>& ids);
 
 class PackEditor;
 

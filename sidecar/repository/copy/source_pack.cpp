@@ -26,13 +26,33 @@ DamagedPack::DamagedPack(const Path& path, std::uint64_t offset, const std::stri
       offset_(offset) {}
 
 SourcePack::SourcePack(const Repository& repository, const std::string& name)
-    : path_(repository.pack_path(name)), reader_(open_source(repository, name)) {
+    : repository_(repository),
+      path_(repository.pack_path(name)),
+      reader_(open_source(repository, name)) {
     if (!reader_.header_problem().empty()) {
         throw DamagedPack(path_, 0, reader_.header_problem());
     }
 }
 
+// Object storage does not keep a replaced pack for its readers, so a repack looks like corruption
+// until the pack is reopened. It is corrupt only if the same object fails again.
 std::string_view SourcePack::read(std::span<const Piece> pieces) {
+    FileSystem& file_system = repository_.file_system();
+    for (std::optional<FileIdentity> reopened;;) {
+        try {
+            return read_once(pieces);
+        } catch (const DamagedPack&) {
+            const auto status = file_system.probe(path_) ? file_system.status(path_) : std::nullopt;
+            if (!status || status->identity == reopened) {
+                throw;
+            }
+            reopened = status->identity;
+            reader_ = open_source(repository_, reader_.name());
+        }
+    }
+}
+
+std::string_view SourcePack::read_once(std::span<const Piece> pieces) {
     const auto begin = pieces.front().offset;
     std::string_view bytes;
     try {

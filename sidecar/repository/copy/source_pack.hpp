@@ -32,6 +32,9 @@ public:
     std::string_view read(std::span<const Piece> pieces);
 
 private:
+    std::string_view read_once(std::span<const Piece> pieces);
+
+    const Repository& repository_;
     Path path_;
     PackReader reader_;
 };

@@ -67,7 +67,7 @@ std::vector<std::string> failed_cluster_backups(const Repository& repository) {
         return {};
     }
     const auto is_kept = [&](const std::string& id) {
-        return reason_to_keep(repository, id).has_value();
+        return reason_to_keep(repository, id, live_pins(repository)).has_value();
     };
     std::vector<std::string> failed;
     for (const auto& [id, parts] : parts_in_doubt(repository)) {

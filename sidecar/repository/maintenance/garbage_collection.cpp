@@ -6,6 +6,7 @@
 #include "sidecar/repository/maintenance/highest_id.hpp"
 #include "sidecar/repository/maintenance/pack_editor.hpp"
 #include "sidecar/repository/pack_damage.hpp"
+#include "sidecar/repository/pins.hpp"
 
 #include <algorithm>
 #include <set>
@@ -167,6 +168,7 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
     }
     // Last, because it writes: the disk may have been full until now.
     retire_old_findings(repository, annotations.once_damaged(), housekeeping);
+    housekeeping.attempt([&] { collect_expired_pins(repository, annotations.names()); });
     result.manifests = std::move(ids);
     return result;
 }

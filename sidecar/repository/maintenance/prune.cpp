@@ -8,6 +8,7 @@
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/repository/pins.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -98,6 +99,7 @@ public:
             assign_lineages(repository_, origins_, origins_.size());
             decide(origins_);
         }
+        keep_pinned();
         if (bypass_cache_for_deletions()) {
             return std::nullopt;
         }
@@ -195,6 +197,16 @@ private:
             }
         });
         return hold;
+    }
+
+    // After the rules, so that a pin never costs another backup its place.
+    void keep_pinned() {
+        const auto pins = live_pins(repository_);
+        for (PruneDecision& decision : plan_) {
+            if (!decision.kept() && find_pin(pins, decision.backup.id) != nullptr) {
+                decision.reasons.push_back(RetentionReason::pinned);
+            }
+        }
     }
 
     // No backup is deleted on the evidence of a cache: its own manifest has to be readable in the

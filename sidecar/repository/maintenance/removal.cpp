@@ -42,8 +42,20 @@ void put_directory_markers(const Repository& repository) {
 
 }  // namespace
 
-Removal::Removal(const Repository& repository, const Lock& lock)
-    : repository_(repository), lock_(lock) {}
+std::vector<LivePin> honored_pins(const Repository& repository, HonoredPins honored) {
+    if (honored == HonoredPins::none) {
+        return {};
+    }
+    repository.file_system().refresh_listing(repository.annotations());
+    auto pins = live_pins(repository);
+    if (honored == HonoredPins::of_restores) {
+        std::erase_if(pins, std::not_fn(&LivePin::of_restore));
+    }
+    return pins;
+}
+
+Removal::Removal(const Repository& repository, const Lock& lock, HonoredPins honored)
+    : repository_(repository), lock_(lock), honored_(honored) {}
 
 std::vector<std::string> Removal::manifests_of(const std::string& backup_id) {
     if (repository_.has_manifest(backup_id)) {
@@ -83,9 +95,10 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
         }
         // From the look at the mark until the manifest is gone, nobody protects the backup.
         const AnnotationsLock annotations_lock(repository_);
+        const auto pins = honored_pins(repository_, honored_);
         for (const auto& [id, manifests] : batch) {
             before_each();
-            if (!reason_to_keep(repository_, id)) {
+            if (!reason_to_keep(repository_, id, pins)) {
                 if (last_of(manifests) == last_manifest) {
                     put_directory_markers(repository_);
                 }
@@ -136,7 +149,8 @@ GcResult Removal::finish() {
     return collected;
 }
 
-std::optional<Error> reason_to_keep(const Repository& repository, std::string_view backup_id) {
+std::optional<Error> reason_to_keep(const Repository& repository, std::string_view backup_id,
+                                    const std::vector<LivePin>& pins) {
     if (is_protected(repository, backup_id)) {
         return protected_error(repository, backup_id);
     }
@@ -147,13 +161,20 @@ std::optional<Error> reason_to_keep(const Repository& repository, std::string_vi
             "The lock cannot be removed. Delete the backup after it expires, or let `prune` delete "
             "it.");
     }
+    if (const LivePin* pin = find_pin(pins, backup_id)) {
+        return Error(
+            ErrorCode::kept, "backup " + std::string(backup_id) + " is " + pin->describe(),
+            "Complete the restore, or abandon it with `rabbitmq-hot-backup delete --force " +
+                std::string(backup_id) + "`.");
+    }
     return std::nullopt;
 }
 
-GcResult delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id) {
-    Removal removal(repository, lock);
+GcResult delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id,
+                       HonoredPins honored) {
+    Removal removal(repository, lock, honored);
     if (removal.delete_manifests({std::string(backup_id)}).empty()) {
-        throw reason_to_keep(repository, backup_id)
+        throw reason_to_keep(repository, backup_id, honored_pins(repository, honored))
             .value_or(protected_error(repository, backup_id));
     }
     return removal.finish();

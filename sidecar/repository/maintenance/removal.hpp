@@ -9,6 +9,7 @@
 #pragma once
 
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
+#include "sidecar/repository/pins.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <functional>
@@ -19,14 +20,21 @@
 
 namespace hot_backup {
 
+// Which pins keep a backup. Retention honors all. An explicit deletion yields only to a restore,
+// since other readers lose nothing but the backup that the operator wants to delete.
+enum class HonoredPins { all, of_restores, none };
+
+// From a current listing.
+std::vector<LivePin> honored_pins(const Repository& repository, HonoredPins honored);
+
 class Removal {
 public:
     // Both outlive it.
-    Removal(const Repository& repository, const Lock& lock);
+    Removal(const Repository& repository, const Lock& lock, HonoredPins honored = HonoredPins::all);
 
     // Deletes the manifests of backups, readable or not; of a cluster backup also those of its
-    // parts here, in doubt or not. Returns their IDs: a backup that is protected or under object
-    // lock stays. Error not_found: there is no such backup; failed: it is a part of a cluster
+    // parts here, in doubt or not. Returns their IDs: a backup with a reason_to_keep()
+    // stays. Error not_found: there is no such backup; failed: it is a part of a cluster
     // backup that exists. `before_each` may throw to end it. A backup that the storage
     // refuses to delete does not stop the others: its error is thrown after their space is freed.
     std::vector<std::string> delete_manifests(
@@ -41,16 +49,19 @@ private:
 
     const Repository& repository_;
     const Lock& lock_;
+    HonoredPins honored_;
     std::optional<PartsByCluster> parts_;
     std::string highest_deleted_;  // if no backup with a higher ID is left
     // Of each pack, the most that a deleted backup needed.
     std::map<std::string, std::uint64_t> used_;
 };
 
-// Why a backup may not be deleted, as an Error kept: it is protected, or under object lock.
-std::optional<Error> reason_to_keep(const Repository& repository, std::string_view backup_id);
+// Why a backup may not be deleted, as an Error kept: it is protected, under object lock, or pinned.
+std::optional<Error> reason_to_keep(const Repository& repository, std::string_view backup_id,
+                                    const std::vector<LivePin>& pins);
 // Deletes one backup, by a Removal. Throws reason_to_keep().
-GcResult delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id);
+GcResult delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id,
+                       HonoredPins honored = HonoredPins::of_restores);
 // Removes the parts in doubt of a cluster backup that is known to have failed. Error failed: its
 // manifest is here, so it has not.
 GcResult discard_doubtful(const Repository& repository, const Lock& lock,
