@@ -1,7 +1,9 @@
 #include "sidecar/repository/object_lock.hpp"
 
 #include "sidecar/base/parallel.hpp"
+#include "sidecar/repository/encryption/encrypted_file_system.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 
 #include <set>
 
@@ -58,6 +60,18 @@ void retain_all(FileSystem& file_system, std::span<const Path> files,
     }
 }
 
+Path locked_manifest_path(const Repository& repository, std::string_view backup_id) {
+    return repository.has_cluster(backup_id) ? repository.cluster_path(backup_id)
+                                             : repository.manifest_path(backup_id);
+}
+
+// Null for any other kind of storage.
+ObjectFileSystem* object_storage_below(FileSystem& file_system) {
+    const auto* encrypted = dynamic_cast<EncryptedFileSystem*>(&file_system);
+    return dynamic_cast<ObjectFileSystem*>(encrypted != nullptr ? &encrypted->below()
+                                                                : &file_system);
+}
+
 }  // namespace
 
 void retain_backup(const Repository& repository, NewFile& file, ManifestReader& manifest,
@@ -82,10 +96,22 @@ void retain_cluster(const Repository& repository, NewFile& file) {
 }
 
 std::optional<Timestamp> locked_until(const Repository& repository, std::string_view backup_id) {
-    const Timestamp until = repository.file_system().retained_until(
-        repository.has_cluster(backup_id) ? repository.cluster_path(backup_id)
-                                          : repository.manifest_path(backup_id));
+    const Timestamp until =
+        repository.file_system().retained_until(locked_manifest_path(repository, backup_id));
     return until > now() ? std::optional(until) : std::nullopt;
+}
+
+bool LockedBackups::contains(const std::string& backup_id) {
+    if (const std::lock_guard lock(mutex_); known_.contains(backup_id)) {
+        return known_.at(backup_id);
+    }
+    ObjectFileSystem* objects = object_storage_below(repository_.file_system());
+    const bool is_locked =
+        objects != nullptr
+            ? objects->is_retained_cached(locked_manifest_path(repository_, backup_id))
+            : locked_until(repository_, backup_id).has_value();
+    const std::lock_guard lock(mutex_);
+    return known_[backup_id] = is_locked;
 }
 
 }  // namespace hot_backup

@@ -6,6 +6,8 @@
 #include "sidecar/repository/repository.hpp"
 
 #include <functional>
+#include <map>
+#include <mutex>
 
 namespace hot_backup {
 
@@ -20,5 +22,19 @@ void retain_cluster(const Repository& repository, NewFile& file);
 
 // Until when the store keeps a backup; nothing when it may be deleted.
 std::optional<Timestamp> locked_until(const Repository& repository, std::string_view backup_id);
+
+// For planning a prune: asks the storage about each backup at most once, and not at all while the
+// cache has a lock that has not expired. A deletion must still check locked_until(). Thread-safe.
+class LockedBackups {
+public:
+    explicit LockedBackups(const Repository& repository) : repository_(repository) {}
+
+    bool contains(const std::string& backup_id);
+
+private:
+    const Repository& repository_;
+    std::mutex mutex_;
+    std::map<std::string, bool> known_;
+};
 
 }  // namespace hot_backup

@@ -83,11 +83,12 @@ FileSystem& storage_of(const Path& place) {
     const std::lock_guard lock(mutex);
     auto& file_system = known[root];
     if (!file_system) {
+        const auto limits = configured_cache_limits();
         auto [store, lock_days] = open_store(root.native());
         file_system =
             std::make_unique<ObjectFileSystem>(std::move(store), root, StoreLockTimes{}, lock_days);
         if (const auto& [directory, cleanup] = cache_choice(); directory) {
-            file_system->cache_in(*directory, cleanup);
+            file_system->cache_in(*directory, cleanup, limits);
         }
     }
     return *file_system;

@@ -1,6 +1,8 @@
 // What a scheduled round asks of object storage, and that the savings hide nothing.
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
+#include "sidecar/repository/object_lock.hpp"
+#include "sidecar/storage/object/object_cache.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/safety/site.hpp"
 #include "tests/safety/source_node.hpp"
@@ -41,6 +43,9 @@ struct Schedule {
             read_annotations(repository, id);
         }
         return site.store()->requests;
+    }
+    void lock(const std::string& id, Timestamp until) {
+        site.store()->objects.at("manifests/" + id + ".manifest").retained_until = until;
     }
     // The store does not notice: size, tag and time stay.
     void corrupt_silently(const std::string& id) {
@@ -85,6 +90,51 @@ TEST_CASE("a round with nothing new takes few requests, however many backups are
     }
     CHECK(counts[2] == counts[0]);
     CHECK(counts[3] == counts[1]);
+}
+
+TEST_CASE("backups that stay for their object lock cost no requests") {
+    Schedule schedule(GENERATE(false, true));
+    Ids ids;
+    while (ids.size() < 10) {
+        schedule.lock(ids.emplace_back(schedule.back_up()), now() + 24h);
+    }
+    const auto manifest_requests = [&](unsigned kept) {
+        schedule.site.store()->requests.clear();
+        CHECK(schedule.keep_last(kept).empty());
+        return std::ranges::count_if(schedule.site.store()->requests,
+                                     [](const auto& one) { return one.ends_with(".manifest"); });
+    };
+    schedule.keep_last(100);
+    CHECK(manifest_requests(2) == 8);
+    CHECK(manifest_requests(2) == 0);
+
+    // A retention in governance mode can be lifted. Neither `delete` nor a rewritten manifest is
+    // bound by the cache.
+    schedule.lock(ids[0], {});
+    schedule.lock(ids[1], {});
+    schedule.site.store()->objects.at("manifests/" + ids[0] + ".manifest").written += 1s;
+    CHECK(schedule.keep_last(2) == Ids{ids[0]});
+    const auto& repository = schedule.site.open();
+    CHECK_FALSE(locked_until(repository, ids[1]));
+}
+
+TEST_CASE("an expired lock in the cache is no evidence for a deletion") {
+    Schedule schedule;
+    const Ids ids{schedule.back_up(), schedule.back_up(), schedule.back_up()};
+    ObjectCache cache(schedule.site.cache(), schedule.site.open().directory(), {.free_bytes = 0});
+    const auto cache_locks = [&](Timestamp until) {
+        for (auto object :
+             storage_test::MemoryStore(schedule.site.store()).list("manifests/", "").objects) {
+            object.retained_until = until;
+            cache.put_retention(object);
+        }
+    };
+    cache_locks(now() + 1h);
+    CHECK(schedule.keep_last(1).empty());
+    cache_locks(now() - 1h);
+    schedule.lock(ids[0], now() + 24h);
+    CHECK(plan_prune(schedule.site.open(), {.rules = {.last = 1}}).at(0).kept());
+    CHECK(schedule.keep_last(1) == Ids{ids[1]});
 }
 
 TEST_CASE("repacking does not fetch the file list of every backup again") {

@@ -36,6 +36,15 @@ TEST_CASE_METHOD(Fixture, "a cached copy is used only for the object that it was
     CHECK(fs::status(directory).permissions() == fs::perms::owner_all);
 }
 
+TEST_CASE("the size of the cache can be configured") {
+    ::setenv("RABBITMQ_HOT_BACKUP_CACHE_SIZE", "1GiB", 1);
+    CHECK(configured_cache_limits().total_bytes == 1 << 30);
+    ::setenv("RABBITMQ_HOT_BACKUP_CACHE_SIZE", "large", 1);
+    CHECK_THROWS_WITH(configured_cache_limits(), Catch::Contains("invalid"));
+    ::unsetenv("RABBITMQ_HOT_BACKUP_CACHE_SIZE");
+    CHECK(configured_cache_limits().total_bytes == 128 << 20);
+}
+
 TEST_CASE_METHOD(Fixture, "an entry that is damaged, old or writable by others is a miss") {
     cache.put(object, "bytes");
     const fs::path entry = entries().at(0);

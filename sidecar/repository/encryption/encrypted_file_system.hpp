@@ -19,6 +19,8 @@ public:
                         std::shared_ptr<const MasterKeys> masters)
         : below_(below), repository_(std::move(repository)), masters_(std::move(masters)) {}
 
+    FileSystem& below() const noexcept { return below_; }
+
     std::unique_ptr<OpenFile> create(const Path& path) override;
     std::unique_ptr<NewFile> new_file(const Path& path, Writers writers = Writers::one) override;
     std::unique_ptr<OpenFile> open(const Path& path) override;

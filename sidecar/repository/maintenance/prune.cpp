@@ -86,8 +86,8 @@ std::vector<bool> find_superseded(const std::vector<Lineage>& lineages) {
 
 class PrunePlanner {
 public:
-    PrunePlanner(const Repository& repository, const PruneRequest& request)
-        : repository_(repository), request_(request) {}
+    PrunePlanner(const Repository& repository, const PruneRequest& request, LockedBackups& locked)
+        : repository_(repository), request_(request), locked_(locked) {}
 
     // Nothing when it has to be made again, from manifests that the storage itself returns.
     std::optional<PrunePlan> plan() && {
@@ -95,15 +95,16 @@ public:
         auto origins = origins_;
         assign_lineages(repository_, origins);
         decide(origins);
+        keep_locked();
         if (!samples_hold(origins)) {
             assign_lineages(repository_, origins_, origins_.size());
             decide(origins_);
+            keep_locked();
         }
         keep_pinned();
         if (bypass_cache_for_deletions()) {
             return std::nullopt;
         }
-        keep_locked();
         return std::move(plan_);
     }
 
@@ -244,9 +245,10 @@ private:
         return changed;
     }
 
+    // Runs before the checks of each deletion, which cost requests.
     void keep_locked() {
         in_parallel(plan_.size(), [&](std::size_t index) {
-            if (!plan_[index].kept() && locked_until(repository_, plan_[index].backup.id)) {
+            if (!plan_[index].kept() && locked_.contains(plan_[index].backup.id)) {
                 plan_[index].reasons.push_back(RetentionReason::locked);
             }
         });
@@ -254,6 +256,7 @@ private:
 
     const Repository& repository_;
     const PruneRequest& request_;
+    LockedBackups& locked_;
     PrunePlan plan_;
     std::vector<BackupOrigin> origins_;   // of the readable backups, without sampled identities
     std::vector<std::size_t> positions_;  // of each of those in the plan
@@ -272,8 +275,9 @@ std::vector<std::string> ids_to_remove(const PrunePlan& plan) {
 }  // namespace
 
 PrunePlan plan_prune(const Repository& repository, const PruneRequest& request) {
+    LockedBackups locked(repository);
     for (;;) {
-        if (auto plan = PrunePlanner(repository, request).plan()) {
+        if (auto plan = PrunePlanner(repository, request, locked).plan()) {
             return std::move(*plan);
         }
     }

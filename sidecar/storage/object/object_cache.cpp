@@ -2,6 +2,8 @@
 
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/environment.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/quantity.hpp"
 #include "sidecar/base/random_uuid.hpp"
 
 #include <dirent.h>
@@ -52,6 +54,15 @@ Descriptor open_cache_directory(const std::filesystem::path& path) {
 bool is_younger(const struct stat& status, std::chrono::seconds age) {
     const auto written = std::chrono::system_clock::from_time_t(status.st_mtime);
     return std::chrono::abs(std::chrono::system_clock::now() - written) < age;
+}
+
+std::string retention_key(const std::string& key) {
+    return key + "?retention";
+}
+
+// Describes the entry that holds an object's retention, as text of a fixed length.
+StoredObject retention_entry(const StoredObject& object) {
+    return {retention_key(object.key), iso_time({}).size(), object.tag, object.written};
 }
 
 }  // namespace
@@ -125,7 +136,17 @@ void ObjectCache::put(const StoredObject& object, std::string_view bytes) {
 void ObjectCache::remove(const std::string& key) const {
     if (directory_) {
         ::unlinkat(directory_.number(), name_of(key).c_str(), 0);
+        ::unlinkat(directory_.number(), name_of(retention_key(key)).c_str(), 0);
     }
+}
+
+StoreTime ObjectCache::find_retention(const StoredObject& object) const {
+    return parse_timestamp(find(retention_entry(object)).value_or("")).value_or(StoreTime());
+}
+
+void ObjectCache::put_retention(const StoredObject& object) {
+    put(retention_entry(object),
+        iso_time(std::chrono::floor<std::chrono::seconds>(object.retained_until)));
 }
 
 bool ObjectCache::make_room(std::uint64_t bytes) {
@@ -195,6 +216,19 @@ std::optional<std::filesystem::path> configured_cache_directory() {
         base = path(environment_value("HOME").value_or("")) / ".cache";
     }
     return base.is_absolute() ? std::optional(base / "rabbitmq-hot-backup/objects") : std::nullopt;
+}
+
+ObjectCacheLimits configured_cache_limits() {
+    const auto text = environment_value("RABBITMQ_HOT_BACKUP_CACHE_SIZE");
+    if (!text) {
+        return {};
+    }
+    const auto size = parse_size(*text);
+    if (!size) {
+        throw Error(ErrorCode::usage, "invalid RABBITMQ_HOT_BACKUP_CACHE_SIZE \"" + *text + '"',
+                    "Expected a size such as 1GiB.");
+    }
+    return {.total_bytes = *size};
 }
 
 }  // namespace hot_backup

@@ -38,6 +38,10 @@ public:
     void put(const StoredObject& object, std::string_view bytes);
     void remove(const std::string& key) const;
 
+    // The retained_until that was last put for this object; in the past if there is none.
+    StoreTime find_retention(const StoredObject& object) const;
+    void put_retention(const StoredObject& object);
+
 private:
     std::string name_of(const std::string& key) const;
     std::string checksum_of(const StoredObject& object, std::string_view bytes) const;
@@ -55,5 +59,8 @@ private:
 // RABBITMQ_HOT_BACKUP_CACHE_DIR, else rabbitmq-hot-backup/objects in XDG_CACHE_HOME or ~/.cache.
 // Nothing when the variable is `none`, or there is no home.
 std::optional<std::filesystem::path> configured_cache_directory();
+
+// With RABBITMQ_HOT_BACKUP_CACHE_SIZE as the total. Throws Error (usage) if that is not a size.
+ObjectCacheLimits configured_cache_limits();
 
 }  // namespace hot_backup

@@ -334,4 +334,20 @@ std::chrono::sys_seconds ObjectFileSystem::retained_until(const Path& path) {
     return std::chrono::ceil<std::chrono::seconds>(found ? found->retained_until : StoreTime());
 }
 
+bool ObjectFileSystem::is_retained_cached(const Path& path) {
+    const auto key = key_of(path);
+    return ask_store(path, "examine", [&] {
+        if (const auto listed = cache_ ? index_.find(key) : std::nullopt;
+            listed && cache_->find_retention(*listed) > now()) {
+            return true;
+        }
+        const auto found = store_->find(key);
+        const bool is_retained = found && found->retained_until > now();
+        if (is_retained && cache_) {
+            cache_->put_retention(*found);
+        }
+        return is_retained;
+    });
+}
+
 }  // namespace hot_backup

@@ -62,6 +62,10 @@ public:
     void retain(const Path& path, std::chrono::sys_seconds until) override;
     std::chrono::sys_seconds retained_until(const Path& path) override;
 
+    // Whether the file is under object lock now. True may come from the cache, and is then stale if
+    // a retention in governance mode was lifted. False always comes from the storage.
+    bool is_retained_cached(const Path& path);
+
 private:
     class PendingObject;
 
