@@ -5,7 +5,7 @@ add_hot_backup_test(s3.parts
     LIBRARIES hot_backup_object_storage)
 add_hot_backup_test(s3.faults
     LABEL unit
-    SOURCES credentials_test.cpp faults_test.cpp proof_test.cpp stand_in.cpp
+    SOURCES credentials_test.cpp faults_test.cpp head_test.cpp proof_test.cpp stand_in.cpp
     LIBRARIES hot_backup_object_storage Threads::Threads)
 add_hot_backup_test(s3.server
     LABEL server

@@ -127,8 +127,10 @@ bool S3Client::renew(const HttpRequest& sent, const AccessKey& key, const HttpAn
     if (place_.dialect.token_source) {
         return answer.status == 401 && token_.replace(sent.headers.at("authorization"));
     }
-    return (complaint.code == "ExpiredToken" || complaint.code == "TokenRefreshRequired") &&
-           !place_.dialect.key && credentials_.replace(key);
+    static constexpr std::array<std::string_view, 4> codes{"ExpiredToken", "InvalidAccessKeyId",
+                                                           "InvalidToken", "TokenRefreshRequired"};
+    return std::ranges::find(codes, complaint.code) != codes.end() && !place_.dialect.key &&
+           credentials_.replace(key);
 }
 
 std::string S3Client::subject(const S3Request& request) const {
@@ -170,6 +172,10 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
     return {is_absent ? ErrorCode::not_found : ErrorCode::failed,
             subject(request) + ": the object storage rejected the request (" + reason + ')', hint,
             answer.status, complaint.code};
+}
+
+S3Refusal S3Client::missing_key(const S3Request& request) const {
+    return {ErrorCode::not_found, subject(request) + ": it does not exist", {}, 404, "NoSuchKey"};
 }
 
 S3Refusal S3Client::unproven(const S3Request& request, const HttpAnswer& answer,

@@ -51,6 +51,10 @@ public:
     unsigned status() const noexcept { return status_; }
     // Such as NoSuchKey; empty when the answer had none.
     const std::string& s3_code() const noexcept { return s3_code_; }
+    // The status has many possible causes and no body names one, as after a HEAD.
+    bool is_unexplained() const noexcept {
+        return (status_ == 400 || status_ == 403) && s3_code_.empty();
+    }
 
 private:
     unsigned status_;
@@ -81,6 +85,9 @@ public:
     XmlElement call_for_xml(S3Request request,
                             const std::function<std::string(const XmlElement&)>& doubt);
 
+    // The error for a request whose key is proven not to exist.
+    S3Refusal missing_key(const S3Request& request) const;
+
 private:
     // What a store says in the body of a refusal.
     struct Complaint {
@@ -100,7 +107,7 @@ private:
     Server server();
     HttpRequest signed_request(const S3Request& request, const Server& server, const AccessKey& key,
                                const std::string& digest);
-    // Whether the credentials had expired, and there are new ones.
+    // Whether the credentials had expired or were revoked, and there are new ones.
     bool renew(const HttpRequest& sent, const AccessKey& key, const HttpAnswer& answer,
                const Complaint& complaint);
     // Whether the bucket turned out to be elsewhere.

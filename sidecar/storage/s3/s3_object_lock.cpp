@@ -58,12 +58,8 @@ StoredObject set_retention(S3Client& client, const std::string& key,
 
 // This program sets no such retention: it is the bucket's default.
 bool has_governance_retention(S3Client& client, const std::string& key) {
-    return client
-               .call({.purpose = "read the metadata of",
-                      .method = "HEAD",
-                      .key = key,
-                      .expected = 404})
-               .header("x-amz-object-lock-mode") == "GOVERNANCE";
+    const auto answer = head_object(client, key);
+    return answer && answer->header("x-amz-object-lock-mode") == "GOVERNANCE";
 }
 
 // With the real time, because a bucket's policy may allow only certain periods.

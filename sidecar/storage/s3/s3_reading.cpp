@@ -1,6 +1,7 @@
 #include "sidecar/storage/s3/s3_reading.hpp"
 
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/storage/s3/s3_listing.hpp"
 
 #include <algorithm>
 #include <array>
@@ -29,23 +30,56 @@ S3Request range_request(const char* purpose, const std::string& key, const std::
     return request;
 }
 
+// Older releases of Ceph deny access to a missing key if the permission to list depends on
+// s3:prefix. A listing tells that from a real denial.
+bool hides_missing_key(S3Client& client, const S3Request& request, const S3Refusal& refusal) {
+    if (refusal.status() != 403 || request.query.contains("versionId") ||
+        (request.method != "HEAD" && refusal.s3_code() != "AccessDenied")) {
+        return false;
+    }
+    try {
+        const auto objects = list_objects(client, request.key, "/").objects;
+        return std::ranges::find(objects, request.key, &StoredObject::key) == objects.end();
+    } catch (const S3Refusal&) {
+        return false;
+    }
+}
+
+HttpAnswer get_object(S3Client& client, const S3Request& request) {
+    try {
+        return client.call(request);
+    } catch (const S3Refusal& refusal) {
+        if (hides_missing_key(client, request, refusal)) {
+            throw client.missing_key(request);
+        }
+        throw;
+    }
+}
+
+// Unlike the response to a HEAD, that to a GET says what is wrong.
+bool exists_by_get(S3Client& client, const std::string& key, const std::string& version) {
+    try {
+        std::array<char, 1> first{};
+        get_object(client, range_request("read the metadata of", key, version, 0, first));
+        return true;
+    } catch (const S3Refusal& refusal) {
+        if (refusal.s3_code() == "InvalidObjectState") {
+            return true;
+        }
+        if (refusal.code() != ErrorCode::not_found || refusal.s3_code() == "NoSuchBucket") {
+            throw;
+        }
+        return false;
+    }
+}
+
 // A 404 to HEAD has no body, so it may also be a proxy's or mean the bucket. Unless it comes from
 // S3 for a bucket that is known to exist, a GET has to say NoSuchKey.
 bool is_proven_absent(S3Client& client, const HttpAnswer& answer, const std::string& key,
                       const std::string& version) {
-    if (client.has_seen_bucket() && !answer.header(client.place().dialect.request_id).empty()) {
-        return true;
-    }
-    try {
-        std::array<char, 1> first{};
-        client.call(range_request("read the metadata of", key, version, 0, first));
-        return false;
-    } catch (const S3Refusal& refusal) {
-        if (refusal.code() != ErrorCode::not_found || refusal.s3_code() == "NoSuchBucket") {
-            throw;
-        }
-        return true;
-    }
+    return (client.has_seen_bucket() &&
+            !answer.header(client.place().dialect.request_id).empty()) ||
+           !exists_by_get(client, key, version);
 }
 
 // Nothing when a header is missing or malformed.
@@ -73,20 +107,36 @@ std::optional<StoredObject> described_object(const std::string& key, const HttpA
 
 }  // namespace
 
-std::optional<StoredObject> find_object(S3Client& client, const std::string& key,
-                                        const std::string& version) {
-    std::optional<StoredObject> object;
+std::optional<HttpAnswer> head_object(S3Client& client, const std::string& key,
+                                      const std::string& version) {
     S3Request request = object_request("read the metadata of", "HEAD", key, version);
     request.expected = 404;
     request.doubt = [&](const HttpAnswer& answer) {
         if (answer.status == 404) {
             return is_proven_absent(client, answer, key, version) ? "" : "the object can be read";
         }
-        object = described_object(key, answer);
-        return object ? "" : "its headers do not describe an object";
+        return described_object(key, answer) ? "" : "its headers do not describe an object";
     };
-    client.call(request);
-    return object;
+    HttpAnswer answer;
+    try {
+        answer = client.call(request);
+    } catch (const S3Refusal& refusal) {
+        if (!refusal.is_unexplained()) {
+            throw;
+        }
+        // The GET renews expired credentials, or fails with the cause.
+        if (hides_missing_key(client, request, refusal) || !exists_by_get(client, key, version)) {
+            return std::nullopt;
+        }
+        answer = client.call(request);
+    }
+    return answer.status == 404 ? std::nullopt : std::optional(std::move(answer));
+}
+
+std::optional<StoredObject> find_object(S3Client& client, const std::string& key,
+                                        const std::string& version) {
+    const auto answer = head_object(client, key, version);
+    return answer ? described_object(key, *answer) : std::nullopt;
 }
 
 std::size_t read_object(S3Client& client, const std::string& key, std::uint64_t offset,
@@ -117,7 +167,7 @@ std::size_t read_object(S3Client& client, const std::string& key, std::uint64_t 
                               (object->size == 0 || object->tag == tag_in(answer.header("etag")));
         return is_whole ? "" : "it is not the content of the object";
     };
-    const HttpAnswer answer = client.call(request);
+    const HttpAnswer answer = get_object(client, request);
     if (answer.status == beyond_the_end) {
         return 0;
     }

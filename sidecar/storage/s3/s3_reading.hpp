@@ -10,6 +10,9 @@ std::optional<StoredObject> find_object(S3Client& client, const std::string& key
                                         const std::string& version = {});
 std::size_t read_object(S3Client& client, const std::string& key, std::uint64_t offset,
                         std::span<char> buffer, const std::string& version = {});
+// The headers that find_object() reads. Nothing if the object does not exist.
+std::optional<HttpAnswer> head_object(S3Client& client, const std::string& key,
+                                      const std::string& version = {});
 
 // A time in a header or a listing; nothing when the text is not one.
 std::optional<StoreTime> time_in(std::string text);

@@ -165,11 +165,24 @@ StoreTime S3Store::now() {
         return time ? "" : "it has no date";
     };
     // Any key will do, but not the bucket itself: a policy may allow nothing outside the prefix.
-    client_.call({.purpose = "read the metadata of",
-                  .method = "HEAD",
-                  .key = "repository.json",
-                  .expected = 404,
-                  .doubt = doubt});
+    try {
+        client_.call({.purpose = "read the metadata of",
+                      .method = "HEAD",
+                      .key = "repository.json",
+                      .expected = 404,
+                      .doubt = doubt});
+    } catch (const S3Refusal& refusal) {
+        if (!refusal.is_unexplained()) {
+            throw;
+        }
+        // A listing works without that key, renews expired credentials, or fails with the cause.
+        client_.call(
+            {.purpose = "list",
+             .method = "GET",
+             .is_bucket = true,
+             .query = {{"list-type", "2"}, {"max-keys", "1"}, {"prefix", client_.place().prefix}},
+             .doubt = doubt});
+    }
     return time.value();
 }
 
