@@ -1,5 +1,7 @@
 #include "sidecar/backup/repository_pin.hpp"
 
+#include "sidecar/storage/store_address.hpp"
+
 namespace hot_backup {
 namespace {
 
@@ -21,9 +23,10 @@ Repository open_known(FileSystem& file_system, const BackupRequest& request,
     throw Error(ErrorCode::not_found,
                 "the repository of " + node.identity.node + " in " + request.repository +
                     " is missing: " + why,
-                "Check that its disk is mounted. If the repository is lost, initialize a new one "
-                "with --new-repository: `rabbitmqctl hot_backup --new-repository` or "
-                "`rabbitmq-hot-backup create --new-repository`.");
+                missing_repository_advice(request.repository) +
+                    " If the repository is lost, initialize a new one "
+                    "with --new-repository: `rabbitmqctl hot_backup --new-repository` or "
+                    "`rabbitmq-hot-backup create --new-repository`.");
 }
 
 // Whoever can write to the repository can roll back all of it, but not what the node remembers.

@@ -8,6 +8,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lock_file.hpp"
 #include "sidecar/storage/file_server.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -58,7 +59,8 @@ Error foreign_error(const Path& directory) {
 Error missing_error(const Path& directory, const char* what) {
     return {ErrorCode::damaged,
             "repository " + directory.string() + " is corrupt: " + what + " is missing",
-            "Restore it from a copy of the repository, if you have one."};
+            "Restore it from a copy of the repository, if you have one." +
+                undelete_advice(directory.native())};
 }
 
 struct Description {
@@ -176,7 +178,8 @@ std::string repository_description(const RepositoryBirth& birth, unsigned versio
 
 Repository Repository::open(FileSystem& file_system, const Path& directory, const KeySource& keys) {
     const Path path = absolute_directory(directory);
-    const std::string hint = "The first backup initializes the repository.";
+    const std::string hint =
+        "The first backup initializes the repository." + undelete_advice(path.native());
     const auto fetched = is_in_store(path) ? fetch_description(file_system, path) : std::nullopt;
     switch (fetched ? Place::repository : examine(file_system, path)) {
         case Place::nothing:

@@ -160,4 +160,21 @@ Error no_object_lock(std::string_view scheme) {
             "copies alone, set hot_backup.copy_to.s3.lock = none."};
 }
 
+std::string undelete_advice(std::string_view location) {
+    if (store_kind(location) != StoreKind::s3) {
+        return {};
+    }
+    if (const auto as_of = store_setting(role_of(location), "HOT_BACKUP_S3_AS_OF")) {
+        return " The bucket was read as of " + as_of->value + ": try another time in " +
+               as_of->name + '.';
+    }
+    return " If backups were deleted from a bucket with versioning or object lock, set "
+           "HOT_BACKUP_S3_AS_OF to a time before the deletion, then `restore` or `copy` them.";
+}
+
+std::string missing_repository_advice(std::string_view location) {
+    return store_kind(location) ? "Check the location and the endpoint." + undelete_advice(location)
+                                : "Check that its disk is mounted.";
+}
+
 }  // namespace hot_backup

@@ -39,4 +39,9 @@ std::chrono::days unsupported_lock(std::string_view location);
 // What a store says to retain() when only S3's object lock is implemented.
 Error no_object_lock(std::string_view scheme);
 
+// For hints: how to get back what was deleted at the location, after a space. Empty except in S3.
+std::string undelete_advice(std::string_view location);
+// For hints: what to try before a repository that has disappeared is given up.
+std::string missing_repository_advice(std::string_view location);
+
 }  // namespace hot_backup

@@ -222,7 +222,15 @@ TEST_CASE("a cluster's backups under object lock outlive whoever has the key") {
             store->remove({object.key});
         }
     }
-    user.run({"list", "-r", locked}, 3);
+    const auto names_the_remedy = Catch::Contains("set HOT_BACKUP_S3_AS_OF");
+    CHECK_THAT(user.run({"list", "-r", locked}, 3).output, names_the_remedy);
+    for (const auto& object : store->list("").objects) {
+        store->remove({object.key});
+    }
+    CHECK_THAT(user.run({"list", "-r", locked}, 10).output, names_the_remedy);
+    CHECK_THAT(back_up(locked, 1).output, names_the_remedy);
+    user.environment["HOT_BACKUP_S3_AS_OF"] = "2020-01-01T00:00:00Z";
+    CHECK_THAT(user.run({"list", "-r", locked}, 10).output, Catch::Contains("try another time"));
 
     user.environment["HOT_BACKUP_S3_AS_OF"] = hot_backup::iso_time(before);
     const TempDir files;

@@ -12,6 +12,7 @@
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 #include <charconv>
 
@@ -272,8 +273,9 @@ private:
             throw Error(ErrorCode::failed,
                         "the repository that the node used in " + location_->string() +
                             (id.empty() ? " is missing" : " was replaced by another one"),
-                        "Check that its disk is mounted. If it is lost, run `rabbitmq-hot-backup "
-                        "create --new-repository`.");
+                        missing_repository_advice(location_->native()) +
+                            " If it is lost, run `rabbitmq-hot-backup "
+                            "create --new-repository`.");
         }
     }
 
