@@ -10,15 +10,16 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::array of_words{"AWS_ENDPOINT_URL_S3",       "AWS_ENDPOINT_URL_STS",
-                              "AWS_ENDPOINT_URL",          "AWS_REGION",
-                              "AWS_DEFAULT_REGION",        "AWS_PROFILE",
-                              "AWS_USE_FIPS_ENDPOINT",     "AWS_USE_DUALSTACK_ENDPOINT",
-                              "HOT_BACKUP_S3_PATH_STYLE",  "HOT_BACKUP_S3_SSE",
-                              "HOT_BACKUP_S3_KMS_KEY_ID",  "HOT_BACKUP_S3_STORAGE_CLASS",
-                              "HOT_BACKUP_S3_LOCK",        "AZURE_STORAGE_ACCOUNT",
-                              "HOT_BACKUP_AZURE_ENDPOINT", "AZURE_CLIENT_ID",
-                              "HOT_BACKUP_GS_ENDPOINT"};
+constexpr std::array of_words{
+    "AWS_ENDPOINT_URL_S3",       "AWS_ENDPOINT_URL_STS",
+    "AWS_ENDPOINT_URL",          "AWS_REGION",
+    "AWS_DEFAULT_REGION",        "AWS_PROFILE",
+    "AWS_USE_FIPS_ENDPOINT",     "AWS_USE_DUALSTACK_ENDPOINT",
+    "HOT_BACKUP_S3_PATH_STYLE",  "HOT_BACKUP_S3_SSE",
+    "HOT_BACKUP_S3_KMS_KEY_ID",  "HOT_BACKUP_S3_STORAGE_CLASS",
+    "HOT_BACKUP_S3_LOCK",        "AZURE_STORAGE_ACCOUNT",
+    "HOT_BACKUP_AZURE_ENDPOINT", "AZURE_CLIENT_ID",
+    "HOT_BACKUP_GS_ENDPOINT",    "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"};
 constexpr std::array of_files{"AWS_CA_BUNDLE",
                               "AWS_CONFIG_FILE",
                               "AWS_SHARED_CREDENTIALS_FILE",

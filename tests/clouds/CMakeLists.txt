@@ -2,7 +2,7 @@
 # stand-in on loopback: tests/harness/cloud_variables.hpp.
 add_hot_backup_test(clouds.stand_ins
     LABEL unit
-    SOURCES azure_test.cpp google_test.cpp ../s3/stand_in.cpp
+    SOURCES azure_test.cpp google_test.cpp managed_identity_test.cpp outage_test.cpp ../s3/stand_in.cpp
     LIBRARIES hot_backup_object_storage Threads::Threads)
 add_hot_backup_test(clouds.azurite
     LABEL server

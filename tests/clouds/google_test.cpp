@@ -100,7 +100,7 @@ TEST_CASE("a service account signs an assertion, and gets a token for it") {
           Json{{"alg", "RS256"}, {"typ", "JWT"}, {"kid", "7"}});
     const Json claims = Json::parse(from_base64_url(jwt.substr(first + 1, last - first - 1)));
     CHECK(claims.at("iss") == "backup@example.com");
-    CHECK(claims.at("aud") == account.at("token_uri"));
+    CHECK(claims.at("aud") == "https://oauth2.googleapis.com/token");
     CHECK(claims.at("exp").get<long>() - claims.at("iat").get<long>() == 3600);
     harness::write_file(files / "signature", from_base64_url(jwt.substr(last + 1)));
     CHECK(harness::run(

@@ -16,6 +16,19 @@ inline StandInAnswer issued(const std::string& token, const std::string& seconds
                     R"(", "expires_in": )" + seconds + '}'};
 }
 
+// While it exists, metadata services are enabled, and every one of them is the stand-in.
+struct MetadataAt {
+    explicit MetadataAt(const StandIn& service) {
+        const Variables set{{"AZURE_POD_IDENTITY_AUTHORITY_HOST", service.url()},
+                            {"GCE_METADATA_HOST", "127.0.0.1:" + std::to_string(service.port())},
+                            {"AWS_EC2_METADATA_SERVICE_ENDPOINT", service.url()},
+                            {"AWS_ENDPOINT_URL_STS", service.url()},
+                            {"AWS_EC2_METADATA_DISABLED", "false"},
+                            {"HOT_BACKUP_NO_METADATA_SERVICE", "false"}};
+    }
+    ~MetadataAt() { const Variables disabled_again; }
+};
+
 // Of a form, or of the query in a target.
 inline std::map<std::string, std::string> fields_of(const std::string& text) {
     std::map<std::string, std::string> fields;

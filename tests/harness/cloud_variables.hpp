@@ -17,7 +17,8 @@ inline void forget_cloud_variables() {
     for (char** entry = ::environ; *entry != nullptr; ++entry) {
         const std::string_view text = *entry;
         for (const char* prefix : {"AZURE_", "GOOGLE_", "GCE_", "GS_", "HOT_BACKUP_AZURE_",
-                                   "HOT_BACKUP_GS_", "HOT_BACKUP_COPY_"}) {
+                                   "HOT_BACKUP_GS_", "HOT_BACKUP_COPY_", "IDENTITY_", "IMDS_",
+                                   "MSI_", "DEFAULT_IDENTITY_", "KUBERNETES_SERVICE_"}) {
             if (text.starts_with(prefix)) {
                 names.emplace_back(text.substr(0, text.find('=')));
             }

@@ -184,6 +184,22 @@ TEST_CASE("a machine in the cloud gets the key of its role, with a session") {
     CHECK(service.requests().size() == asked);
 }
 
+TEST_CASE("the address of EC2's metadata service follows the endpoint mode") {
+    const auto address = [](const Variables&) {
+        return instance_service(StoreRole::repository).url.origin();
+    };
+    const char* mode = "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE";
+    CHECK(address({}) == "http://169.254.169.254");
+    CHECK(address({{mode, "IPv4"}}) == "http://169.254.169.254");
+    CHECK(address({{mode, "ipv6"}}) == "http://[fd00:ec2::254]");
+    CHECK(address({{mode, "IPv6"}, {"AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://[::1]:1/"}}) ==
+          "http://[::1]:1");
+    CHECK_THROWS_WITH(address({{mode, "6"}}), Contains(mode));
+    const harness::TempDir files;
+    harness::write_file(files / "config", "[default]\nec2_metadata_service_endpoint_mode = IPv6\n");
+    CHECK(address({{"AWS_CONFIG_FILE", files / "config"}}) == "http://[fd00:ec2::254]");
+}
+
 TEST_CASE("a key near its end is not fetched for each request") {
     const StandIn service([](const StandInRequest&) {
         return StandInAnswer{.body = key_in_json(1, std::chrono::minutes(4))};

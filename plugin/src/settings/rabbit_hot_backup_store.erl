@@ -32,7 +32,8 @@
 
 %% Whoever may ask the node may know these, and the variables of the settings. None is a secret.
 -define(TOLD, ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_STS", "AWS_DEFAULT_REGION", "AWS_CONFIG_FILE",
-               "AWS_SHARED_CREDENTIALS_FILE", "AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT"]).
+               "AWS_SHARED_CREDENTIALS_FILE", "AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT",
+               "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"]).
 
 -define(COPY_PREFIX, "HOT_BACKUP_COPY_").
 

@@ -2,12 +2,11 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/storage/azure/managed_identity.hpp"
 #include "sidecar/storage/http/token_service.hpp"
 
 namespace hot_backup {
 namespace {
-
-constexpr const char* storage_resource = "https://storage.azure.com/";
 
 std::string checked_key(const std::string& text, const std::string& source) {
     auto key = from_base64(trimmed(text, " \t\r\n"));
@@ -62,37 +61,13 @@ TokenSource application_identity(StoreRole role, const char* given, bool is_fede
         std::map<std::string, std::string> form{
             {"grant_type", "client_credentials"},
             {"client_id", client},
-            {"scope", std::string(storage_resource) + ".default"},
+            {"scope", std::string(azure_storage_resource) + ".default"},
             {is_federated ? "client_assertion" : "client_secret", secret}};
         if (is_federated) {
             form["client_assertion_type"] =
                 "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
         }
         return exchange_for_token(options, service, form, secret);
-    };
-}
-
-TokenSource managed_identity(StoreRole role) {
-    static constexpr const char* variable = "AZURE_POD_IDENTITY_AUTHORITY_HOST";
-    const auto url = parse_http_url(environment_value(variable).value_or("http://169.254.169.254"));
-    if (!url) {
-        throw Error(ErrorCode::usage, std::string(variable) + " is not a valid URL",
-                    "Expected a URL such as http://169.254.169.254.");
-    }
-    HttpRequest request;
-    request.url = *url;
-    request.url.target = "/metadata/identity/oauth2/token?api-version=2018-02-01&resource=" +
-                         percent_encode(storage_resource);
-    if (const auto client = store_value(role, "AZURE_CLIENT_ID")) {
-        request.url.target += "&client_id=" + percent_encode(*client);
-    }
-    request.headers = {{"metadata", "true"}};
-    return [request](const HttpOptions& options) {
-        return ask_metadata_service(
-            options, request,
-            "Set hot_backup.azure.key_file or sas_file (AZURE_STORAGE_KEY, "
-            "AZURE_STORAGE_SAS_TOKEN), or assign a managed identity; AZURE_CLIENT_ID selects one "
-            "of several.");
     };
 }
 
@@ -126,7 +101,7 @@ AzureCredentials find_azure_credentials(const ConnectionString& connection, Stor
     } else if (own_store_value(role, "AZURE_CLIENT_SECRET")) {
         found.token_source = application_identity(role, "AZURE_CLIENT_SECRET", false);
     } else {
-        found.token_source = managed_identity(role);
+        found.token_source = managed_identity(store_value(role, "AZURE_CLIENT_ID").value_or(""));
     }
     return found;
 }

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/storage/google/service_account.hpp"
+#include "sidecar/storage/http/metadata_service.hpp"
 #include "sidecar/storage/http/token_service.hpp"
 #include "sidecar/storage/store_address.hpp"
 
@@ -50,9 +51,9 @@ AccessKey hmac_key_in(const std::string& path) {
 
 // Of a VM, or of a pod with Workload Identity Federation for GKE.
 TokenSource metadata_server() {
-    const auto url = parse_http_url(
-        "http://" + environment_value("GCE_METADATA_HOST").value_or("169.254.169.254") +
-        "/computeMetadata/v1/instance/service-accounts/default/token");
+    const auto host = environment_value("GCE_METADATA_HOST");
+    const auto url = parse_http_url("http://" + host.value_or("169.254.169.254") +
+                                    "/computeMetadata/v1/instance/service-accounts/default/token");
     if (!url || !url->target.starts_with("/computeMetadata/")) {
         throw Error(ErrorCode::usage, "GCE_METADATA_HOST is not a valid server address",
                     "Expected HOST or HOST:PORT.");
@@ -60,11 +61,13 @@ TokenSource metadata_server() {
     HttpRequest request;
     request.url = *url;
     request.headers = {{"metadata-flavor", "Google"}};
-    return [request](const HttpOptions& options) {
-        return ask_metadata_service(
-            options, request,
+    const auto startup_time = metadata_startup_time(host.has_value(), machine_vendor() == "Google");
+    return [request, startup_time](const HttpOptions& options) {
+        const std::string hint =
             "Set hot_backup.gs.credentials_file (GOOGLE_APPLICATION_CREDENTIALS) or "
-            "hot_backup.gs.hmac_file, or attach a service account to the VM or pod.");
+            "hot_backup.gs.hmac_file, or attach a service account to the VM or pod.";
+        return token_in(ask_metadata_service(options, request, startup_time, hint),
+                        "the metadata service at " + request.url.origin(), {}, hint);
     };
 }
 

@@ -48,9 +48,10 @@ IssuedToken service_account_token(const HttpOptions& options, const std::string&
     if (const std::string key_id = field("private_key_id"); !key_id.empty()) {
         header["kid"] = key_id;
     }
+    // The audience is the public endpoint, even if token_uri is a private one.
     const Json claims{{"iss", field("client_email")},
                       {"scope", "https://www.googleapis.com/auth/devstorage.read_write"},
-                      {"aud", field("token_uri")},
+                      {"aud", "https://oauth2.googleapis.com/token"},
                       {"iat", issued},
                       {"exp", issued + 3600}};
     const std::string text = to_base64_url(to_line(header)) + '.' + to_base64_url(to_line(claims));

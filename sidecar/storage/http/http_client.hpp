@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -56,12 +57,19 @@ class HttpFailure : public Error {
 public:
     HttpFailure(const std::string& message, bool may_pass, std::string hint = {})
         : Error(ErrorCode::failed, message, std::move(hint)), may_pass_(may_pass) {}
+    // A transient failure that is known to last at most `duration`.
+    HttpFailure(const std::string& message, std::chrono::seconds duration, std::string hint)
+        : Error(ErrorCode::failed, message, std::move(hint)),
+          may_pass_(true),
+          duration_(duration) {}
 
     // Whether it makes sense to ask again. Not so for a certificate by a stranger.
     bool may_pass() const noexcept { return may_pass_; }
+    std::optional<std::chrono::seconds> duration() const noexcept { return duration_; }
 
 private:
     bool may_pass_;
+    std::optional<std::chrono::seconds> duration_;
 };
 
 class HttpConnection;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <random>
-#include <thread>
 
 namespace hot_backup {
 
@@ -21,7 +20,8 @@ HttpAnswer Retries::run(const std::string& subject,
             }
         } catch (const HttpFailure& failure) {
             // What worked before may work again: a name that is unknown, a wrong certificate.
-            if (!(failure.may_pass() || has_answered_) || !after_transient_failure()) {
+            if (!(failure.may_pass() || has_answered_) ||
+                !after_transient_failure(failure.duration())) {
                 throw HttpFailure(subject + ": " + failure.what(), failure.may_pass(),
                                   failure.hint());
             }
@@ -29,8 +29,8 @@ HttpAnswer Retries::run(const std::string& subject,
     }
 }
 
-bool Retries::after_transient_failure() {
-    static constexpr std::chrono::milliseconds first_patience{30'000};
+bool Retries::after_transient_failure(std::optional<std::chrono::seconds> duration) {
+    static constexpr std::chrono::seconds usual_duration{30};
     static constexpr std::chrono::milliseconds longest_pause{5000};
     static constexpr std::chrono::milliseconds nap{100};
     // Not all clients of a store shall come back at the same moment.
@@ -38,15 +38,19 @@ bool Retries::after_transient_failure() {
     const std::chrono::milliseconds pause{
         std::uniform_int_distribution<long>(next_pause_.count() / 2, next_pause_.count())(random)};
     next_pause_ = std::min(next_pause_ * 2, longest_pause);
-    const auto go_on = Clock::now() + pause;
-    if (go_on >= begin_ + (has_answered_ ? patience_ : std::min(patience_, first_patience))) {
+    first_patience_ =
+        std::max<std::chrono::milliseconds>(first_patience_, duration.value_or(usual_duration));
+    const auto deadline =
+        begin_ + (has_answered_ ? patience_ : std::min(patience_, first_patience_));
+    if (clock_.now() >= deadline) {
         return false;
     }
-    while (Clock::now() < go_on) {
+    const auto go_on = std::min(clock_.now() + pause, deadline);
+    while (clock_.now() < go_on) {
         if (while_waiting_) {
             while_waiting_();
         }
-        std::this_thread::sleep_for(std::min<Clock::duration>(nap, go_on - Clock::now()));
+        clock_.sleep(std::min<Clock::duration>(nap, go_on - clock_.now()));
     }
     return true;
 }

@@ -10,19 +10,32 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <thread>
 
 namespace hot_backup {
 
 // Whether a server that answers with this status may do better later.
 bool is_transient_status(unsigned status);
 
+// Tests replace it, so that they need not wait.
+struct RetryClock {
+    std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
+    std::function<void(std::chrono::nanoseconds)> sleep = [](std::chrono::nanoseconds time) {
+        std::this_thread::sleep_for(time);
+    };
+};
+
 class Retries {
 public:
     // `has_answered` is shared by all requests to one store. One that has never answered gets half
-    // a minute at most: its address is more likely to be wrong.
+    // a minute, since its address is more likely to be wrong, or the longest duration that a
+    // failure has stated.
     Retries(std::chrono::milliseconds patience, const std::atomic<bool>& has_answered,
-            const std::function<void()>& while_waiting)
-        : patience_(patience), has_answered_(has_answered), while_waiting_(while_waiting) {}
+            const std::function<void()>& while_waiting, RetryClock clock = {})
+        : clock_(std::move(clock)),
+          patience_(patience),
+          has_answered_(has_answered),
+          while_waiting_(while_waiting) {}
 
     // Calls `attempt` until it returns an answer. When it throws HttpFailure it is retried, or the
     // failure is passed on behind `subject`.
@@ -30,7 +43,7 @@ public:
                    const std::function<std::optional<HttpAnswer>()>& attempt);
 
     // Each says whether there is another attempt, and pauses before it if need be.
-    bool after_transient_failure();
+    bool after_transient_failure(std::optional<std::chrono::seconds> duration = {});
     // For an answer that proves nothing: a few times only.
     bool after_doubt();
     // For a redirect or renewed credentials: a few times, at once.
@@ -39,11 +52,13 @@ public:
 private:
     using Clock = std::chrono::steady_clock;
 
-    const Clock::time_point begin_ = Clock::now();
+    const RetryClock clock_;
+    const Clock::time_point begin_ = clock_.now();
     const std::chrono::milliseconds patience_;
     const std::atomic<bool>& has_answered_;
     const std::function<void()>& while_waiting_;
     std::chrono::milliseconds next_pause_{50};
+    std::chrono::milliseconds first_patience_{0};  // until the store has answered
     int doubts_ = 0;
     int detours_ = 0;
 };

@@ -1,6 +1,5 @@
 #include "sidecar/storage/http/token_service.hpp"
 
-#include "sidecar/base/environment.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/storage/http/retries.hpp"
@@ -44,8 +43,11 @@ std::string stated_reason(const HttpAnswer& answer, const std::string& secret) {
     return reason;
 }
 
+}  // namespace
+
 IssuedToken token_in(const HttpAnswer& answer, const std::string& service,
-                     const std::string& secret, const std::string& hint) {
+                     const std::string& secret, const std::string& hint,
+                     std::optional<std::chrono::seconds> outage) {
     if (answer.status == 200) {
         if (auto token = parse_token_answer(answer.body)) {
             return std::move(*token);
@@ -54,14 +56,14 @@ IssuedToken token_in(const HttpAnswer& answer, const std::string& service,
     }
     const std::string refusal =
         service + " returned no token (" + stated_reason(answer, secret) + ')';
-    // Azure's metadata service says 410 while it is being updated.
-    if (is_transient_status(answer.status) || answer.status == 410) {
+    if (outage) {
+        throw HttpFailure(refusal, *outage, hint);
+    }
+    if (is_transient_status(answer.status)) {
         throw HttpFailure(refusal, true, hint);
     }
     throw Error(ErrorCode::failed, refusal, hint);
 }
-
-}  // namespace
 
 std::optional<IssuedToken> parse_token_answer(std::string_view body) {
     static constexpr std::uint64_t unstated_lifetime = 600;
@@ -93,33 +95,6 @@ IssuedToken exchange_for_token(const HttpOptions& options, const HttpUrl& servic
     return token_in(
         HttpClient(options).exchange(request), "the token service at " + service.origin(), secret,
         "Check that the identity exists and trusts this credential, and check the system clock.");
-}
-
-IssuedToken ask_metadata_service(const HttpOptions& options, HttpRequest request,
-                                 const std::string& hint) {
-    static constexpr int most_attempts = 2;
-    if (environment_value("HOT_BACKUP_NO_METADATA_SERVICE") == "true") {
-        throw Error(ErrorCode::failed, "no credentials were found", hint);
-    }
-    // Most machines are not in that cloud.
-    HttpOptions brief = options;
-    brief.silence = std::min<std::chrono::milliseconds>(options.silence, std::chrono::seconds(5));
-    request.is_direct = true;
-    for (int attempt = 1;; ++attempt) {
-        HttpAnswer answer;
-        try {
-            answer = HttpClient(brief).exchange(request);
-        } catch (const HttpFailure& failure) {
-            if (attempt < most_attempts) {
-                continue;
-            }
-            throw HttpFailure(
-                std::string("no credentials were found, and no metadata service responds (") +
-                    failure.what() + ')',
-                false, hint);
-        }
-        return token_in(answer, "the metadata service at " + request.url.origin(), {}, hint);
-    }
 }
 
 HttpUrl confidential_url(const std::string& address, const std::string& setting) {

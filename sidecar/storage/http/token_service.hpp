@@ -1,5 +1,5 @@
-// Token services: asks an OAuth 2.0 endpoint or a cloud's metadata service for a bearer token, and
-// reads the files that hold credentials.
+// Token services: asks an OAuth 2.0 endpoint for a bearer token, and reads the files that hold
+// credentials.
 //
 // No message contains a token, or the secret that it was exchanged for.
 #pragma once
@@ -21,10 +21,11 @@ IssuedToken exchange_for_token(const HttpOptions& options, const HttpUrl& servic
                                const std::map<std::string, std::string>& form,
                                const std::string& secret);
 
-// The last resort of a search for credentials, never through a proxy. `hint` names the others, for
-// when nothing answers or HOT_BACKUP_NO_METADATA_SERVICE is true.
-IssuedToken ask_metadata_service(const HttpOptions& options, HttpRequest request,
-                                 const std::string& hint);
+// The token in a response of `service`. Throws HttpFailure if the status is transient or `outage`
+// says how long it may last, otherwise Error.
+IssuedToken token_in(const HttpAnswer& answer, const std::string& service,
+                     const std::string& secret, const std::string& hint,
+                     std::optional<std::chrono::seconds> outage = {});
 
 // The address of a server that gets tokens or what they are exchanged for. Throws Error (usage),
 // which names `setting`, unless it is https or on this machine.

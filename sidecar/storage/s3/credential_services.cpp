@@ -5,6 +5,8 @@
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/storage/http/metadata_service.hpp"
+#include "sidecar/storage/http/retries.hpp"
 #include "sidecar/storage/http/store_answer.hpp"
 #include "sidecar/storage/s3/aws_endpoints.hpp"
 #include "sidecar/storage/s3/credential_process.hpp"
@@ -48,6 +50,12 @@ HttpAnswer ask_service(HttpClient& http, const HttpRequest& request, const std::
     if (answer.status >= 500 || answer.status == 429 || code == "IDPCommunicationError" ||
         code == "Throttling" || code == "RequestLimitExceeded") {
         throw HttpFailure(refusal, true);
+    }
+    // STS also says this when it briefly cannot fetch the identity provider's keys.
+    if (code == "InvalidIdentityToken") {
+        throw HttpFailure(
+            refusal, brief_outage,
+            "Check that IAM has an OIDC provider for the token's issuer and audience.");
     }
     throw Error(ErrorCode::failed, refusal, "Check the requested role and its trust policy.");
 }
@@ -149,6 +157,43 @@ bool is_neighbour(const std::string& host) {
     return is_loopback(host) || std::find(hosts.begin(), hosts.end(), host) != hosts.end();
 }
 
+// The session token of IMDSv2. Empty if the machine seems to have no such service.
+std::string instance_session(HttpClient& http, const InstanceService& service) {
+    HttpRequest request;
+    request.method = "PUT";
+    request.url = service.url;
+    request.url.target = "/latest/api/token";
+    request.headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "21600"}};
+    request.is_direct = true;
+    const bool exists = service.is_configured || machine_vendor() == "Amazon EC2";
+    std::string problem;
+    auto outage = brief_outage;
+    for (int attempt = 0; attempt < 2; ++attempt) {
+        try {
+            const HttpAnswer answer = http.exchange(request);
+            if (!is_transient_status(answer.status)) {
+                return answer.status == 200 ? answer.body : "";
+            }
+            problem = std::to_string(answer.status);
+            // Outside EC2, such a status comes from a gateway on the way.
+            if (exists) {
+                outage = std::chrono::seconds(30);
+            }
+        } catch (const HttpFailure& failure) {
+            if (exists) {
+                problem = failure.what();
+            }
+        }
+    }
+    if (problem.empty()) {
+        return {};
+    }
+    throw HttpFailure(
+        "no credentials were found, and the instance metadata service is unavailable (" + problem +
+            ')',
+        outage, std::string("Try again, or configure an access key. ") + hop_limit_hint);
+}
+
 }  // namespace
 
 IssuedKey assume_role(const CredentialContext& context, const RoleRequest& role,
@@ -205,43 +250,47 @@ std::optional<IssuedKey> key_of_container(const CredentialContext& context) {
     return key_in_json(ask_service(http, request, service).body, service);
 }
 
+InstanceService instance_service(StoreRole role) {
+    if (const auto endpoint = aws_setting(role, {"AWS_EC2_METADATA_SERVICE_ENDPOINT"},
+                                          {"ec2_metadata_service_endpoint"})) {
+        return {service_url(endpoint->value, endpoint->name), true};
+    }
+    const auto mode = aws_setting(role, {"AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"},
+                                  {"ec2_metadata_service_endpoint_mode"});
+    const bool is_ipv6 = mode && ::strcasecmp(mode->value.c_str(), "IPv6") == 0;
+    if (mode && !is_ipv6 && ::strcasecmp(mode->value.c_str(), "IPv4") != 0) {
+        throw Error(ErrorCode::usage, mode->name + " has the invalid value " + mode->value,
+                    "Expected IPv4 or IPv6.");
+    }
+    return {parse_http_url(is_ipv6 ? "http://[fd00:ec2::254]" : "http://169.254.169.254").value(),
+            is_ipv6};
+}
+
 std::optional<IssuedKey> key_of_instance(const CredentialContext& context) {
     const std::string disabled = environment_value("AWS_EC2_METADATA_DISABLED").value_or("");
     if (::strcasecmp(disabled.c_str(), "true") == 0) {
         return std::nullopt;
     }
-    static constexpr const char* variable = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
-    const std::string base = environment_value(variable).value_or("http://169.254.169.254");
+    const InstanceService instance = instance_service(context.role);
     HttpOptions brief = context.options;
     brief.silence = std::min<std::chrono::milliseconds>(brief.silence, std::chrono::seconds(2));
     HttpClient http(brief);
-    HttpRequest request;
-    request.is_direct = true;
-    const std::string service = "the instance metadata service";
-    const auto ask = [&](const std::string& method, const std::string& path) {
-        request.method = method;
-        request.url = service_url(base, variable);
-        request.url.target = path;
-        return ask_service(http, request, service).body;
-    };
-    request.headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "21600"}};
-    std::string token;
-    for (int attempts = 2; token.empty() && attempts > 0; --attempts) {
-        try {
-            token = ask("PUT", "/latest/api/token");
-        } catch (const Error& error) {
-            if (error.code() == ErrorCode::interrupted) {
-                throw;
-            }
-        }
-    }
+    const std::string token = instance_session(http, instance);
     if (token.empty()) {
         return std::nullopt;
     }
+    HttpRequest request;
+    request.url = instance.url;
     request.headers = {{"x-aws-ec2-metadata-token", token}};
+    request.is_direct = true;
+    const std::string service = "the instance metadata service";
+    const auto ask = [&](const std::string& path) {
+        request.url.target = path;
+        return ask_service(http, request, service).body;
+    };
     const std::string roles = "/latest/meta-data/iam/security-credentials/";
-    const std::string role = ask("GET", roles);
-    return key_in_json(ask("GET", roles + role.substr(0, role.find('\n'))), service);
+    const std::string role = ask(roles);
+    return key_in_json(ask(roles + role.substr(0, role.find('\n'))), service);
 }
 
 }  // namespace hot_backup

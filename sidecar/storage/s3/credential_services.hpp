@@ -50,8 +50,19 @@ std::optional<IssuedKey> key_of_container(const CredentialContext& context);
 // Where that key is asked for. A token goes there, so it has to be https or a neighbour.
 std::optional<HttpUrl> container_service();
 
-// Unless AWS_EC2_METADATA_DISABLED is true. Nothing when nobody answers: most machines are not in
-// that cloud.
+struct InstanceService {
+    HttpUrl url;
+    bool is_configured = false;  // not the default
+};
+// Where EC2's metadata service is, by the environment and the profile. Sends no request.
+InstanceService instance_service(StoreRole role);
+
+inline constexpr const char* hop_limit_hint =
+    "A container on EC2 gets the instance's role only if the hop limit of the metadata service is "
+    "2 or more.";
+
+// Nothing if AWS_EC2_METADATA_DISABLED is true, or if there is neither a response nor a sign that
+// the service exists: most machines are not in that cloud.
 std::optional<IssuedKey> key_of_instance(const CredentialContext& context);
 
 }  // namespace hot_backup

@@ -150,8 +150,7 @@ IssuedKey Credentials::find_key() const {
                 "Set " + variable_for(role, "AWS_ACCESS_KEY_ID") + " and " +
                     variable_for(role, "AWS_SECRET_ACCESS_KEY") +
                     ", or write them into the profile " + profile.name() +
-                    " in ~/.aws/credentials. A container on EC2 gets the instance's role only if "
-                    "the hop limit of the metadata service is 2 or more.");
+                    " in ~/.aws/credentials. " + hop_limit_hint);
 }
 
 AccessKey Credentials::key() {
