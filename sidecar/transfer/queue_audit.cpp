@@ -1,11 +1,13 @@
 #include "sidecar/transfer/queue_audit.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/transfer/delayed_messages.hpp"
 
 #include <algorithm>
 #include <charconv>
+#include <thread>
 
 namespace hot_backup {
 namespace {
@@ -66,6 +68,20 @@ std::optional<DropCause> find_drop_cause(const Occupancy& before, const Delivere
     return possible;
 }
 
+// A queue does not answer while its leader restarts. The leaders of all streams on a node do when
+// its retention process crashes, which a fast delivery occasionally causes in RabbitMQ 3.10.
+std::optional<Occupancy> count_with_retries(TransferTarget& target, const QueueName& queue) {
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    for (;;) {
+        const auto counted = target.look_at_queues({queue}).at(0);
+        if (counted || std::chrono::steady_clock::now() >= deadline) {
+            return counted;
+        }
+        throw_if_interrupted();
+        std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    }
+}
+
 }  // namespace
 
 AuditResult compare_counts(const Occupancy& before, const DeliveredTotals& delivered,
@@ -113,7 +129,8 @@ void throw_if_lost(const QueueName& queue, const AuditResult& result,
 QueueAudit::QueueAudit(TransferTarget& target, QueueName queue, const std::string& type)
     : target_(target),
       queue_(std::move(queue)),
-      countable_(type != delaying_type && (type != "stream" || target.plugin() != nullptr)) {}
+      is_stream_(type == "stream"),
+      countable_(type != delaying_type && (!is_stream_ || target.plugin() != nullptr)) {}
 
 void QueueAudit::add(const Message& message) {
     if (!countable_) {
@@ -121,7 +138,9 @@ void QueueAudit::add(const Message& message) {
     }
     if (delivered_.messages++ == 0) {
         began_ = std::chrono::steady_clock::now();
-        before_ = target_.look_at_queues({queue_}).at(0);
+        // Another queue may never answer: over AMQP, the user may lack the permission.
+        before_ = is_stream_ ? count_with_retries(target_, queue_)
+                             : target_.look_at_queues({queue_}).at(0);
     }
     const std::uint64_t size =
         std::max(message.size(), message.stored ? message.stored->bytes.size() : 0);
@@ -136,8 +155,8 @@ AuditResult QueueAudit::finish() {
     if (delivered_.messages == 0) {
         return {};
     }
-    const auto after = target_.look_at_queues({queue_}).at(0);
-    if (!before_ || !after) {
+    const auto after = before_ ? count_with_retries(target_, queue_) : std::nullopt;
+    if (!after) {
         return {.finding = "has confirmed all messages, but did not answer when it was counted"};
     }
     delivered_.elapsed =

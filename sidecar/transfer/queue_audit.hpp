@@ -51,6 +51,7 @@ public:
 private:
     TransferTarget& target_;
     QueueName queue_;
+    bool is_stream_;
     bool countable_;
     std::optional<Occupancy> before_;
     std::chrono::steady_clock::time_point began_;

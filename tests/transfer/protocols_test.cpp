@@ -412,7 +412,16 @@ TEST_CASE("an import that outgrows the retention of a stream fails") {
     const auto fitting = import_lines(10);
     CHECK(fitting.exit_code == 0);
     CHECK(fitting.line("summary").at("counted") >= 10);
+    // The retention process waits for the final count, does its work, and crashes without a reply.
+    const bool crashes = GENERATE(false, true);
+    if (crashes) {
+        broker.eval(
+            "sys:install(osiris_retention, {fun(_, _, _) -> "
+            "receive {system, _, _} -> self() ! {system, {self(), test}, {terminate, crashed}}, "
+            "done end end, none}).");
+    }
     const auto outgrown = import_lines(5000);
+    CAPTURE(crashes, outgrown.output);
     CHECK(outgrown.exit_code == 1);
     CHECK_THAT(outgrown.output, Contains("the likely cause is its retention"));
     delete_queues({"short"});

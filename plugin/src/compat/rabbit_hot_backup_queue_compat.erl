@@ -165,6 +165,8 @@ occupancy(<<"quorum">>, Queue, Timeout) ->
 occupancy(<<"stream">>, Queue, Timeout) ->
     Leader = node(amqqueue:get_pid(Queue)),
     [{consumers, Consumers}] = erpc:call(Leader, rabbit_amqqueue, info, [Queue, [consumers]], Timeout),
+    %% The counters of a writer that has stopped or is still starting are wrong.
+    _ = sys:statistics(amqqueue:get_pid(Queue), get, Timeout),
     %% Retention runs in a process of its own, which answers after the work that it has queued.
     _ = erpc:call(Leader, sys, statistics, [osiris_retention, get, Timeout], Timeout),
     #{first_offset := First, offset := Last} =
