@@ -12,6 +12,7 @@
 #include "sidecar/repository/copy/copy_ledger.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 #include <algorithm>
 
@@ -54,8 +55,9 @@ Repository open_target(const Repository& source, const CopyArguments& copy) {
     auto target = open_existing(
         file_system, copy, keys,
         must_exist
-            ? "Check that its disk is mounted. To initialize a new repository there, run "
-              "`rabbitmq-hot-backup copy --repository " +
+            ? missing_repository_advice(copy.to) +
+                  " To initialize a new repository there, run "
+                  "`rabbitmq-hot-backup copy --repository " +
                   shell_word(source.directory().string()) + " --to " + shell_word(copy.to) +
                   "` once."
             : "Specify its key with --to-key-file FILE, or initialize it with `key create`.");
