@@ -295,16 +295,18 @@ TEST_CASE("status shows parts in doubt, and prune deletes them from a shared rep
             .at("in_doubt")
             .size();
     };
-    CHECK(cluster.run({"prune", "--keep-last", "1"}, shared).exit_code == 0);
+    CHECK(cluster.run({"prune", "--keep-last", "2"}, shared).exit_code == 0);
     const std::string next = "20261123T073241.512Z";
-    publish_parts(
-        shared, next,
-        {make_part(shared, next, "rabbit@a", true), make_part(shared, next, "rabbit@b", false),
-         make_part(shared, next, "rabbit@c", false)});
-    CHECK_THAT(cluster.text({"prune", "--keep-last", "1", "--dry-run"}, shared),
+    for (const std::string& id : {std::string("20261121T073241.512Z"), next}) {
+        publish_parts(
+            shared, id,
+            {make_part(shared, id, "rabbit@a", true), make_part(shared, id, "rabbit@b", false),
+             make_part(shared, id, "rabbit@c", false)});
+    }
+    CHECK_THAT(cluster.text({"prune", "--keep-last", "2", "--dry-run"}, shared),
                Contains(cid + "  would remove"));
     CHECK(in_doubt() == 1);
-    CHECK(cluster.run({"prune", "--keep-last", "1"}, shared).line("discarded")["backup"] == cid);
+    CHECK(cluster.run({"prune", "--keep-last", "2"}, shared).line("discarded")["backup"] == cid);
     CHECK(in_doubt() == 0);
     CHECK(cluster.run({"verify", next}, shared).exit_code == 0);
 }

@@ -369,7 +369,13 @@ TEST_CASE("parts in doubt count as failed only in a repository that was shared")
         write_cluster(repository, after);
         expected = {failed};
     }
+    SECTION("all parts are here, and no earlier backup") {
+        write_cluster(repository, failed);
+        place.disk.remove(repository.cluster_path(failed));
+        write_cluster(repository, after);
+    }
     SECTION("all parts are here") {
+        write_cluster(repository, before);
         write_cluster(repository, failed);
         if (GENERATE(false, true)) {
             protect(repository, failed, {sample_time(), ""});

@@ -17,21 +17,20 @@ bool covers_parts(const ClusterManifest& cluster, const std::vector<Summary>& pa
     });
 }
 
-// The number of nodes in the first complete backup among `ids` that covers the parts, if all of
-// them wrote to this repository; otherwise 0. Nothing if there is no such backup.
-std::optional<std::size_t> nodes_sharing(const Repository& repository, const auto& ids,
-                                         const std::vector<Summary>& parts) {
+// Whether all nodes wrote to this repository in the first complete backup among `ids` that covers
+// the parts. False if there is no such backup.
+bool nearest_is_shared(const Repository& repository, const auto& ids,
+                       const std::vector<Summary>& parts) {
     for (const std::string& id : ids) {
         const auto cluster = repository.read_cluster(id);
         if (cluster.missing.empty() && covers_parts(cluster, parts) &&
             !was_found_damaged(repository, id)) {
-            const bool shared = std::ranges::all_of(cluster.parts, [&](const ClusterPart& part) {
+            return std::ranges::all_of(cluster.parts, [&](const ClusterPart& part) {
                 return part.repository == repository.id() && repository.has_part(part);
             });
-            return shared ? cluster.parts.size() : 0;
         }
     }
-    return std::nullopt;
+    return false;
 }
 
 bool was_written_to_shared(const Repository& repository, const std::vector<std::string>& clusters,
@@ -42,15 +41,10 @@ bool was_written_to_shared(const Repository& repository, const std::vector<std::
         parts.push_back(repository.read_manifest(id).summary());
     }
     const auto next = std::ranges::upper_bound(clusters, cluster_id);
-    const auto nodes =
-        nodes_sharing(repository, std::ranges::subrange(next, clusters.end()), parts);
+    // The earlier backup reveals a coordinator with its own repository that has left since.
     const std::ranges::subrange earlier(std::make_reverse_iterator(next), clusters.rend());
-    if (nodes.value_or(0) == 0) {
-        return false;
-    }
-    // A coordinator with its own repository may have left the cluster since.
-    const auto nodes_before = nodes_sharing(repository, earlier, parts);
-    return nodes_before ? *nodes_before > 0 : nodes == parts.size();
+    return nearest_is_shared(repository, std::ranges::subrange(next, clusters.end()), parts) &&
+           nearest_is_shared(repository, earlier, parts);
 }
 
 }  // namespace

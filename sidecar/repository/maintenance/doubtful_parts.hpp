@@ -14,8 +14,8 @@ PartsByCluster parts_in_doubt(const Repository& repository);
 
 // The IDs of failed cluster backups whose parts may be deleted, oldest first. A later complete
 // backup of the same data must have been written entirely to this repository. The same must hold
-// for the preceding backup; without one, the parts of all nodes must be here. To delete them, the
-// caller must have held the Lock since before this call.
+// for the preceding backup. To delete them, the caller must have held the Lock since before this
+// call.
 std::vector<std::string> failed_cluster_backups(const Repository& repository);
 
 }  // namespace hot_backup
