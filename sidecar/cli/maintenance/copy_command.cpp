@@ -43,6 +43,12 @@ Repository open_existing(FileSystem& file_system, const CopyArguments& copy, con
     }
 }
 
+std::string key_option(const CopyArguments& copy) {
+    return copy.plain              ? " --unencrypted"
+           : copy.key_file.empty() ? ""
+                                   : " --to-key-file " + shell_word(copy.key_file);
+}
+
 Repository open_target(const Repository& source, const CopyArguments& copy) {
     auto& file_system = storage_of(copy.to);
     const KeySource keys = keys_of_target(copy);
@@ -59,7 +65,7 @@ Repository open_target(const Repository& source, const CopyArguments& copy) {
                   " To initialize a new repository there, run "
                   "`rabbitmq-hot-backup copy --repository " +
                   shell_word(source.directory().string()) + " --to " + shell_word(copy.to) +
-                  "` once."
+                  key_option(copy) + "` once."
             : "Specify its key with --to-key-file FILE, or initialize it with `key create`.");
     target.refuse_if_plain(keys);
     if (source.master_keys() && !copy.plain && !target.master_keys()) {
