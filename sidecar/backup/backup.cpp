@@ -1,6 +1,7 @@
 #include "sidecar/backup/backup.hpp"
 
 #include "sidecar/backup/backup_lock.hpp"
+#include "sidecar/backup/backup_stamp.hpp"
 #include "sidecar/backup/configuration_files.hpp"
 #include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/backup/creation_log.hpp"
@@ -11,6 +12,7 @@
 #include "sidecar/backup/queue_capture.hpp"
 #include "sidecar/backup/queue_statistics_file.hpp"
 #include "sidecar/backup/repository_pin.hpp"
+#include "sidecar/backup/stopped_identity.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
 #include "sidecar/contents/foreign_storage.hpp"
@@ -71,6 +73,7 @@ struct Plan {
     NamedFiles named_files = NamedFiles::definitions;
     bool has_census = false;
     bool transient = false;
+    BackupStamp stamp;
 };
 
 // The request's word counts, or else the node's.
@@ -94,6 +97,25 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
         plan.named_files = NamedFiles::none;
     }
     return plan;
+}
+
+void stamp_backup(Broker& broker, const Repository& repository, const BackupWriter& writer,
+                  Plan& plan) {
+    auto& node = plan.node.identity;
+    if (!node.state) {
+        return;
+    }
+    const auto [sequence, foreign] = propose_stamp(repository, writer, *node.state);
+    const auto state = broker.stamp(sequence, foreign.empty() ? "" : node.data.timeline);
+    node.data = state.data;
+    plan.stamp = {state.instance, sequence};
+    if (!foreign.empty()) {
+        plan.node.warnings.push_back(
+            "backup " + foreign +
+            " has this node's name and timeline, but this node did not make it: "
+            "it was cloned, or its disk was reverted. It continues on timeline " +
+            state.data.timeline + ". See `rabbitmqctl hot_backup_status`");
+    }
 }
 
 Summary begin_summary(const NodeDescription& description) {
@@ -291,6 +313,7 @@ Summary write_and_publish(const Work& work) {
                         work.warnings);
     work.log.configuration(work.plan.node.configuration.size());
     auto summary = begin_summary(work.plan.node);
+    summary.stamp = work.plan.stamp;
     if (work.part) {
         summary.kind = part_kind;
         summary.part = {work.part->order().cluster_backup, summary.node, false};
@@ -301,6 +324,7 @@ Summary write_and_publish(const Work& work) {
     if (work.original) {
         summary.data_dir = work.original->data_dir;
         summary.instant = work.original->instant;
+        add_stopped_timeline(summary);
     }
     if (auto warning = work.compatibility_check.warning(); !warning.empty()) {
         work.warnings.push_back(std::move(warning));
@@ -400,6 +424,9 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         BackupWriter writer(repository, *lock, started, options);
         const ParentBackup parent_backup(repository, writer.collected(), plan.node.identity.node,
                                          started, request.full);
+        if (!request.original) {
+            stamp_backup(broker, repository, writer, plan);
+        }
 
         BackupResult result;
         result.id = writer.id();

@@ -4,6 +4,7 @@
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/version.hpp"
+#include "sidecar/repository/maintenance/timeline.hpp"
 
 #include <algorithm>
 
@@ -75,7 +76,8 @@ ClusterPart describe(const MapFields& part, const Summary& summary, const std::v
                           .files = summary.files,
                           .bytes = summary.bytes,
                           .stored_bytes = summary.stored_bytes,
-                          .new_bytes = new_bytes(summary)};
+                          .new_bytes = new_bytes(summary),
+                          .stamp = summary.stamp};
     const auto stood = std::ranges::find(held, described.node, &Held::node);
     if (stood == held.end()) {
         MapFields::throw_unexpected("pause timestamps", described.node);
@@ -118,9 +120,11 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
     whole.started = whole.finished;
     whole.stop = stop_summary(stop);
     whole.coverage.emplace();
+    std::vector<DataIdentity> identities;
     for (const auto& part : publish.maps("parts")) {
         const auto summary = summary_of(part);
         manifest.parts.push_back(describe(part, summary, held));
+        identities.push_back(summary.identity);
         whole.cluster = summary.cluster;
         whole.started = std::min(whole.started, summary.started);
         whole.rabbitmq_version = newer(whole.rabbitmq_version, summary.rabbitmq_version);
@@ -137,6 +141,13 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
             whole.metadata = summary.metadata;
             whole.counts = summary.counts;
             manifest.affected = read_affected(part);
+        }
+    }
+    // A member may have started a timeline during this backup. The others are about to adopt it.
+    for (const DataIdentity& identity : identities) {
+        if (identity.id == whole.identity.id &&
+            is_later_timeline(identity.timeline, whole.identity.timeline)) {
+            whole.identity = identity;
         }
     }
     for (const auto& node : publish.maps("missing")) {

@@ -176,6 +176,7 @@ Summary summary_without_boot(const NodeDirectory& directory, DataDirectory& view
     summary.plugin_version = "unknown";
     summary.data_dir = original.data_dir;
     summary.metadata.store = directory.khepri ? "khepri" : "mnesia";
+    add_stopped_timeline(summary);
     return summary;
 }
 

@@ -1,10 +1,13 @@
 #include "sidecar/backup/stopped_identity.hpp"
 
 #include "sidecar/rabbitmq/erlang_text.hpp"
+#include "sidecar/repository/maintenance/backup_origin.hpp"
 #include "sidecar/restore/restore.hpp"
 #include "sidecar/storage/noatime_read.hpp"
 
 #include <algorithm>
+#include <charconv>
+#include <map>
 #include <set>
 
 namespace hot_backup {
@@ -24,18 +27,33 @@ std::string restored_identity(DataDirectory& data) {
     return file ? std::string(data.read(*file, 0, longest_identity + 1)) : std::string();
 }
 
-// The plugin's file has `#{id => <<"...">>, ...}.`
-std::string identity_beside(const NodeDirectory& directory) {
+// The plugin's file has `#{id => <<"...">>, ...}.` Returns the first string or number after each
+// key, at any depth. Empty if the file is missing or corrupt.
+std::map<std::string, std::string> read_identity_file(const std::string& data_directory) {
+    std::map<std::string, std::string> values;
     try {
-        const auto text = read_noatime(directory.path.string() + std::string(identity_suffix));
-        const auto parts = parts_of_erlang_text(text);
-        const auto value =
-            std::find_if(std::ranges::find(parts, std::string_view("id"), &ErlangPart::text),
-                         parts.end(), [](const auto& part) { return part.string.has_value(); });
-        return value == parts.end() ? std::string() : *value->string;
+        const auto text = read_noatime(data_directory + std::string(identity_suffix));
+        std::string_view previous;
+        std::string key;
+        for (const ErlangPart& part : parts_of_erlang_text(text)) {
+            if (part.text == "=>") {
+                key = previous;
+            } else if (part.string || (part.text.front() >= '0' && part.text.front() <= '9')) {
+                values.try_emplace(key, part.string.value_or(std::string(part.text)));
+            }
+            previous = part.text;
+        }
     } catch (const Error&) {
-        return {};  // missing or damaged
+        return {};
     }
+    return values;
+}
+
+// 0 if it is invalid.
+std::uint64_t parse_sequence(std::string_view text) {
+    std::int64_t number = 0;
+    std::from_chars(text.data(), text.data() + text.size(), number);
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(number, 0));
 }
 
 // RabbitMQ's internal_cluster_id, if the bytes of the metadata have exactly one.
@@ -68,12 +86,30 @@ std::string cluster_id_in_metadata(DataDirectory& data) {
 std::string find_identity(const NodeDirectory& directory, DataDirectory& data) {
     auto identity = restored_identity(data);
     if (!is_identity(identity)) {
-        identity = identity_beside(directory);
+        identity = read_identity_file(directory.path)["id"];
     }
     if (!is_identity(identity)) {
         identity = cluster_id_in_metadata(data);
     }
     return is_identity(identity) ? identity : std::string();
+}
+
+void add_stopped_timeline(Summary& summary) {
+    DataIdentity& data = summary.identity;
+    data = {data.id, data.supersedes};
+    auto values = read_identity_file(summary.data_dir);
+    std::error_code error;
+    if (std::filesystem::exists(Path(summary.data_dir) / restored_identity_file, error)) {
+        data.timeline = "restored";  // the plugin has not started since, so it has not named one
+    } else if (values["id"] == data.id && is_identity(values["name"]) &&
+               is_identity(values["instance"])) {
+        data.timeline = values["name"];
+        data.since = parse_sequence(values["first"]);
+        summary.stamp = {values["instance"], parse_sequence(values["issued"]), true};
+    }
+    if (data.timeline != initial_timeline && data.since == 0) {
+        data.since = sequence_at(summary.instant);
+    }
 }
 
 }  // namespace hot_backup

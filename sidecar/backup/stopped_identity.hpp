@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/rabbitmq/queue/data_directory.hpp"
+#include "sidecar/repository/format/manifest.hpp"
 #include "sidecar/restore/node_directory.hpp"
 
 #include <string>
@@ -10,5 +11,9 @@ namespace hot_backup {
 
 // `data` holds the files of `directory`. Empty if they do not tell it.
 std::string find_identity(const NodeDirectory& directory, DataDirectory& data);
+
+// Sets the timeline and the stamp of an offline backup, from the files in and beside its
+// `data_dir`. The summary has its identity and instant.
+void add_stopped_timeline(Summary& summary);
 
 }  // namespace hot_backup

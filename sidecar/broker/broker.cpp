@@ -36,12 +36,13 @@ DataIdentity data_identity(const MapFields& fields) {
 }
 
 NodeIdentity node_identity(const MapFields& fields) {
+    const auto state = parse_node_state(fields.find("state") ? fields.text("state") : "");
     return {fields.text("node"), fields.text("cluster"), fields.text("rabbitmq_version"),
             fields.text("erlang_version"), fields.text("plugin_version"),
             fields.atom("metadata_store"),
             // None: a plugin of before clusters.
             fields.find("members") ? fields.texts("members") : std::vector<std::string>{},
-            data_identity(fields)};
+            state ? state->data : data_identity(fields), state};
 }
 
 // When a configuration file was changed; 1970 for a file whose time a repository cannot write down.
@@ -323,6 +324,18 @@ void Broker::pin_repository(const std::string& path, const std::string& id,
         arguments.pairs.emplace_back(erlang::atom("master_key"), erlang::binary(master_id));
     }
     connection_.call("remember_repository", std::move(arguments), quick);
+}
+
+NodeState Broker::stamp(std::uint64_t sequence, const std::string& forked) {
+    const auto result = connection_.call(
+        "stamp",
+        make_map({{"sequence", erlang::integer(sequence)}, {"forked", erlang::binary(forked)}}),
+        thorough);
+    const auto state = parse_node_state(MapFields("answer to stamp", result).text("state"));
+    if (!state) {
+        MapFields::throw_unexpected("answer to stamp", "state");
+    }
+    return *state;
 }
 
 Checkpoint Broker::begin_checkpoint(bool lock) {

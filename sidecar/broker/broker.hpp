@@ -10,6 +10,7 @@
 #include "sidecar/definitions/queue_statistics.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/manifest.hpp"
+#include "sidecar/repository/format/node_state.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -30,10 +31,10 @@ struct NodeIdentity {
     std::string rabbitmq_version;
     std::string erlang_version;
     std::string plugin_version;
-    std::string metadata_store;        // "mnesia" or "khepri"
-    std::vector<std::string> members;  // of the cluster, running or not, this node too
-    DataIdentity data = {};            // empty: the plugin is older
-    std::string state = {};  // for parse_node_state(); empty: the plugin knows no timelines
+    std::string metadata_store;           // "mnesia" or "khepri"
+    std::vector<std::string> members;     // of the cluster, running or not, this node too
+    DataIdentity data = {};               // empty: the plugin is older
+    std::optional<NodeState> state = {};  // none: the plugin has no timelines
 };
 
 // One of the node's configuration files; either content or the reason why the node could not read
@@ -194,6 +195,9 @@ public:
     // From now on the node has this one at this path.
     void pin_repository(const std::string& path, const std::string& id,
                         const std::string& master_id);
+    // Has the node record a backup's sequence number durably. If it is still on the timeline
+    // `forked`, it starts a new one first. Returns its state afterwards.
+    NodeState stamp(std::uint64_t sequence, const std::string& forked);
 
     // Reads what has arrived. To be called now and then while nothing is asked of the plugin: a
     // node drops the connection of a C node that leaves its ticks unanswered for a minute.

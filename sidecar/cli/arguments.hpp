@@ -6,6 +6,7 @@
 #include "sidecar/cli/output/verbosity.hpp"
 #include "sidecar/cli/standby_arguments.hpp"
 #include "sidecar/repository/format/codec.hpp"
+#include "sidecar/repository/format/node_state.hpp"
 #include "sidecar/repository/maintenance/retention_rules.hpp"
 #include "sidecar/transfer/amqp/amqp_endpoint.hpp"
 #include "sidecar/transfer/message_choice.hpp"
@@ -217,10 +218,11 @@ struct Arguments {
     // diff: two. The last backup before `moment` is in the place of the first one, or of all
     // others.
     std::optional<Timestamp> moment;
-    // restore, prune: the node or cluster whose backups are meant; restore: or their identity.
+    // The node or cluster whose backups are meant. Except for prune, also an identity or a
+    // timeline.
     std::string source;
-    std::string node_state;  // list, prune, history: JSON from the plugin; empty: none
-    bool all = false;        // verify, copy: backups; show, restore --into: queues
+    std::optional<NodeState> node_state;  // from the plugin
+    bool all = false;                     // verify, copy: backups; show, restore --into: queues
     ShowArguments show;
     HistoryArguments history;
     std::string output_file;      // definitions, archive; empty: standard output

@@ -1,9 +1,11 @@
 #include "sidecar/cli/choose_backup.hpp"
 
+#include "sidecar/cli/acting_node.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
+#include "sidecar/repository/maintenance/timeline.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>
@@ -12,9 +14,6 @@
 
 namespace hot_backup {
 namespace {
-
-// A warning needs no more than the oldest and the newest backup without a recorded identity.
-constexpr std::size_t samples_for_warnings = 1;
 
 void report_passed_over(const std::vector<UnreadableBackup>& backups, const std::string& relation,
                         Output& output) {
@@ -63,34 +62,6 @@ const BackupOrigin& report_found_at(const Repository& repository, const Reposito
     return *found;
 }
 
-void warn_of_other_identities(const std::vector<BackupOrigin>& origins, const BackupOrigin& chosen,
-                              Output& output) {
-    for (const BackupOrigin* other : other_identities(origins, chosen)) {
-        output.warning(source_name(chosen) + " was also backed up with other data (identity " +
-                       other->identity + "), last in " + describe_origin(*other) + ". This is " +
-                       describe_origin(chosen));
-        OrderedJson json{{"message_type", "other_identity"}};
-        json.update(to_json(*other));
-        output.message(json);
-    }
-}
-
-Error ambiguous_choice(const std::vector<const BackupOrigin*>& candidates, Output& output) {
-    std::string hint = "Choose one with --source NODE, --source IDENTITY or its ID:";
-    for (const BackupOrigin* candidate : candidates) {
-        hint += ' ' + describe_origin(*candidate) +
-                (candidate->identity.empty() ? "" : " (identity " + candidate->identity + ')') +
-                (candidate == candidates.back() ? '.' : ';');
-        OrderedJson json{{"message_type", "candidate"}};
-        json.update(to_json(*candidate));
-        output.message(json);
-    }
-    return {ErrorCode::usage,
-            "the choice of a backup is ambiguous: the repository has backups of " +
-                std::to_string(candidates.size()) + " matching brokers or identities",
-            hint};
-}
-
 Error no_such_source(const Repository& repository, const std::string& source) {
     return {ErrorCode::not_found,
             "repository " + repository.directory().string() + " has no backup of " + source,
@@ -107,12 +78,12 @@ void require_source(const Repository& repository, const std::vector<BackupOrigin
 }
 
 // An ID, or `latest` where no backup can be read: reading it says why.
-BackupOrigin named_backup(const Repository& repository, const Arguments& arguments) {
-    auto origin = read_origin(repository, repository.resolve(arguments.backups.front()));
-    if (!origin.matches(arguments.source)) {
+BackupOrigin named_backup(const Repository& repository, const std::string& text,
+                          const std::string& source) {
+    auto origin = read_origin(repository, repository.resolve(text));
+    if (!origin.matches(source)) {
         throw Error(ErrorCode::usage,
-                    "backup " + origin.id + " is of " + source_name(origin) + ", not of " +
-                        arguments.source,
+                    "backup " + origin.id + " is of " + source_name(origin) + ", not of " + source,
                     "Omit --source, or use `latest` instead of the ID.");
     }
     return origin;
@@ -120,51 +91,75 @@ BackupOrigin named_backup(const Repository& repository, const Arguments& argumen
 
 }  // namespace
 
-ChosenBackup find_backup(const Repository& repository, const std::string& text) {
-    const auto newest = repository.resolve(text);
-    if (text != "latest") {
-        return {newest, {}};
+ChosenBackup find_backup(const Repository& repository, const std::string& text, Output& output) {
+    const auto origins =
+        text == "latest" ? read_origins(repository, few_samples) : RepositoryOrigins();
+    if (origins.readable.empty()) {
+        return {repository.resolve(text), {}};
     }
-    std::vector<UnreadableBackup> passed_over;
-    const auto ids = repository.list();
-    for (auto id = ids.rbegin(); id != ids.rend(); ++id) {
-        try {
-            try_to_read(repository, *id);
-            return {*id, std::move(passed_over)};
-        } catch (const Error& error) {
-            passed_over.push_back({*id, error.what()});
-        }
+    const BackupOrigin& newest = origins.readable.back();
+    if (has_several_sources(origins.readable)) {
+        output.note("latest is " + describe_origin(newest));
+        warn_of_other_data(origins.readable, newest, output);
     }
-    return {newest, {}};
+    return {newest.id, origins.unreadable_after(newest)};
 }
 
 std::string choose_backup(const Repository& repository, const std::string& text, Output& output) {
-    const auto chosen = find_backup(repository, text);
+    const auto chosen = find_backup(repository, text, output);
     report_passed_over(chosen.passed_over, "newer", output);
-    if (text == "latest") {
-        name_source(repository, chosen.id, output);
-    }
     return chosen.id;
 }
 
-void name_source(const Repository& repository, const std::string& backup_id, Output& output) {
-    const auto origins = read_origins(repository, samples_for_warnings).readable;
-    const auto origin = std::ranges::find(origins, backup_id, &BackupOrigin::id);
-    if (origin != origins.end() && has_several_sources(origins)) {
-        output.note("latest is " + describe_origin(*origin));
-        warn_of_other_identities(origins, *origin, output);
+std::string choose_backup_to_change(const Repository& repository, const std::string& text,
+                                    const Arguments& arguments, Output& output) {
+    if (text != "latest") {
+        return arguments.source.empty() ? repository.resolve(text)
+                                        : named_backup(repository, text, arguments.source).id;
     }
+    auto origins = read_origins(repository);
+    auto& readable = origins.readable;
+    require_source(repository, readable, arguments.source);
+    if (readable.empty() && !arguments.moment) {
+        return repository.resolve(text);
+    }
+    const auto node =
+        arguments.source.empty() ? acting_node(repository, readable, arguments) : NodeState();
+    assign_lineages(repository, readable, 0, node);
+    const auto [chosen, candidates] =
+        choose_to_change(readable, {arguments.moment, arguments.source}, node);
+    if (!candidates.empty()) {
+        throw ambiguous_choice(candidates, output);
+    }
+    if (arguments.moment) {
+        return report_found_at(repository, origins, chosen, *arguments.moment, output).id;
+    }
+    if (chosen == nullptr) {
+        throw no_such_source(repository, node.node + " with its current identity and timeline");
+    }
+    const auto newer = origins.unreadable_after(*chosen);
+    if (!has_several_sources(readable)) {
+        return newer.empty() ? chosen->id : newer.front().id;
+    }
+    if (!newer.empty()) {
+        throw Error(ErrorCode::usage,
+                    "latest is ambiguous: backup " + newer.front().id +
+                        " cannot be read, and may belong to another broker",
+                    "Specify a backup ID.");
+    }
+    output.note("latest is " + describe_origin(*chosen));
+    return chosen->id;
 }
 
 std::string choose_backup_at(const Repository& repository, Timestamp moment, Output& output) {
-    const auto origins = read_origins(repository, samples_for_warnings);
+    const auto origins = read_origins(repository, few_samples);
     std::vector<const BackupOrigin*> all;
     for (const BackupOrigin& origin : origins.readable) {
         all.push_back(&origin);
     }
     const auto& found =
         report_found_at(repository, origins, last_before(all, moment), moment, output);
-    warn_of_other_identities(origins.readable, found, output);
+    warn_of_other_data(origins.readable, found, output);
     return found.id;
 }
 
@@ -172,12 +167,12 @@ BackupOrigin choose_backup_to_restore(const Repository& repository, const Argume
                                       const std::function<RestoreDestination()>& destination,
                                       Output& output) {
     if (arguments.backups.front() != "latest") {
-        return named_backup(repository, arguments);
+        return named_backup(repository, arguments.backups.front(), arguments.source);
     }
     auto origins = read_origins(repository);
     const auto& readable = origins.readable;
     if (readable.empty() && !arguments.moment) {
-        return named_backup(repository, arguments);
+        return named_backup(repository, arguments.backups.front(), arguments.source);
     }
     require_source(repository, readable, arguments.source);
     const auto choice = choose_for_restore(
@@ -189,13 +184,9 @@ BackupOrigin choose_backup_to_restore(const Repository& repository, const Argume
     if (arguments.moment) {
         report_found_at(repository, origins, choice.chosen, *arguments.moment, output);
     } else {
-        std::erase_if(origins.unreadable, [&](const UnreadableBackup& backup) {
-            return backup.id < choice.chosen->id;
-        });
-        std::ranges::reverse(origins.unreadable);
-        report_passed_over(origins.unreadable, "newer", output);
+        report_passed_over(origins.unreadable_after(*choice.chosen), "newer", output);
     }
-    warn_of_other_identities(readable, *choice.chosen, output);
+    warn_of_other_data(readable, *choice.chosen, output);
     return *choice.chosen;
 }
 
@@ -219,14 +210,18 @@ Period choose_period(const Repository& repository, const Arguments& arguments,
     std::map<std::string, Timestamp> instants;
     for (const auto& origin : readable) {
         if (choice.chosen != nullptr && origin.lineage == choice.chosen->lineage &&
-            origin.matches(arguments.source)) {
+            is_in_history_of(origin, *choice.chosen) && origin.matches(arguments.source)) {
             instants[origin.id] = origin.instant;
         }
     }
     for (const auto& backup : origins.unreadable) {
         instants[backup.id] = time_of_backup(backup.id);
     }
-    for (const auto& [id, instant] : instants) {
+    for (const std::string& id : origins.ids()) {
+        if (!instants.contains(id)) {
+            continue;
+        }
+        const Timestamp instant = instants.at(id);
         if (instant >= period.since.value_or(instant)) {
             (instant <= period.until.value_or(instant) ? period.backups : period.later)
                 .push_back(id);
@@ -242,7 +237,7 @@ Period choose_period(const Repository& repository, const Arguments& arguments,
     }
     if (several && choice.chosen != nullptr) {
         output.note("only backups of " + printable(source_name(*choice.chosen)) + " are read");
-        warn_of_other_identities(readable, *choice.chosen, output);
+        warn_of_other_data(readable, *choice.chosen, output);
     }
     return period;
 }
@@ -297,14 +292,6 @@ Timestamp instant_of(const Repository& repository, const std::string& backup_id)
     return repository.has_cluster(backup_id)
                ? repository.read_cluster(backup_id).summary.instant
                : repository.read_manifest(backup_id).summary().instant;
-}
-
-void try_to_read(const Repository& repository, const std::string& backup_id) {
-    if (repository.has_cluster(backup_id)) {
-        repository.read_cluster(backup_id);
-    } else {
-        repository.read_manifest(backup_id);
-    }
 }
 
 }  // namespace hot_backup

@@ -19,8 +19,16 @@ struct ChosenBackup {
 };
 
 // As Repository::resolve(), but `latest` is the newest backup that can be read: those that are
-// newer are passed over. Where none can be read it is the newest one.
-ChosenBackup find_backup(const Repository& repository, const std::string& text);
+// newer are passed over. Where none can be read it is the newest one. If the repository has
+// several sources, it prints whose backup that is.
+ChosenBackup find_backup(const Repository& repository, const std::string& text, Output& output);
+// The same, with a warning for each backup that was passed over.
+std::string choose_backup(const Repository& repository, const std::string& text, Output& output);
+
+// For a command that deletes or annotates: `latest` and --at select a backup of --source, or of
+// acting_node(). Errors as of choose_backup_to_restore().
+std::string choose_backup_to_change(const Repository& repository, const std::string& text,
+                                    const Arguments& arguments, Output& output);
 
 // The last backup whose instant is not after the moment; it says which one that is, and warns of
 // each that cannot be read and may be a later one. Error not_found: there is none.
@@ -39,10 +47,6 @@ BackupOrigin choose_backup_to_restore(const Repository& repository, const Argume
 Period choose_period(const Repository& repository, const Arguments& arguments,
                      const std::function<RestoreDestination()>& destination, Output& output);
 
-// Where the repository has backups of several sources, says which one this backup is of, and warns
-// if its node has had other data.
-void name_source(const Repository& repository, const std::string& backup_id, Output& output);
-
 // The repository of a command, and those that --with names.
 // Errors as of Repository::open().
 std::vector<Repository> open_repositories(const Arguments& arguments);
@@ -58,11 +62,5 @@ std::string resolve_whole(const Repository& repository, const std::string& text)
 
 // What a backup, of a node or of a cluster, shows. Errors as of reading its manifest.
 Timestamp instant_of(const Repository& repository, const std::string& backup_id);
-
-// Throws the Error that keeps a backup, of a node or of a cluster, from being read.
-void try_to_read(const Repository& repository, const std::string& backup_id);
-
-// The same for a command that is about this one only: it warns of each that was passed over.
-std::string choose_backup(const Repository& repository, const std::string& text, Output& output);
 
 }  // namespace hot_backup

@@ -67,7 +67,8 @@ KnownOption known_option(const CLI::Option& option) {
 
 KnownCommand known_command(const CLI::App& command) {
     KnownCommand known{command.get_name(), command.get_description(), command.get_footer(), {}, {}};
-    for (const auto* option : command.get_options()) {
+    const auto is_public = [](const CLI::Option* option) { return !option->get_group().empty(); };
+    for (const auto* option : command.get_options(is_public)) {
         (option->nonpositional() ? known.options : known.arguments)
             .push_back(known_option(*option));
     }

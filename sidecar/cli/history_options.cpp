@@ -31,9 +31,10 @@ void add_history(Parser& parser) {
               "Use only backups from this time on, such as 14:05 or \"2 hours ago\".");
     add_bound("--until", wanted.until, "Use only backups up to this time.");
     history
-        ->add_option("--source", parser.arguments.source,
-                     "Use the backups of this node, cluster or identity. Default: the source of "
-                     "the newest backup that contains the queue.")
+        ->add_option(
+            "--source", parser.arguments.source,
+            "Use the backups of this node, cluster, identity or timeline. Default: the source of "
+            "the newest backup that contains the queue.")
         ->type_name("NODE");
     history->add_option("--identity", wanted.identity, "Use only backups with this identity.")
         ->type_name("IDENTITY");
@@ -43,8 +44,13 @@ void add_history(Parser& parser) {
         ->type_name("DIR");
     history->add_flag("--exact", wanted.exact,
                       "Read every backup and count exactly, without a time limit.");
+    parser.add_node_state(*history);
     history->callback([&parser, queue, deleted] {
         parser.arguments.command = Arguments::Command::history;
+        if (const auto& node = parser.arguments.node_state) {
+            parser.arguments.source = node->node;
+            parser.arguments.history.identity = node->data.id;
+        }
         if (queue->count() == 0 && deleted->count() == 0) {
             throw Error(ErrorCode::usage, "history needs --queue or --deleted",
                         "Name a queue with --queue, or list the deleted ones with --deleted.");

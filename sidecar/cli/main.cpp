@@ -82,9 +82,16 @@ ExitCode run(const Arguments& arguments, Output& output) {
     return exit_usage;
 }
 
-// What was named by a moment has an ID from here on. A restore chooses by its target, too.
+// These commands choose among the backups of one broker.
+bool chooses_by_source(Arguments::Command command) {
+    using enum Arguments::Command;
+    return command == restore || command == remove || command == protect || command == unprotect ||
+           command == tag || command == note;
+}
+
+// For the other commands, --at becomes an ID here.
 ExitCode run_with_backup(Arguments arguments, Output& output) {
-    if (arguments.moment && arguments.command != Arguments::Command::restore) {
+    if (arguments.moment && !chooses_by_source(arguments.command)) {
         const auto repository = open_repository(arguments.repository);
         arguments.backups.front() = choose_backup_at(repository, *arguments.moment, output);
     }
@@ -115,13 +122,13 @@ bool has_repository(const Path& place) {
     }
 }
 
-// The commands of a schedule. All others read what the store itself has.
+// The commands of a schedule and of monitoring. All others read what the store itself has.
 bool uses_object_cache(const Arguments& arguments) {
     using Command = Arguments::Command;
     const auto command = arguments.command;
     return command == Command::create || command == Command::port || command == Command::list ||
-           command == Command::prune || command == Command::copy ||
-           (command == Command::verify && arguments.only_new);
+           command == Command::prune || command == Command::copy || command == Command::check ||
+           command == Command::status || (command == Command::verify && arguments.only_new);
 }
 
 // A command that was told no repository works in the node's.
@@ -129,6 +136,9 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
     const auto command = arguments.command;
     if (command == Arguments::Command::messages && !arguments.directory.directory.empty()) {
         return run(arguments, output);
+    }
+    if (uses_object_cache(arguments)) {
+        enable_object_cache(command != Arguments::Command::create);
     }
     if (command == Arguments::Command::check) {  // which reports a bad repository as one item
         return run(arguments, output);
@@ -142,9 +152,6 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
     if (command == Arguments::Command::standby ||
         (command == Arguments::Command::key && arguments.key.action == "generate")) {
         return run(arguments, output);
-    }
-    if (uses_object_cache(arguments)) {
-        enable_object_cache(command != Arguments::Command::create);
     }
     if (names_store(arguments)) {
         complete_environment(configured_repository().store);

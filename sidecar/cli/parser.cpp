@@ -75,12 +75,26 @@ void Parser::add_moment(CLI::App& subcommand) {
 
 void Parser::require_backup(CLI::App& subcommand, CLI::Option& id, Arguments::Command command) {
     add_moment(subcommand);
+    add_node_state(subcommand);
+    subcommand
+        .add_option("--source", arguments.source,
+                    "The node, cluster, identity or timeline that latest and --at refer to. "
+                    "Default: the local node.")
+        ->type_name("NODE");
     subcommand.callback([this, command, &id] {
         arguments.command = command;
         if (id.count() == 0 && !arguments.moment) {
             throw CLI::RequiredError("ID");
         }
     });
+}
+
+void Parser::add_node_state(CLI::App& subcommand) {
+    subcommand
+        .add_option_function<std::string>(
+            "--node-state",
+            [this](const std::string& json) { arguments.node_state = parse_node_state(json); })
+        ->group("");
 }
 
 void Parser::add_connection(CLI::App& subcommand) {

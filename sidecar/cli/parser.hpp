@@ -38,6 +38,8 @@ struct Parser {
     static CLI::Option* add_tags(CLI::App& subcommand, const std::string& name,
                                  std::vector<std::string>& tags, const std::string& description);
     void add_retry_lock(CLI::App& subcommand);
+    // Hidden: only the plugin passes it.
+    void add_node_state(CLI::App& subcommand);
     // Of a command that boots a broker from a backup.
     std::vector<CLI::Option*> add_sandbox(CLI::App& subcommand);
 };

@@ -64,9 +64,9 @@ void add_search(Parser& parser) {
     add_limit(*search, "--until", period.until, period.typed,
               "Search only backups up to this time.");
     search
-        ->add_option(
-            "--source", arguments.source,
-            "Node, cluster or identity whose backups to search, if the repository has several.")
+        ->add_option("--source", arguments.source,
+                     "Node, cluster, identity or timeline whose backups to search, if the "
+                     "repository has several.")
         ->type_name("NODE");
     search
         ->add_option("--with", arguments.cluster.with,

@@ -146,9 +146,9 @@ void add_restore(Parser& parser) {
         Arguments::Command::restore);
     parser.add_backup(*restore);
     restore
-        ->add_option(
-            "--source", parser.arguments.source,
-            "Restore a backup of this node, cluster or identity. Default: the target's own.")
+        ->add_option("--source", parser.arguments.source,
+                     "Restore a backup of this node, cluster, identity or timeline. Default: the "
+                     "target's own.")
         ->type_name("NODE");
     restore
         ->add_option("--target-dir", parser.arguments.target_dir,

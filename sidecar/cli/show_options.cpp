@@ -50,6 +50,7 @@ void add_list(Parser& parser) {
     list->add_flag("--changes", parser.arguments.only_changes,
                    "For scripts: list only the backups that are new or changed since the stamp.")
         ->needs(unless);
+    parser.add_node_state(*list);
 }
 
 void add_show(Parser& parser) {

@@ -122,6 +122,8 @@ void add_prune(Parser& parser) {
              "Keep the last N weekly backups. Weeks begin on Monday.");
     add_rule("--keep-monthly", rules.monthly, "Keep the last N monthly backups.");
     add_rule("--keep-yearly", rules.yearly, "Keep the last N yearly backups.");
+    Parser::add_tags(*prune, "--keep-tag", rules.tags,
+                     "Keep all backups with this tag. Can be repeated.");
     prune
         ->add_option("--source", parser.arguments.source,
                      "Prune only the backups of this node or its cluster. Default: all.")
@@ -131,6 +133,12 @@ void add_prune(Parser& parser) {
                      "Prune only the backups of this identity, as printed by `show`. Default: each "
                      "identity separately.")
         ->type_name("IDENTITY");
+    prune
+        ->add_option("--timeline", parser.arguments.prune.timeline,
+                     "Prune only the backups of this timeline, as printed by `show`. Default: each "
+                     "timeline separately.")
+        ->type_name("TIMELINE");
+    parser.add_node_state(*prune);
     parser.add_retry_lock(*prune);
     prune->add_flag("-y,--yes", parser.arguments.prune.yes, "Do not ask for confirmation.");
     prune->add_flag("--dry-run", parser.arguments.prune.dry_run,

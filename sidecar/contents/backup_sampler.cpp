@@ -70,7 +70,20 @@ std::vector<StoredVhost> list_stored_queues(const BackupSet& backup) {
     const auto& holder = backup.with_metadata();
     StoredSnapshot stored(*holder.repository, holder.backup);
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    return list_queues(snapshot, holder.summary.rabbitmq_version, std::move(statistics));
+    auto vhosts = list_queues(snapshot, holder.summary.rabbitmq_version, std::move(statistics));
+    // The metadata still has the queues of a missing node, but their messages cannot be restored.
+    std::set<std::pair<std::string_view, std::string_view>> lost;
+    for (const AffectedQueue& queue : backup.affected) {
+        if (queue.present == 0) {
+            lost.emplace(queue.vhost, queue.name);
+        }
+    }
+    for (StoredVhost& vhost : vhosts) {
+        std::erase_if(vhost.queues, [&](const StoredQueue& queue) {
+            return lost.contains({vhost.name, queue.statistics.name});
+        });
+    }
+    return vhosts;
 }
 
 }  // namespace

@@ -165,9 +165,8 @@ private:
         if (summary.part) {
             write_marker(origin_file, summary.part->cluster_backup);
         }
-        if (!summary.identity.id.empty()) {
-            write_marker(restored_identity_file, summary.identity.id);
-        }
+        // Even an empty one makes the plugin start a new timeline.
+        write_marker(restored_identity_file, summary.identity.id);
     }
 
     void write_marker(std::string_view name, std::string_view content) const {

@@ -87,8 +87,8 @@ std::optional<Round> Follower::step() {
         state_, state_.delay_ms == 0
                     ? std::nullopt
                     : std::optional(now() - std::chrono::milliseconds(state_.delay_ms)));
-    const bool is_new = newest && newest->id > state_.backup;
-    if (successor && !is_new && successor->id > state_.backup) {
+    const bool is_new = newest && is_after_applied(*newest, state_);
+    if (successor && !is_new && is_after_applied(*successor, state_)) {
         stop("backup " + successor->id + " is from " + successor->name + " with the identity " +
              successor->identity + ", and the standby follows " + state_.source_name + " with " +
              state_.source);
@@ -173,7 +173,7 @@ Round promote_standby(PluginTarget& target, const std::vector<Repository>& repos
     const auto [backup, successor, damaged] =
         SourceBackups(repositories.front()).choose(state, until);
     // Without --at, an earlier backup would take messages away.
-    if (!backup || (!until && backup->id < state.backup)) {
+    if (!backup || (!until && backup->id != state.backup && !is_after_applied(*backup, state))) {
         throw Error(ErrorCode::not_found,
                     "the repository has no backup of " + state.source_name +
                         (until ? " at or before " + to_text(*until) : " as new as the standby"),

@@ -1,5 +1,8 @@
 #include "sidecar/standby/source_backups.hpp"
 
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/backup_order.hpp"
+
 namespace hot_backup {
 
 SourceBackups::Choice SourceBackups::choose(const StandbyState& state,
@@ -12,16 +15,24 @@ SourceBackups::Choice SourceBackups::choose(const StandbyState& state,
         is_cluster.insert_or_assign(std::move(id), true);
     }
     std::erase_if(origins_, [&](const auto& known) { return !is_cluster.contains(known.first); });
+    std::erase_if(wholes_, [&](const auto& known) { return !is_cluster.contains(known.first); });
     Choice choice;
+    std::vector<BackupOrigin> found;
+    std::set<std::string> seen;
+    // The IDs of parts are in the order of writing, even if those of their cluster backups are not.
     for (auto entry = is_cluster.rbegin(); entry != is_cluster.rend(); ++entry) {
+        const std::string& id = entry->second ? entry->first : whole_of(entry->first);
+        if (!is_cluster.contains(id) || !seen.insert(id).second) {
+            continue;
+        }
         std::optional<BackupOrigin> backup;
         try {
-            backup = origin(entry->first, entry->second);
+            backup = origin(id);
         } catch (const Error& error) {
             if (error.code() != ErrorCode::damaged) {
                 throw;
             }
-            choice.damaged.push_back(entry->first);
+            choice.damaged.push_back(id);
         }
         if (!backup || (until && backup->instant > *until)) {
             continue;
@@ -29,27 +40,49 @@ SourceBackups::Choice SourceBackups::choose(const StandbyState& state,
         const bool same_data = backup->identity == state.source;
         const bool same_name = backup->is_of(state.source_name);
         if (same_data && same_name) {
-            choice.newest = backup;
-            break;
-        }
-        if (!choice.successor && (same_name || (same_data && backup->of_cluster))) {
+            found.push_back(*backup);
+            if (!backup->offline) {
+                break;
+            }
+        } else if (!choice.successor && (same_name || (same_data && backup->of_cluster))) {
             choice.successor = backup;
         }
+    }
+    if (!found.empty()) {
+        sort_by_data(found);
+        choice.newest = found.back();
     }
     return choice;
 }
 
-const std::optional<BackupOrigin>& SourceBackups::origin(const std::string& id, bool of_cluster) {
+const std::string& SourceBackups::whole_of(const std::string& manifest_id) {
+    if (const auto known = wholes_.find(manifest_id); known != wholes_.end()) {
+        return known->second;
+    }
+    return wholes_.emplace(manifest_id, repository_.cluster_of(manifest_id).value_or(manifest_id))
+        .first->second;
+}
+
+bool is_after_applied(const BackupOrigin& backup, const StandbyState& state) {
+    if (state.backup.empty() || backup.id == state.backup) {
+        return state.backup.empty();
+    }
+    if (backup.offline) {
+        return backup.id > state.backup && backup.instant >= state.instant;
+    }
+    return backup.id > state.backup ||
+           (backup.of_cluster && backup.sequence > sequence_at(time_of_backup(state.backup)));
+}
+
+const std::optional<BackupOrigin>& SourceBackups::origin(const std::string& id) {
     if (const auto known = origins_.find(id); known != origins_.end()) {
         return known->second;
     }
     std::optional<BackupOrigin> found;
     try {
-        if (of_cluster || !repository_.cluster_of(id)) {
-            found = read_origin(repository_, id);
-        }
+        found = read_origin(repository_, id);
         // One that was made from a stopped node's files alone lacks the definitions.
-        if (found && !found->bootable) {
+        if (!found->bootable) {
             found.reset();
         }
     } catch (const Error& error) {

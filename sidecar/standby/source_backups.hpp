@@ -24,10 +24,16 @@ public:
     Choice choose(const StandbyState& state, std::optional<Timestamp> until);
 
 private:
-    const std::optional<BackupOrigin>& origin(const std::string& id, bool of_cluster);
+    // The ID of its cluster backup for a part, otherwise its own.
+    const std::string& whole_of(const std::string& manifest_id);
+    const std::optional<BackupOrigin>& origin(const std::string& id);
 
     const Repository& repository_;
     std::map<std::string, std::optional<BackupOrigin>> origins_;  // none: it cannot be followed
+    std::map<std::string, std::string> wholes_;
 };
+
+// Whether the backup has newer data than the last one that was applied.
+bool is_after_applied(const BackupOrigin& backup, const StandbyState& state);
 
 }  // namespace hot_backup

@@ -239,4 +239,51 @@ TEST_CASE("latest follows a node that was renamed, but not one that was cloned")
     CHECK(history.restore("anywhere").exit_code == 2);
 }
 
+TEST_CASE("latest warns of an unconfirmed succession, and lists concurrent timelines") {
+    History history;
+    const auto original = history.add("rabbit@a", {"same"});
+    const auto last = sequence_at(time_of_backup(original));
+    DataIdentity branch{.id = "same", .timeline = "second", .since = last + 1};
+    const std::string name = GENERATE("rabbit@a", "rabbit@renamed");
+    const auto unconfirmed = history.add(name, branch);
+    const auto warned = history.restore("anywhere");
+    CHECK_THAT(warned.output, restores(unconfirmed));
+    CHECK_THAT(warned.error_output, Contains("WARNING") && Contains(original));
+    CHECK(history.prune({"--keep-last", "1"}) == Ids{original, unconfirmed});
+
+    branch.succeeds = {{"initial", last, "rabbit@a"}};
+    const auto confirmed = history.add(name, branch);
+    CHECK_THAT(history.restore("anywhere").error_output, !Contains("WARNING"));
+    CHECK(history.prune({"--keep-last", "1", "--source", name}) == Ids{confirmed});
+
+    // The original was still running, which voids the succession.
+    const auto continued = history.add("rabbit@a", {"same"});
+    const auto newest = history.add(name, branch);
+    CHECK(history.prune({"--keep-last", "1", "--timeline", "second"}) == Ids{continued, newest});
+    CHECK_THAT(history.restore("anywhere").error_output,
+               Contains("--source TIMELINE") && Contains(continued) && Contains(newest));
+    CHECK_THAT(history.restore("anywhere", {"--source", "initial"}).output, restores(continued));
+    CHECK(history.into("rabbit@a", {"same"}) == continued);
+}
+
+TEST_CASE("a command that changes a backup never guesses between brokers") {
+    History history;
+    const auto own = history.add("rabbit@a", {"a"});
+    const auto other = history.add("rabbit@b", {"b"});
+    for (const Ids& command : std::vector<Ids>{{"delete", "latest"},
+                                               {"delete", "--at", "2021-01-01 00:00"},
+                                               {"protect", "latest"},
+                                               {"unprotect", "latest"},
+                                               {"tag", "latest", "--add", "x"},
+                                               {"note", "latest", "--text", "x"}}) {
+        CHECK_THAT(history.run(command).error_output, Contains("ambiguous"));
+    }
+    CHECK_THAT(history.run({"tag", "latest", "--add", "x", "--source", "rabbit@a"}).output,
+               Contains(own));
+    CHECK(harness::run_cli({"delete", "latest", "-r", history.path()},
+                           {.environment = {{"RABBITMQ_NODENAME", "rabbit@a"}}})
+              .exit_code == 0);
+    CHECK(history.open().list() == Ids{other});
+}
+
 }  // namespace identity_cases

@@ -7,6 +7,7 @@
 #include "sidecar/cli/create/directory_report.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/backup_order.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/sandbox/revived_node.hpp"
 #include "sidecar/storage/noatime_read.hpp"
@@ -105,6 +106,26 @@ std::string likely_version(const NodeDirectory& node, const Arguments& arguments
     const RabbitmqVersion by_store =
         node.khepri ? RabbitmqVersion{4, 2, 0} : RabbitmqVersion{3, 13, 0};
     return series_text(node.series.value_or(by_store)) + ".0";
+}
+
+void warn_if_outdated(const Repository& repository, BackupResult& result) {
+    std::vector origins{origin_of(result.id, result.summary)};
+    visit_recent_backups(repository, repository.list_manifests(), result.summary.node,
+                         [&](const BackupOrigin& origin) {
+                             if (origin.identity != origins.front().identity ||
+                                 origin.timeline != origins.front().timeline) {
+                                 return true;
+                             }
+                             origins.push_back(origin);
+                             return origin.offline;
+                         });
+    sort_by_data(origins);
+    if (origins.back().id != result.id) {
+        result.warnings.push_back("backup " + origins.back().id +
+                                  " has newer data, so this one is not `latest`, and retention "
+                                  "may delete it. To keep it, run `rabbitmq-hot-backup protect " +
+                                  result.id + '`');
+    }
 }
 
 class DirectoryBackup {
@@ -233,7 +254,8 @@ private:
         };
     }
 
-    void print(const BackupResult& result, const DirectoryReport& report, OrderedJson more) {
+    void print(BackupResult result, const DirectoryReport& report, OrderedJson more) {
+        warn_if_outdated(open_repository(repository_), result);
         output_.line("found " + printable(node_.node) + " in " + printable(node_.path.string()) +
                      ": " + report.totals());
         report.print_affected_queues(output_);

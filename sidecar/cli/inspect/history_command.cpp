@@ -4,11 +4,28 @@
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/timeline.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace hot_backup {
 namespace {
+
+// Leaves the history of the plugin's timeline, or else of the newest backup. Returns the rest.
+Lineage split_off_concurrent(Lineage& lineage, const Arguments& arguments) {
+    const BackupOrigin* last = &lineage.newest();
+    for (const BackupOrigin* origin : lineage.backups) {
+        if (arguments.node_state && origin->timeline == arguments.node_state->data.timeline) {
+            last = origin;
+        }
+    }
+    Lineage others;
+    for (const Lineage all = std::exchange(lineage, {}); const BackupOrigin* origin : all.backups) {
+        (is_in_history_of(*origin, *last) ? lineage : others).add(*origin);
+    }
+    return others;
+}
 
 // The wanted backups by lineage, the lineage with the newest backup first.
 std::vector<Lineage> wanted_lineages(const std::vector<BackupOrigin>& origins,
@@ -25,8 +42,14 @@ std::vector<Lineage> wanted_lineages(const std::vector<BackupOrigin>& origins,
         }
     }
     std::erase_if(lineages, [](const Lineage& lineage) { return lineage.backups.empty(); });
+    for (std::size_t index = 0; index < lineages.size(); ++index) {
+        if (auto others = split_off_concurrent(lineages[index], arguments);
+            !others.backups.empty() && !arguments.node_state) {
+            lineages.push_back(std::move(others));
+        }
+    }
     std::ranges::sort(lineages, std::greater{},
-                      [](const Lineage& lineage) { return lineage.newest().id; });
+                      [](const Lineage& lineage) { return lineage.newest().position; });
     return lineages;
 }
 
@@ -68,7 +91,9 @@ void name_other_lineages(const std::vector<Lineage>& lineages, const Lineage& sh
             const auto& newest = other.newest();
             output.note("not shown: " + plural(other.backups.size(), "backup", "backups") + " of " +
                         source_name(newest) + ", up to " + newest.id + "; see --source " +
-                        (other.shares_name_with(shown) ? other.identity() : newest.name));
+                        (!other.shares_name_with(shown)         ? newest.name
+                         : other.identity() == shown.identity() ? newest.timeline
+                                                                : other.identity()));
         }
     }
 }

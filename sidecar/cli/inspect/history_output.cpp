@@ -40,9 +40,10 @@ OrderedJson depth_json(const char* message_type, const BackupOrigin& backup,
     return json;
 }
 
-std::string restore_command_line(const BackupOrigin& backup, const StoredQueue& queue,
-                                 const Arguments& arguments) {
-    const auto& node = backup.of_cluster ? backup.members.front() : backup.name;
+// The target is a node of the `newest` backup: others may have left since.
+std::string restore_command_line(const BackupOrigin& backup, const BackupOrigin& newest,
+                                 const StoredQueue& queue, const Arguments& arguments) {
+    const auto& node = newest.nodes.begin()->first;
     std::string command = "rabbitmq-hot-backup restore " + backup.id;
     const auto add = [&](const char* option, const std::string& value) {
         if (!value.empty()) {
@@ -109,7 +110,8 @@ void print_fall(const QueueHistory& history, const QueueFall& fall, bool with_te
     const auto& before = history.depths[fall.before];
     const auto& after = history.depths[fall.after];
     const auto& source = history.depths[fall.restore_from];
-    const auto command = restore_command_line(*source.backup, *source.queue, arguments);
+    const auto command = restore_command_line(*source.backup, *history.depths.back().backup,
+                                              *source.queue, arguments);
     output.message({{"message_type", "fall"},
                     {"kind", after.queue ? "fell" : "deleted"},
                     {"before", before.backup->id},
@@ -168,8 +170,8 @@ void print_history(const QueueHistory& history, const Arguments& arguments, Outp
     if (history.falls.empty()) {
         output.line("");
         output.line("No drop in these backups. If the queue lost messages since the last one:");
-        output.line("  " +
-                    printable(restore_command_line(*newest.backup, *newest.queue, arguments)));
+        output.line("  " + printable(restore_command_line(*newest.backup, *newest.backup,
+                                                          *newest.queue, arguments)));
     }
     const auto estimated =
         static_cast<std::size_t>(std::ranges::count_if(history.depths, [](const QueueDepth& depth) {
@@ -210,7 +212,8 @@ void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newe
         const auto& first = deleted.queues.front();
         output.line("");
         output.line("To restore the first of them:");
-        output.line("  " + printable(restore_command_line(*first.backup, first.queue, arguments)));
+        output.line("  " +
+                    printable(restore_command_line(*first.backup, newest, first.queue, arguments)));
     }
     print_limits(estimated, deleted.unread, output);
     output.summary({{"source", to_json(newest)},

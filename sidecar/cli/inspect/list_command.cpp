@@ -6,14 +6,14 @@
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/cluster_parts_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
-#include "sidecar/repository/format/message_estimate.hpp"
+#include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <optional>
 
 namespace hot_backup {
@@ -38,18 +38,21 @@ std::string row(const std::array<std::string, column_count>& cells) {
 // What is said of one manifest.
 struct Entry {
     std::string id;
-    std::string line;                  // for people or for programs; empty: it is no backup
-    std::vector<PlacedPart> parts;     // of a cluster's backup
-    std::optional<std::string> whole;  // of a part: its cluster's backup
-    std::string node;                  // of a part
+    std::string line;               // for people or for programs; empty: it is not listed
+    std::vector<PlacedPart> parts;  // of a cluster's backup
     std::optional<ErrorCode> error;
 };
 
 // Reads manifests and puts them into words, in any thread.
 class Describer {
 public:
-    Describer(const Repository& repository, const Arguments& arguments, const Output& output)
-        : repository_(repository), arguments_(arguments), at_hand_{repository}, output_(output) {
+    Describer(const Repository& repository, const BackupJudge& judge, const Arguments& arguments,
+              const Output& output)
+        : repository_(repository),
+          judge_(judge),
+          arguments_(arguments),
+          at_hand_{repository},
+          output_(output) {
         try {
             annotations_.emplace(repository);
         } catch (const SystemError&) {
@@ -98,15 +101,14 @@ private:
         const ManifestReader manifest(repository_.file_system(),
                                       repository_.manifest_path(entry.id), entry.id);
         const Summary& summary = manifest.summary();
-        if (summary.part) {
-            entry.whole = summary.part->cluster_backup;
-            entry.node = summary.node;
-        } else if (!is_wanted(entry, summary)) {
+        if (!is_wanted(entry, summary)) {
             return;
-        } else if (output_.json()) {
-            for_programs(entry, to_json(entry.id, summary), manifest.path(), summary.instant);
+        }
+        if (output_.json()) {
+            for_programs(entry, to_json(entry.id, summary), manifest.path(),
+                         origin_of(entry.id, summary));
         } else {
-            for_people(entry, summary, new_bytes(summary),
+            for_people(entry, origin_of(entry.id, summary), summary.bytes, new_bytes(summary),
                        summary.cut ? format_pause(summary.cut->pause_us) : "-",
                        summary.node + (summary.not_bootable ? " (not bootable)" : ""));
         }
@@ -123,21 +125,17 @@ private:
             auto json = to_json(entry.id, manifest);
             add_states(json, entry.parts);
             for_programs(entry, std::move(json), repository_.cluster_path(entry.id),
-                         summary.instant);
+                         origin_of(entry.id, manifest));
         } else {
             for_people(
-                entry, summary, summary.new_bytes, format_pause(summary.stop.pause_us),
+                entry, origin_of(entry.id, manifest), summary.bytes, summary.new_bytes,
+                format_pause(summary.stop.pause_us),
                 "cluster of " + std::to_string(manifest.parts.size()) + ": " + summary.cluster);
         }
     }
 
     // It is listed and not left out: it takes space, and the operator has to know.
     void describe_unreadable(Entry& entry, const Error& error) const {
-        entry.whole = repository_.cluster_of(entry.id);
-        if (entry.whole) {
-            entry.node = entry.id;  // nobody can tell the node
-            return;
-        }
         // It may be of any node, so only its tags can exclude it.
         if (!has_wanted_tags(entry)) {
             return;
@@ -149,28 +147,36 @@ private:
                                     : entry.id + "  UNREADABLE: " + printable(error.what());
     }
 
-    // `summary`: of a node or of a cluster.
-    void for_people(Entry& entry, const auto& summary, std::uint64_t new_bytes,
-                    const std::string& pause, const std::string& node) const {
+    void for_people(Entry& entry, const BackupOrigin& origin, std::uint64_t bytes,
+                    std::uint64_t new_bytes, const std::string& pause, std::string node) const {
         const Annotations annotations = annotations_of(entry);
-        entry.line =
-            row({entry.id, moment_text(summary.instant), format_age(age_of(summary.instant)),
-                 format_bytes(summary.bytes), format_bytes(new_bytes), pause,
-                 std::to_string(summary.counts.queues), messages_text(estimate_messages(summary)),
-                 describe_checks(annotations, now_), annotations.protection ? "yes" : "-",
-                 printable(node), printable(joined(annotations.tags, ","))});
+        if (origin.timeline != initial_timeline) {
+            node += " (timeline " + origin.timeline + ')';
+        }
+        if (const auto condition = judge_.judge(origin, annotations);
+            origin.bootable && !condition.problems.empty()) {
+            node += " (" + describe_verdict({origin, condition}) + ')';
+        }
+        entry.line = row({entry.id, moment_text(origin.instant), format_age(age_of(origin.instant)),
+                          format_bytes(bytes), format_bytes(new_bytes), pause,
+                          std::to_string(origin.queues), messages_text(origin.messages),
+                          describe_checks(annotations, now_), annotations.protection ? "yes" : "-",
+                          printable(node), printable(joined(annotations.tags, ","))});
     }
 
     void for_programs(Entry& entry, OrderedJson json, const Path& manifest,
-                      Timestamp instant) const {
+                      const BackupOrigin& origin) const {
         json["manifest"] = manifest.string();
         json["encrypted"] = repository_.master_keys() != nullptr;
-        json["age_seconds"] = age_of(instant).count();
-        add_annotations(json, annotations_of(entry));
+        json["age_seconds"] = age_of(origin.instant).count();
+        const Annotations annotations = annotations_of(entry);
+        add_annotations(json, annotations);
+        add_verdict(json, judge_.judge(origin, annotations));
         entry.line = output_.summary_line(std::move(json));
     }
 
     const Repository& repository_;
+    const BackupJudge& judge_;
     const Arguments& arguments_;
     const std::vector<Repository> at_hand_;
     const Output& output_;
@@ -187,15 +193,9 @@ public:
           output_(output),
           clusters_(repository.clusters()) {}
 
-    // Of all manifests, or of these backups.
-    void print(const std::optional<std::vector<std::string>>& only) {
-        auto ids = only.value_or(std::vector<std::string>());
-        if (!only) {
-            ids = repository_.list_manifests();
-            const auto added = ids.insert(ids.end(), clusters_.begin(), clusters_.end());
-            std::inplace_merge(ids.begin(), added, ids.end());
-        }
-        const Describer describer(repository_, arguments_, output_);
+    // `only_changes`: `ids` are not all backups.
+    void print(const std::vector<std::string>& ids, bool only_changes, const BackupJudge& judge) {
+        const Describer describer(repository_, judge, arguments_, output_);
         constexpr std::size_t at_once = 1000;  // what is read is some kilobytes each
         for (std::size_t begin = 0; begin < ids.size(); begin += at_once) {
             std::vector<Entry> entries(std::min(at_once, ids.size() - begin));
@@ -206,7 +206,7 @@ public:
                            });
             std::ranges::for_each(entries, [&](const Entry& entry) { print(entry); });
         }
-        if (backups_ == 0 && !only) {
+        if (backups_ == 0 && !only_changes) {
             const bool filters = !arguments_.source.empty() || !arguments_.tags.empty();
             output_.line((filters ? "no matching backups in " : "no backups in ") +
                          repository_.directory().string());
@@ -229,9 +229,6 @@ private:
     }
 
     void print(const Entry& entry) {
-        if (entry.whole && !is_cluster(*entry.whole)) {
-            doubtful_[*entry.whole].push_back({entry.node, entry.id});
-        }
         if (entry.line.empty()) {
             return;
         }
@@ -251,10 +248,12 @@ private:
 
     // They take space, and somebody has to settle them.
     void print_doubtful() const {
-        for (const auto& [id, parts] : doubtful_) {
+        for (const auto& [id, parts] : parts_in_doubt(repository_)) {
             std::string nodes;
             OrderedJson json{{"message_type", "in_doubt"}, {"backup", id}};
-            for (const auto& [node, backup] : parts) {
+            for (const std::string& backup : parts) {
+                auto node = repository_.node_of(backup);
+                node = node.empty() ? backup : node;
                 nodes += (nodes.empty() ? "" : ", ") + printable(node);
                 json["parts"].push_back({{"node", node}, {"backup", backup}});
             }
@@ -270,8 +269,6 @@ private:
     std::size_t backups_ = 0;
     std::size_t unreadable_ = 0;
     ErrorCode code_ = ErrorCode::failed;
-    // Of each cluster backup that is none, its parts here: node and ID.
-    std::map<std::string, std::vector<std::pair<std::string, std::string>>> doubtful_;
 };
 
 // What there is of the path: a repository is made by its first backup.
@@ -327,26 +324,12 @@ bool is_unchanged(const ListEtag& stamp, const std::string& known, Output& outpu
     return !changed;
 }
 
-// For who knows the list of that stamp: all there are by name, and which ones are to be told.
-std::optional<std::vector<std::string>> choose_changed(const Repository& repository,
-                                                       const ListEtag& stamp,
-                                                       const std::string& known, Output& output) {
-    const auto changed = stamp.changed_since(known);
-    if (!changed) {
-        return std::nullopt;
-    }
-    auto ids = repository.list();
-    output.message({{"message_type", "names"}, {"backups", ids}});
-    std::erase_if(ids, [&](const std::string& id) { return !changed->contains(id); });
-    return ids;
-}
-
 }  // namespace
 
 ExitCode list_command(const Arguments& arguments, Output& output) {
     const auto repository = open_or_report_space(arguments.repository, output);
     const HeldListing held(repository.file_system());
-    std::optional<std::vector<std::string>> only;
+    std::optional<std::set<std::string>> changed;
     if (arguments.unless) {
         const ListEtag stamp(repository);
         if (is_unchanged(stamp, *arguments.unless, output)) {
@@ -358,11 +341,25 @@ ExitCode list_command(const Arguments& arguments, Output& output) {
             return exit_done;
         }
         if (arguments.only_changes) {
-            only = choose_changed(repository, stamp, *arguments.unless, output);
+            changed = stamp.changed_since(*arguments.unless);
         }
     }
+    const auto& node = arguments.node_state;
+    const auto origins =
+        read_origins(repository, node ? few_samples : 0, node.value_or(NodeState()));
+    const auto judge = BackupJudge::for_display(repository);
+    auto ids = origins.ids();
+    if (changed) {
+        output.message({{"message_type", "names"}, {"backups", ids}});
+        std::erase_if(ids, [&](const std::string& id) {
+            return !changed->contains(id) && !judge.has_recorded_damage(id);
+        });
+    }
     Listing listing(repository, arguments, output);
-    listing.print(only);
+    listing.print(ids, changed.has_value(), judge);
+    if (node) {
+        output.message(to_json(assess(repository, origins, *node, judge)));
+    }
     if (repository.master_keys()) {
         output.line("the repository is encrypted (" + std::string(encryption_name) + ')');
     }

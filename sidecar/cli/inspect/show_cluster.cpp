@@ -92,7 +92,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     const std::vector<Repository> at_hand{repository};
     const auto parts = place_parts(at_hand, cluster_id, manifest);
     print_summary(cluster_id, manifest, output);
-    const auto identity = show_identity(repository, cluster_id, output);
+    const auto judged = show_verdict(repository, cluster_id, annotations, output);
     show_encryption(repository, output);
     show_annotations(annotations, output);
     show_coverage(manifest.summary.coverage, output);
@@ -124,7 +124,8 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     }
     if (output.json()) {
         auto json = to_json(cluster_id, manifest);
-        add_identity(json, {.id = identity});
+        add_identity(json, {.id = judged.origin.identity});
+        add_verdict(json, judged.condition);
         add_states(json, parts);
         add_annotations(json, annotations);
         add_coverage(json, manifest.summary.coverage);

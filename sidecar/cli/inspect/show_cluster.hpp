@@ -3,6 +3,7 @@
 
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/repository/annotations.hpp"
 
 #include <string>
@@ -14,8 +15,9 @@ namespace hot_backup {
 void show_cluster(const Repository& repository, const std::string& cluster_id,
                   const Arguments& arguments, Output& output);
 
-// Prints the identity of a backup, recorded or derived, and returns it. Empty: it has none.
-std::string show_identity(const Repository& repository, const std::string& id, Output& output);
+// Prints the identity of a backup, recorded or derived, its timeline and its verdict.
+JudgedBackup show_verdict(const Repository& repository, const std::string& id,
+                          const Annotations& annotations, Output& output);
 
 // A line for people, if the repository is encrypted.
 void show_encryption(const Repository& repository, Output& output);

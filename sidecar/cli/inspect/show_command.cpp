@@ -64,12 +64,16 @@ void show_summary(const std::string& id, const Summary& summary, Output& output)
 
 }  // namespace
 
-std::string show_identity(const Repository& repository, const std::string& id, Output& output) {
-    auto identity = read_origin(repository, id).identity;
-    if (!identity.empty()) {
-        output.line("identity    " + printable(identity));
+JudgedBackup show_verdict(const Repository& repository, const std::string& id,
+                          const Annotations& annotations, Output& output) {
+    const auto origin = read_origin(repository, id);
+    if (!origin.identity.empty()) {
+        output.line("identity    " + printable(origin.identity));
+        output.line("timeline    " + printable(origin.timeline));
     }
-    return identity;
+    JudgedBackup backup{origin, BackupJudge::for_display(repository).judge(origin, annotations)};
+    output.line("verdict     " + printable(describe_verdict(backup)));
+    return backup;
 }
 
 void show_encryption(const Repository& repository, Output& output) {
@@ -196,7 +200,7 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
 
     const auto annotations = read_annotations(repository, id);
     show_summary(id, summary, output);
-    const auto identity = show_identity(repository, id, output);
+    const auto judged = show_verdict(repository, id, annotations, output);
     show_encryption(repository, output);
     show_annotations(annotations, output);
     show_coverage(summary.coverage, output);
@@ -222,7 +226,8 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
     if (output.json()) {
         auto json = to_json(id, summary);
         json.update(details_json(summary));
-        add_identity(json, {.id = identity});
+        add_identity(json, {.id = judged.origin.identity});
+        add_verdict(json, judged.condition);
         add_annotations(json, annotations);
         add_coverage(json, summary.coverage);
         json["encrypted"] = repository.master_keys() != nullptr;

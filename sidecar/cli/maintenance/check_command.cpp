@@ -5,9 +5,9 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/choose_repository.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance/check_backups.hpp"
 #include "sidecar/cli/maintenance/check_settings.hpp"
 #include "sidecar/cli/maintenance/check_storage.hpp"
-#include "sidecar/cli/maintenance/newest_backup.hpp"
 #include "sidecar/cli/maintenance/verify_stored.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -62,7 +62,7 @@ public:
         if (!node_) {
             return needs("the node");
         }
-        const Broker broker(std::make_unique<erlang::NodeChannel>(access_), throw_if_interrupted);
+        const Broker broker = connect();
         has_plugin_ = true;
         if (const auto error = node_->background_error()) {
             throw Error(*error);
@@ -160,18 +160,19 @@ public:
             return {CheckResult::failed, "hot_backup.copy_to is the repository itself",
                     "Set it to a location on another machine or disk."};
         }
-        NewestBackup newest;
+        std::optional<Repository> target;
         try {
-            newest = newest_in(open_repository(location));
+            target = open_repository(location);
         } catch (const Error& error) {
             if (error.code() != ErrorCode::not_found) {
                 throw;
             }
         }
         check_storage(location, node_or_null());
-        auto result =
-            judge_age(newest, "Copy now with `rabbitmq-hot-backup copy --to " + destination +
-                                  "`, and see `rabbitmqctl hot_backup_status` for errors.");
+        auto result = judge_backups(target ? &*target : nullptr,
+                                    "Copy now with `rabbitmq-hot-backup copy --to " + destination +
+                                        "`, and see `rabbitmqctl hot_backup_status` for errors.")
+                          .first;
         result.message = destination + ": " + result.message;
         return result;
     }
@@ -225,17 +226,19 @@ public:
             !arguments_.check.max_age) {
             return {CheckResult::skipped, "the node is a standby"};
         }
-        newest_ = repository_ ? newest_in(*repository_) : NewestBackup{};
-        return judge_age(newest_,
-                         "Run `rabbitmq-hot-backup create`, and check hot_backup.schedule.");
+        CheckResult result;
+        std::tie(result, newest_) =
+            judge_backups(repository_ ? &*repository_ : nullptr,
+                          "Run `rabbitmq-hot-backup create`, and check hot_backup.schedule.");
+        return result;
     }
 
     CheckResult messages() const {
-        if (!newest_.good) {
+        if (!newest_) {
             return needs("a backup");
         }
-        const auto& id = newest_.good->id;
-        const auto coverage = newest_.good->of_cluster
+        const auto& id = newest_->origin.id;
+        const auto coverage = newest_->origin.of_cluster
                                   ? repository_->read_cluster(id).summary.coverage
                                   : repository_->read_manifest(id).summary().coverage;
         if (!coverage) {
@@ -267,8 +270,7 @@ private:
         if (!has_plugin_) {
             return;
         }
-        Broker broker(std::make_unique<erlang::NodeChannel>(access_), throw_if_interrupted);
-        const auto known = broker.describe(location_->string()).repository_id;
+        const auto known = connect().describe(location_->string()).repository_id;
         if (!known.empty() && known != id) {
             throw Error(ErrorCode::failed,
                         "the repository that the node used in " + location_->string() +
@@ -292,14 +294,40 @@ private:
         return total / 100 * std::min<std::uint64_t>(percent, 100);
     }
 
-    // Another node's backups must not hide that this one has none. But the name of a node that is
-    // down may be only a guess.
-    NewestBackup newest_in(const Repository& repository) const {
-        const HeldListing held(repository.file_system());
-        auto newest = find_newest_backup(repository, node_ ? node_->name() : arguments_.node);
-        return newest.good || node_ || arguments_.check.node_given || !newest.bad.empty()
-                   ? newest
-                   : find_newest_backup(repository, {});
+    // A node that is down is judged by the identity and timeline of its newest backup. Another
+    // node's backups must not hide that this one has none, but its name may then be only a guess.
+    NodeState presumed_state(const std::vector<BackupOrigin>& origins) const {
+        const auto name = node_ ? node_->name() : arguments_.node;
+        const auto is_own = [&](const BackupOrigin& origin) { return origin.is_of(name); };
+        auto newest = std::find_if(origins.rbegin(), origins.rend(), is_own);
+        const bool is_named = newest != origins.rend();
+        if (!is_named && (origins.empty() || node_ || arguments_.check.node_given)) {
+            return {.node = name};
+        }
+        newest = is_named ? newest : origins.rbegin();
+        return {.node = newest->nodes.contains(name) ? name : newest->nodes.begin()->first,
+                .data = {newest->identity, newest->supersedes, newest->head}};
+    }
+
+    // `repository`: null before the first backup.
+    std::pair<CheckResult, std::optional<JudgedBackup>> judge_backups(
+        const Repository* repository, const std::string& fix) const {
+        const AgeLimit limit{max_age(), arguments_.check.max_age.has_value()};
+        if (repository == nullptr) {
+            return {check_backups({}, {}, limit, fix), std::nullopt};
+        }
+        const HeldListing held(repository->file_system());
+        auto origins = read_origins(*repository, few_samples);
+        // Asked for after the listing, so that it includes every backup in there.
+        const auto state = has_plugin_ ? connect().identity().state : std::nullopt;
+        const auto node = state ? *state : presumed_state(origins.readable);
+        assign_lineages(*repository, origins.readable, 0, node);
+        const auto assessment = assess(*repository, origins, node, BackupJudge(*repository));
+        return {check_backups(assessment, node, limit, fix), assessment.last_good};
+    }
+
+    Broker connect() const {
+        return Broker(std::make_unique<erlang::NodeChannel>(access_), throw_if_interrupted);
     }
 
     // A day, or the longest interval of the schedule, and two hours for the backup itself.
@@ -311,26 +339,6 @@ private:
         }
         return arguments_.check.max_age.value_or(
             std::chrono::ceil<std::chrono::seconds>(interval + std::chrono::hours(2)));
-    }
-
-    CheckResult judge_age(const NewestBackup& newest, const std::string& fix) const {
-        if (!newest.bad.empty()) {
-            return {CheckResult::failed,
-                    "the newest backup, " + newest.bad.front() +
-                        ", is corrupt; last good backup: " +
-                        (newest.good ? describe_newest(newest) : "none"),
-                    "Create a new backup, and run `rabbitmq-hot-backup verify --all`."};
-        }
-        if (!newest.good) {
-            // Before the first backup that is no failure, unless an age is demanded.
-            return {arguments_.check.max_age ? CheckResult::failed : CheckResult::warning,
-                    "no backup of this node yet", fix};
-        }
-        if (now() - newest.good->instant > max_age()) {
-            return {CheckResult::failed,
-                    describe_newest(newest) + "; the limit is " + format_age(max_age()), fix};
-        }
-        return {CheckResult::ok, describe_newest(newest)};
     }
 
     const Arguments& arguments_;
@@ -345,7 +353,7 @@ private:
     bool exists_ = false;
     bool is_new_ = false;  // the first backup will initialize it
     std::optional<Repository> repository_;
-    NewestBackup newest_;
+    std::optional<JudgedBackup> newest_;
 };
 
 }  // namespace

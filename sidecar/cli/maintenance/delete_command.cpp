@@ -1,3 +1,4 @@
+#include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/format/identifier.hpp"
@@ -11,10 +12,11 @@ namespace hot_backup {
 namespace {
 
 // Also what is no backup yet, and may never be one: parts in doubt, by the ID of the whole.
-std::string resolve_for_deletion(const Repository& repository, const std::string& text) {
+std::string resolve_for_deletion(const Repository& repository, const std::string& text,
+                                 const Arguments& arguments, Output& output) {
     const bool in_doubt =
         is_backup_id(text) && !repository.has_backup(text) && !repository.parts_here(text).empty();
-    return in_doubt ? text : repository.resolve(text);
+    return in_doubt ? text : choose_backup_to_change(repository, text, arguments, output);
 }
 
 // The parts of a cluster backup that its deletion here leaves where they are.
@@ -53,7 +55,7 @@ ExitCode delete_command(const Arguments& arguments, Output& output) {
     const auto lock = lock_for_writing(repository, "delete", arguments.retry_lock, output);
     std::vector<std::string> ids;
     for (const auto& text : arguments.backups) {
-        ids.push_back(resolve_for_deletion(repository, text));
+        ids.push_back(resolve_for_deletion(repository, text, arguments, output));
     }
     std::sort(ids.begin(), ids.end());
     ids.erase(std::unique(ids.begin(), ids.end()), ids.end());

@@ -1,3 +1,4 @@
+#include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/open.hpp"
@@ -7,7 +8,8 @@ namespace hot_backup {
 
 ExitCode note_command(const Arguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository);
-    const auto id = repository.resolve(arguments.backups.front());
+    const auto id =
+        choose_backup_to_change(repository, arguments.backups.front(), arguments, output);
     const auto when = arguments.note.when.value_or(now());
     append_to_log(repository, id, {when, "note", arguments.note.text});
     output.line("added a note to the log of " + id);

@@ -7,11 +7,12 @@ namespace hot_backup {
 namespace {
 
 // All of them before anything is done: a typing error in the last one changes nothing.
-std::vector<std::string> resolve_all(const Repository& repository,
-                                     const std::vector<std::string>& texts) {
+std::vector<std::string> resolve_all(const Repository& repository, const Arguments& arguments,
+                                     Output& output) {
     std::vector<std::string> ids;
-    for (const auto& text : texts) {
-        ids.push_back(resolve_whole(repository, text));
+    for (const auto& text : arguments.backups) {
+        ids.push_back(resolve_whole(repository,
+                                    choose_backup_to_change(repository, text, arguments, output)));
     }
     return ids;
 }
@@ -20,7 +21,7 @@ std::vector<std::string> resolve_all(const Repository& repository,
 
 ExitCode protect_command(const Arguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository);
-    for (const auto& id : resolve_all(repository, arguments.backups)) {
+    for (const auto& id : resolve_all(repository, arguments, output)) {
         const auto when = now();
         protect(repository, id, {when, arguments.reason});
         log_or_warn(repository, id, {when, "protected", arguments.reason}, output);
@@ -32,7 +33,7 @@ ExitCode protect_command(const Arguments& arguments, Output& output) {
 
 ExitCode unprotect_command(const Arguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository);
-    for (const auto& id : resolve_all(repository, arguments.backups)) {
+    for (const auto& id : resolve_all(repository, arguments, output)) {
         const bool was_protected = unprotect(repository, id);
         if (was_protected) {
             log_or_warn(repository, id, {now(), "unprotected", ""}, output);

@@ -4,7 +4,6 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/writer_lock.hpp"
-#include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/open.hpp"
@@ -49,7 +48,8 @@ void report(const PruneDecision& candidate, bool dry_run, Output& output) {
         line += "keep    " + describe(candidate.reasons);
     } else {
         line += (dry_run ? "would remove  " : "remove  ") + format_bytes(candidate.pack_bytes) +
-                (backup.intact == false ? ", corrupt" : "");
+                (backup.intact == false ? ", corrupt: a newer intact backup is kept"
+                                        : ": no rule keeps it");
     }
     output.line(line + (candidate.problem.empty() ? "" : ": " + printable(candidate.problem)));
 
@@ -58,6 +58,9 @@ void report(const PruneDecision& candidate, bool dry_run, Output& output) {
         json["node"] = backup.node;
         if (!candidate.identity.empty()) {
             json["identity"] = candidate.identity;
+        }
+        if (candidate.timeline != initial_timeline) {
+            json["timeline"] = candidate.timeline;
         }
         json["instant"] = to_text(backup.instant);
         json["pack_bytes"] = candidate.pack_bytes;
@@ -69,16 +72,21 @@ void report(const PruneDecision& candidate, bool dry_run, Output& output) {
     for (const auto reason : candidate.reasons) {
         json["reasons"].push_back(name_of(reason));
     }
+    if (!candidate.kept()) {
+        json["removal_reason"] = backup.intact == false ? "corrupt" : "no_rule";
+    }
     output.message(json);
 }
 
 // Each source, where there are several: the rules apply to each separately.
 void report_sources(const PrunePlan& plan, Output& output) {
-    std::map<std::pair<std::string_view, std::string_view>, std::pair<std::uint64_t, std::uint64_t>>
-        sources;
+    std::map<std::string, std::pair<std::uint64_t, std::uint64_t>> sources;
     for (const auto& decision : plan) {
         if (decision.backup.readable) {
-            auto& [all, kept] = sources[{decision.backup.node, decision.identity}];
+            auto& [all, kept] = sources
+                [decision.backup.node +
+                 (decision.identity.empty() ? "" : ", identity " + decision.identity) +
+                 (decision.timeline == initial_timeline ? "" : ", timeline " + decision.timeline)];
             ++all;
             kept += decision.kept() ? 1U : 0U;
         }
@@ -87,10 +95,8 @@ void report_sources(const PrunePlan& plan, Output& output) {
         return;
     }
     for (const auto& [source, counts] : sources) {
-        output.line(printable(source.first) +
-                    (source.second.empty() ? "" : ", identity " + printable(source.second)) + ": " +
-                    std::to_string(counts.second) + " of " + std::to_string(counts.first) +
-                    " kept");
+        output.line(printable(source) + ": " + std::to_string(counts.second) + " of " +
+                    std::to_string(counts.first) + " kept");
     }
 }
 
@@ -139,27 +145,11 @@ void summarize(std::size_t backups, const PruneResult& result, const PruneArgume
     output.summary(std::move(json));
 }
 
-// Shows the plan and returns the backups whose deletion the operator has confirmed. It holds no
-// lock, so that a question which nobody answers delays no backup.
-std::vector<std::string> ask_about(const Repository& repository, const PruneRequest& request,
-                                   const PruneArguments& wanted, Output& output) {
-    const auto plan = plan_prune(repository, request);
-    report_all(plan, wanted, true, output);
-    auto predicted = predict_prune(repository, plan);
-    if (!predicted.removed.empty() &&
-        !confirm("Delete " + plural(predicted.removed.size(), "backup", "backups") + " (" +
-                     format_bytes(predicted.bytes_freed) + ")?",
-                 throw_if_interrupted)) {
-        throw Error(ErrorCode::failed, "nothing was deleted: the deletion was not confirmed",
-                    "Answer y, or add --yes.");
-    }
-    return std::move(predicted.removed);
-}
-
 // Without a lock, it only prints them.
-void discard_failed_backups(const Repository& repository, const Lock* lock, Output& output) {
+void discard_failed_backups(const Repository& repository, const std::vector<std::string>& ids,
+                            const Lock* lock, Output& output) {
     Housekeeping housekeeping;
-    for (const std::string& id : failed_cluster_backups(repository)) {
+    for (const std::string& id : ids) {
         if (lock == nullptr ||
             housekeeping.attempt([&] { discard_doubtful(repository, *lock, id); })) {
             output.line(id + (lock == nullptr ? "  would remove" : "  remove") +
@@ -172,6 +162,27 @@ void discard_failed_backups(const Repository& repository, const Lock* lock, Outp
     }
 }
 
+// Shows the plan and returns the backups whose deletion the operator has confirmed. It holds no
+// lock, so that a question which nobody answers delays no backup.
+std::vector<std::string> ask_about(const Repository& repository, const PruneRequest& request,
+                                   const PruneArguments& wanted, Output& output) {
+    const auto plan = plan_prune(repository, request);
+    report_all(plan, wanted, true, output);
+    const auto failed = failed_in_scope(repository, plan);
+    discard_failed_backups(repository, failed, nullptr, output);
+    auto predicted = predict_prune(repository, plan);
+    predicted.removed.insert(predicted.removed.end(), failed.begin(), failed.end());
+    std::ranges::sort(predicted.removed);
+    if (!predicted.removed.empty() &&
+        !confirm("Delete " + plural(predicted.removed.size(), "backup", "backups") + " (" +
+                     format_bytes(predicted.bytes_freed) + ")?",
+                 throw_if_interrupted)) {
+        throw Error(ErrorCode::failed, "nothing was deleted: the deletion was not confirmed",
+                    "Answer y, or add --yes.");
+    }
+    return std::move(predicted.removed);
+}
+
 }  // namespace
 
 ExitCode prune_command(const Arguments& arguments, Output& output) {
@@ -182,7 +193,9 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
     }
     const auto repository = open_repository(arguments.repository);
     const auto request = [&] {
-        return PruneRequest{wanted.rules, wanted.utc, now(), arguments.source, wanted.identity};
+        return PruneRequest{wanted.rules,        wanted.utc,      now(),
+                            arguments.source,    wanted.identity, wanted.timeline,
+                            arguments.node_state};
     };
     std::optional<std::vector<std::string>> confirmed;
     if (!wanted.dry_run && !wanted.yes && is_interactive(output)) {
@@ -192,21 +205,25 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
     const auto lock = wanted.dry_run
                           ? nullptr
                           : lock_for_writing(repository, "prune", arguments.retry_lock, output);
-    discard_failed_backups(repository, lock.get(), output);
     auto plan = plan_prune(repository, request());
     const auto backups = plan.size();
+    auto failed = failed_in_scope(repository, plan);
     if (confirmed) {
-        std::erase_if(plan, [&](const PruneDecision& decision) {
-            return !std::ranges::binary_search(*confirmed, decision.backup.id);
-        });
+        const auto is_unconfirmed = [&](const std::string& id) {
+            return !std::ranges::binary_search(*confirmed, id);
+        };
+        std::erase_if(plan,
+                      [&](const PruneDecision& one) { return is_unconfirmed(one.backup.id); });
+        std::erase_if(failed, is_unconfirmed);
     } else {
         report_all(plan, wanted, wanted.dry_run, output);
     }
+    discard_failed_backups(repository, failed, lock.get(), output);
     const auto result = lock ? prune(repository, *lock, plan) : predict_prune(repository, plan);
     for (const auto& decision : plan) {
         if (!decision.kept() && !std::ranges::binary_search(result.removed, decision.backup.id)) {
             output.warning("backup " + decision.backup.id +
-                           " was kept: it has just been protected");
+                           " was kept: it has just been protected or pinned");
         }
     }
     summarize(backups, result, wanted, output);

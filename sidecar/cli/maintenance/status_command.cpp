@@ -1,7 +1,7 @@
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/maintenance/newest_backup.hpp"
 #include "sidecar/cli/maintenance/node_inquiry.hpp"
 #include "sidecar/cli/moment.hpp"
+#include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -19,7 +19,8 @@ OrderedJson report_repository_status(const Repository& repository, Output& outpu
     const auto count = repository.list().size();
     const auto used = file_system.used(repository.packs());
     const auto space = file_system.space(repository.directory());
-    const auto newest = find_newest_backup(repository, {});
+    const auto newest =
+        assess(repository, read_origins(repository, 0), {}, BackupJudge(repository));
 
     status_line("repository", repository.directory().string(), output);
     status_line("encryption", encrypted ? std::string(encryption_name) : "none", output);
@@ -27,16 +28,17 @@ OrderedJson report_repository_status(const Repository& repository, Output& outpu
                 std::to_string(count) + ", using " + format_bytes(used) +
                     (space.total > 0 ? "; " + format_bytes(space.available) + " free" : ""),
                 output);
-    status_line("last good", newest.good ? describe_newest(newest) : "none", output);
-    if (!newest.bad.empty()) {
-        status_line("corrupt", joined(newest.bad, ", "), output);
+    status_line("last good", newest.last_good ? describe_judged(*newest.last_good) : "none",
+                output);
+    if (!newest.newer_bad.empty()) {
+        status_line("corrupt", joined(newest.newer_bad, ", "), output);
     }
     OrderedJson json{{"repository", repository.directory().string()},
                      {"encrypted", encrypted},
                      {"backups", count},
                      {"used_bytes", used},
                      {"last_good", nullptr},
-                     {"newer_corrupt", newest.bad}};
+                     {"newer_corrupt", newest.newer_bad}};
     json["in_doubt"] = OrderedJson::array();
     for (const auto& [id, parts] : parts_in_doubt(repository)) {
         status_line(
@@ -48,13 +50,14 @@ OrderedJson report_repository_status(const Repository& repository, Output& outpu
     if (space.total > 0) {
         json["free_bytes"] = space.available;
     }
-    if (const auto& good = newest.good) {
+    if (const auto& good = newest.last_good) {
         json["last_good"] = {
-            {"backup", good->id},
-            {"instant", to_text(good->instant)},
+            {"backup", good->origin.id},
+            {"instant", to_text(good->origin.instant)},
             {"age_seconds",
-             std::chrono::floor<std::chrono::seconds>(now() - good->instant).count()},
-            {"verified", newest.verified}};
+             std::chrono::floor<std::chrono::seconds>(now() - good->origin.instant).count()},
+            {"verified", good->condition.checked}};
+        add_verdict(json["last_good"], good->condition);
     }
     return json;
 }

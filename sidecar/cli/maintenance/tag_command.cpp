@@ -14,7 +14,8 @@ ExitCode tag_command(const Arguments& arguments, Output& output) {
     // A mistyped ID changes no backup.
     std::vector<std::string> ids;
     for (const auto& text : arguments.backups) {
-        ids.push_back(resolve_whole(repository, text));
+        ids.push_back(resolve_whole(repository,
+                                    choose_backup_to_change(repository, text, arguments, output)));
     }
     for (const auto& id : ids) {
         const auto tags = change_tags(repository, id, arguments.tags, arguments.removed_tags);

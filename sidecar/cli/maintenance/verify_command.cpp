@@ -4,6 +4,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/verify_stored.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
+#include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 
 #include <array>
@@ -14,8 +15,9 @@ namespace {
 
 // The backup that is asked for. `latest` is the newest one that can be read, and with it all newer
 // ones: it must not look as if the newest were good.
-std::vector<std::string> ids_of(const Repository& repository, const std::string& text) {
-    const auto chosen = find_backup(repository, text);
+std::vector<std::string> ids_of(const Repository& repository, const std::string& text,
+                                Output& output) {
+    const auto chosen = find_backup(repository, text, output);
     std::vector<std::string> ids;
     for (const auto& newer : chosen.passed_over) {
         ids.push_back(newer.id);
@@ -66,6 +68,9 @@ bool verify_one(const std::vector<Repository>& repositories, const std::string& 
                      {"findings", verdict.findings.size()}};
     if (verdict.parts) {
         json["parts"] = report_parts(*verdict.parts, output);
+        if (whole && !output.json()) {
+            warn_of_missing_nodes(origin_in_manifest(repositories.front(), id), output);
+        }
     }
     json["recorded"] =
         verdict.conclusive && report_recording(repositories.front(), id, CheckKind::verified,
@@ -119,10 +124,7 @@ ExitCode verify_command(const Arguments& arguments, Output& output) {
         listing.emplace(repository.file_system());
     }
     const auto ids =
-        arguments.all ? repository.list() : ids_of(repository, arguments.backups.front());
-    if (!arguments.all && arguments.backups.front() == "latest") {
-        name_source(repository, ids.back(), output);
-    }
+        arguments.all ? repository.list() : ids_of(repository, arguments.backups.front(), output);
     const auto count = ids.size();
     if (arguments.only_new) {
         // It follows each backup, beside the broker.

@@ -1,6 +1,8 @@
 #include "sidecar/cli/output/origin_output.hpp"
 
-#include "sidecar/cli/output/output.hpp"
+#include "sidecar/repository/maintenance/backup_choice.hpp"
+
+#include <algorithm>
 
 namespace hot_backup {
 
@@ -27,7 +29,65 @@ OrderedJson to_json(const BackupOrigin& origin) {
     if (!origin.identity.empty()) {
         json["identity"] = origin.identity;
     }
+    if (origin.timeline != initial_timeline) {
+        json["timeline"] = origin.timeline;
+    }
     return json;
+}
+
+void warn_of_missing_nodes(const BackupOrigin& origin, Output& output) {
+    if (const auto missing = origin.missing_nodes(); !missing.empty()) {
+        const auto text = "backup " + origin.id + " is degraded: it lacks " + joined(missing, ", ");
+        output.warning(text + ". `show` lists the affected queues");
+        output.message({{"message_type", "degraded"},
+                        {"backup", origin.id},
+                        {"missing", missing},
+                        {"message", text}});
+    }
+}
+
+Error ambiguous_choice(const std::vector<const BackupOrigin*>& candidates, Output& output) {
+    const bool timelines_differ = std::ranges::any_of(candidates, [&](const BackupOrigin* one) {
+        return one->timeline != candidates.front()->timeline;
+    });
+    std::string hint = std::string("Choose one with --source NODE, --source IDENTITY") +
+                       (timelines_differ ? ", --source TIMELINE" : "") + " or its ID:";
+    for (const BackupOrigin* candidate : candidates) {
+        hint += ' ' + describe_origin(*candidate) +
+                (candidate->identity.empty()
+                     ? ""
+                     : " (identity " + candidate->identity +
+                           (timelines_differ ? ", timeline " + candidate->timeline : "") + ')') +
+                (candidate == candidates.back() ? '.' : ';');
+        OrderedJson json{{"message_type", "candidate"}};
+        json.update(to_json(*candidate));
+        output.message(json);
+    }
+    return {ErrorCode::usage,
+            "the choice of a backup is ambiguous: the repository has backups of " +
+                std::to_string(candidates.size()) + " matching brokers, identities or timelines",
+            hint};
+}
+
+void warn_of_other_data(const std::vector<BackupOrigin>& origins, const BackupOrigin& chosen,
+                        Output& output) {
+    const auto report = [&](const char* type, const BackupOrigin& other, const std::string& text) {
+        output.warning(text + ", last in " + describe_origin(other) + ". This is " +
+                       describe_origin(chosen));
+        OrderedJson json{{"message_type", type}};
+        json.update(to_json(other));
+        output.message(json);
+    };
+    for (const BackupOrigin* other : other_identities(origins, chosen)) {
+        report("other_identity", *other,
+               source_name(chosen) + " was also backed up with other data (identity " +
+                   other->identity + ')');
+    }
+    for (const BackupOrigin* other : other_timelines(origins, chosen)) {
+        report("other_timeline", *other,
+               "this data was restored or cloned, and timeline " + chosen.head +
+                   " is not the confirmed successor of timeline " + other->head);
+    }
 }
 
 }  // namespace hot_backup

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/base/json.hpp"
+#include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
 
 #include <string>
@@ -14,5 +15,12 @@ std::string source_name(const BackupOrigin& origin);
 std::string describe_origin(const BackupOrigin& origin);
 // docs/json.md, "source".
 OrderedJson to_json(const BackupOrigin& origin);
+
+void warn_of_missing_nodes(const BackupOrigin& origin, Output& output);
+// Names the other identities and timelines that the operator may have meant.
+void warn_of_other_data(const std::vector<BackupOrigin>& origins, const BackupOrigin& chosen,
+                        Output& output);
+// Reports the candidates, and returns the Error usage that lists them.
+Error ambiguous_choice(const std::vector<const BackupOrigin*>& candidates, Output& output);
 
 }  // namespace hot_backup

@@ -10,6 +10,7 @@
 #include "sidecar/cli/restore/neighbour_output.hpp"
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/cli/restore/restored_node.hpp"
+#include "sidecar/cli/restore/returning_settings.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/repository/open.hpp"
@@ -293,6 +294,8 @@ ExitCode restore_command(const Arguments& arguments, Output& output) {
         pins.add_one({repository}, id);
     }
     output.line(printable(describe_origin(origin)));
+    warn_of_missing_nodes(origin, output);
+    report_returning_settings(repository, origin, output);
     if (!origin.of_cluster) {
         // One command for the nodes of any cluster, also for one that has a single node.
         const auto& part = arguments.cluster.part;

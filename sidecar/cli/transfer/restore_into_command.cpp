@@ -66,6 +66,7 @@ public:
             period_->print();
         }
         output_.line(printable(describe_origin(origin_)));
+        warn_of_missing_nodes(origin_, output_);
         warn_of_synthesized_metadata(backup_.id, backup_.with_metadata().summary, output_);
         make_plan();
         check_choice();

@@ -2,6 +2,8 @@
 
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/copy.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/backup_order.hpp"
 
 #include <algorithm>
 #include <ranges>
@@ -14,51 +16,22 @@ constexpr std::string_view ledger_format = "rabbitmq-hot-backup copy ledger";
 // is therefore kept until this many, plus twice that source's backups, have followed it.
 constexpr std::size_t spare_ledger_entries = 250;
 
-struct SourceBackup {
-    std::string id;
-    std::string name;  // of the node or cluster
-    Timestamp instant;
-    // The ID of its last manifest. Unlike a cluster's ID, it never goes back within a repository.
-    std::string written;
-};
-
-// In the order in which they were written. Unreadable ones are omitted.
-std::vector<SourceBackup> read_source_backups(const Repository& source,
+// Oldest first. Unreadable ones are omitted.
+std::vector<BackupOrigin> read_source_backups(const Repository& source,
                                               const std::vector<std::string>& ids) {
     const HeldListing listing(source.file_system());
-    std::vector<SourceBackup> backups;
+    std::vector<BackupOrigin> backups;
     for (const std::string& id : ids) {
         try {
-            if (!source.has_cluster(id)) {
-                const auto summary = source.read_manifest(id).summary();
-                backups.push_back({id, summary.node, summary.instant, id});
-                continue;
-            }
-            const auto cluster = source.read_cluster(id);
-            std::string written;
-            for (const ClusterPart& part : cluster.parts) {
-                if (source.has_manifest(part.backup)) {
-                    written = std::max(written, part.backup);
-                }
-            }
-            backups.push_back({id, cluster.summary.cluster, cluster.summary.instant, written});
+            backups.push_back(origin_in_manifest(source, id));
         } catch (const Error& error) {
             if (!is_damage(error) && error.code() != ErrorCode::not_found) {
                 throw;
             }
         }
     }
-    std::ranges::sort(backups, {}, &SourceBackup::written);
+    sort_by_data(backups);
     return backups;
-}
-
-// Nothing unless the order of writing and the clock agree.
-std::optional<std::string> undisputed_newest(const std::vector<SourceBackup>& backups) {
-    if (backups.empty() ||
-        std::ranges::max(backups, {}, &SourceBackup::instant).instant > backups.back().instant) {
-        return std::nullopt;
-    }
-    return backups.back().id;
 }
 
 }  // namespace
@@ -96,9 +69,13 @@ void CopyLedger::load() {
 }
 
 void CopyLedger::presume_deleted() {
-    const auto backups = read_source_backups(source_, source_ids_);
+    auto backups = read_source_backups(source_, source_ids_);
+    // Copies were made in the order of writing.
+    std::ranges::stable_sort(backups, {}, [](const BackupOrigin& backup) {
+        return backup.offline ? sequence_at(time_of_backup(backup.id)) : backup.sequence;
+    });
     std::set<std::string> copied_later;
-    for (const SourceBackup& backup : backups | std::views::reverse) {
+    for (const BackupOrigin& backup : backups | std::views::reverse) {
         if (!copied_later.contains(backup.name)) {
             if (is_present(backup.id) && has_copy(source_, target_, backup.id)) {
                 copied_later.insert(backup.name);
@@ -136,9 +113,10 @@ std::vector<std::string> CopyLedger::outstanding(const std::vector<std::string>&
     }
     // No retention deletes the newest backup: its copy was lost, or deleted in order to replace it.
     if (wanted.empty() && found_deleted) {
-        if (const auto newest = undisputed_newest(read_source_backups(source_, source_ids_));
-            newest && !is_present(*newest) && std::ranges::count(ids, *newest) > 0) {
-            wanted.push_back(*newest);
+        if (const auto all = read_source_backups(source_, source_ids_);
+            !all.empty() && !is_present(all.back().id) &&
+            std::ranges::count(ids, all.back().id) > 0) {
+            wanted.push_back(all.back().id);
         }
     }
     std::ranges::sort(wanted);

@@ -16,6 +16,7 @@ inline constexpr std::string_view initial_timeline = "initial";
 struct Succession {
     std::string timeline;
     std::uint64_t through = 0;  // its highest sequence number then; a higher one voids this
+    std::string node = {};      // the name that the node had on it; empty: the same
     bool operator==(const Succession&) const = default;
 };
 
@@ -23,6 +24,8 @@ struct DataIdentity {
     std::string id = {};                       // empty in older backups
     std::vector<std::string> supersedes = {};  // other identities that the operator acknowledged
     std::string timeline = std::string(initial_timeline);
+    // The sequence number of the timeline's first backup. 0: the initial timeline, or none yet.
+    std::uint64_t since = 0;
     std::vector<Succession> succeeds = {};
     bool operator==(const DataIdentity&) const = default;
 };

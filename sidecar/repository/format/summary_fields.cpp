@@ -61,9 +61,11 @@ void add_identity(OrderedJson& summary, const DataIdentity& identity) {
     }
     if (identity.timeline != initial_timeline) {
         summary["timeline"] = identity.timeline;
+        summary["timeline_since"] = identity.since;
     }
-    for (const auto& [timeline, through] : identity.succeeds) {
-        summary["succeeds"].push_back({{"timeline", timeline}, {"through", through}});
+    for (const auto& [timeline, through, node] : identity.succeeds) {
+        summary["succeeds"].push_back(
+            {{"timeline", timeline}, {"through", through}, {"node", node}});
     }
 }
 
@@ -154,12 +156,13 @@ DataIdentity read_identity(const Fields& summary) {
     }
     if (summary.has("timeline")) {
         identity.timeline = summary.text("timeline");
+        identity.since = summary.number("timeline_since");
     }
     if (summary.has("succeeds")) {
         for (const JsonValue& json : summary.array("succeeds")) {
             const Fields succession(json);
-            identity.succeeds.push_back(
-                {succession.text("timeline"), succession.number("through")});
+            identity.succeeds.push_back({succession.text("timeline"), succession.number("through"),
+                                         succession.text("node")});
         }
     }
     return identity;

@@ -1,33 +1,32 @@
 #include "sidecar/repository/maintenance/backup_choice.hpp"
 
+#include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/repository/maintenance/verdict.hpp"
+
 #include <algorithm>
 #include <map>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
 
-// A lineage that may be meant, and the backup that would be taken from it.
+// A lineage or timeline that may be meant, and the backup that would be taken from it.
 struct Contender {
     Lineage lineage;
     const BackupOrigin* backup = nullptr;  // null: all are later than the moment
 
     bool has_queues() const { return backup != nullptr && backup->queues > 0; }
+    const std::string& timeline() const { return lineage.newest().head; }
     bool began_before(const Contender& other) const {
-        return lineage.oldest().id < other.lineage.oldest().id;
+        return lineage.oldest().position < other.lineage.oldest().position;
     }
 };
 using Contenders = std::vector<Contender>;
 
 Contenders contenders_among(const std::vector<BackupOrigin>& origins, const ChoiceRequest& request,
                             const auto& is_wanted) {
-    std::map<std::size_t, Lineage> lineages;
-    for (const BackupOrigin& origin : origins) {
-        if (is_wanted(origin)) {
-            lineages[origin.lineage].add(origin);
-        }
-    }
     Contenders contenders;
-    for (auto& [number, lineage] : lineages) {
+    for (Lineage& lineage : branches_of(origins, is_wanted)) {
         const BackupOrigin* backup =
             request.moment ? last_before(lineage.backups, *request.moment) : &lineage.newest();
         contenders.push_back({std::move(lineage), backup});
@@ -58,6 +57,12 @@ bool has_same_identity(const Contender& one, const Contender& other) {
     return !one.lineage.identity().empty() && one.lineage.identity() == other.lineage.identity();
 }
 
+// Whether the operator has acknowledged the change of identity from `one` to `other`.
+bool is_acknowledged_by(const Contender& one, const Contender& other) {
+    return one.lineage.newest().position < other.lineage.newest().position &&
+           is_listed(other.lineage.newest().supersedes, one);
+}
+
 // Removes each contender for which `gives_way(it, other)` holds with some other one.
 void eliminate(Contenders& contenders, const auto& gives_way) {
     Contenders left;
@@ -84,19 +89,27 @@ void narrow_down(Contenders& contenders, const DataIdentity& own) {
                one.lineage.identity() != own.id &&
                (other.began_before(one) || is_listed(own.supersedes, one));
     });
-    // The operator has acknowledged the change.
+    eliminate(contenders, is_acknowledged_by);
+    // The destination's own timeline.
+    eliminate(contenders, [&](const Contender& one, const Contender& other) {
+        return has_same_identity(one, other) && other.lineage.identity() == own.id &&
+               other.timeline() == own.timeline && one.timeline() != own.timeline;
+    });
+    // A timeline that has had no backup since the other began.
     eliminate(contenders, [](const Contender& one, const Contender& other) {
-        return one.lineage.newest().id < other.lineage.newest().id &&
-               is_listed(other.lineage.newest().supersedes, one);
+        const BackupOrigin& last = one.lineage.newest();
+        return has_same_identity(one, other) &&
+               std::max(last.sequence, last.head_since) < other.lineage.newest().head_since;
     });
     // An empty successor, or a node that was backed up empty before it joined its cluster.
     eliminate(contenders, [](const Contender& one, const Contender& other) {
-        return !one.has_queues() && other.has_queues() &&
+        return !one.has_queues() && other.has_queues() && !has_same_identity(one, other) &&
                one.lineage.shares_name_with(other.lineage);
     });
-    // A former name.
+    // A former name, from a version without timelines.
     eliminate(contenders, [](const Contender& one, const Contender& other) {
-        return has_same_identity(one, other) && one.lineage.newest().id < other.lineage.oldest().id;
+        return has_same_identity(one, other) && one.timeline() == other.timeline() &&
+               one.lineage.newest().position < other.lineage.oldest().position;
     });
 }
 
@@ -121,7 +134,7 @@ void add_brokers_with_queues(Contenders& own, const Contenders& all) {
     bool newer = false;
     for (const Contender& other : all) {
         if (other.has_queues() && !other.lineage.shares_name_with(own.front().lineage)) {
-            newer = newer || other.backup->id > empty.id;
+            newer = newer || other.backup->position > empty.position;
             own.push_back(other);
         }
     }
@@ -151,16 +164,35 @@ BackupChoice choose_for_restore(const std::vector<BackupOrigin>& origins,
     return choice_among(own);
 }
 
+BackupChoice choose_to_change(const std::vector<BackupOrigin>& origins,
+                              const ChoiceRequest& request, const NodeState& node) {
+    const auto lineages = lineages_of(origins);
+    auto contenders = contenders_among(origins, request, [&](const BackupOrigin& origin) {
+        return origin.matches(request.source) && !foreign_sequence(origin, node) &&
+               is_managed(relation_of(origin, lineages[origin.lineage], node));
+    });
+    eliminate(contenders, [](const Contender& one, const Contender& other) {
+        return other.backup != nullptr && is_acknowledged_by(one, other);
+    });
+    return choice_among(contenders);
+}
+
 bool has_several_sources(const std::vector<BackupOrigin>& origins) {
     return std::ranges::any_of(origins, [&](const BackupOrigin& origin) {
-        return origin.lineage != origins.front().lineage || origin.name != origins.front().name;
+        return origin.lineage != origins.front().lineage || origin.name != origins.front().name ||
+               origin.head != origins.front().head;
     });
 }
 
 const BackupOrigin* last_before(const std::vector<const BackupOrigin*>& backups, Timestamp moment) {
+    // A succeeded timeline does not stand for a time at which its successor was running.
+    const auto rank = [](const BackupOrigin& origin) {
+        return std::pair(origin.head == origin.timeline || origin.sequence < origin.head_since,
+                         origin.instant);
+    };
     const BackupOrigin* found = nullptr;
     for (const BackupOrigin* backup : backups) {
-        if (backup->instant <= moment && (found == nullptr || backup->instant >= found->instant)) {
+        if (backup->instant <= moment && (found == nullptr || rank(*backup) >= rank(*found))) {
             found = backup;
         }
     }
@@ -178,6 +210,18 @@ std::vector<const BackupOrigin*> other_identities(const std::vector<BackupOrigin
         }
     }
     return others;
+}
+
+std::vector<const BackupOrigin*> other_timelines(const std::vector<BackupOrigin>& origins,
+                                                 const BackupOrigin& origin) {
+    std::map<std::string_view, const BackupOrigin*> newest;
+    for (const BackupOrigin& other : origins) {
+        if (other.identity == origin.identity && other.head != origin.head) {
+            newest[other.head] = &other;
+        }
+    }
+    const auto backups = newest | std::views::values;
+    return {backups.begin(), backups.end()};
 }
 
 }  // namespace hot_backup

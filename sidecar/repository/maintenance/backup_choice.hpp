@@ -1,4 +1,4 @@
-// Backup choice: which backup `latest` and a moment stand for in a restore. A pure function of the
+// Backup choice: which backup `latest` and a moment stand for. A pure function of the
 // backups' origins. docs/identity.md, "Which backup a restore takes".
 #pragma once
 
@@ -19,7 +19,7 @@ struct RestoreDestination {
 
 struct ChoiceRequest {
     std::optional<Timestamp> moment = {};  // none: the latest
-    std::string source = {};               // a node, a cluster or an identity; empty: any
+    std::string source = {};  // a node, a cluster, an identity or a timeline; empty: any
     RestoreDestination destination = {};
 };
 
@@ -27,13 +27,18 @@ struct ChoiceRequest {
 struct BackupChoice {
     // Null: it is ambiguous, or there is no such backup.
     const BackupOrigin* chosen = nullptr;
-    // Where it is ambiguous: one backup of each lineage that may be meant.
+    // Where it is ambiguous: one backup of each lineage or timeline that may be meant.
     std::vector<const BackupOrigin*> candidates = {};
 };
 
-// `origins` are in order of ID and have their lineages.
+// `origins` are as assign_lineages() leaves them.
 BackupChoice choose_for_restore(const std::vector<BackupOrigin>& origins,
                                 const ChoiceRequest& request);
+
+// For a command that deletes or annotates the backup: only one that `node` manages, and never by a
+// guess between brokers, identities or timelines. The request's destination is ignored.
+BackupChoice choose_to_change(const std::vector<BackupOrigin>& origins,
+                              const ChoiceRequest& request, const NodeState& node);
 
 // Whether the destination can make a difference to the choice among these backups.
 bool has_several_sources(const std::vector<BackupOrigin>& origins);
@@ -45,5 +50,8 @@ const BackupOrigin* last_before(const std::vector<const BackupOrigin*>& backups,
 // The newest backup of each other identity that the node or cluster of `origin` was backed up with.
 std::vector<const BackupOrigin*> other_identities(const std::vector<BackupOrigin>& origins,
                                                   const BackupOrigin& origin);
+// The newest backup of each other timeline of its identity, unless a succession joins the two.
+std::vector<const BackupOrigin*> other_timelines(const std::vector<BackupOrigin>& origins,
+                                                 const BackupOrigin& origin);
 
 }  // namespace hot_backup

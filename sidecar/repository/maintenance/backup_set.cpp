@@ -53,6 +53,7 @@ BackupSet find_backup_set(const std::vector<Repository>& repositories, const std
     whole.instant = manifest.summary.instant;
     whole.rabbitmq_version = manifest.summary.rabbitmq_version;
     whole.missing = std::move(manifest.missing);
+    whole.affected = std::move(manifest.affected);
     for (const auto& placed : place_parts(repositories, id, manifest)) {
         if (wanted == WantedParts::available && placed.state != PartState::here &&
             !placed.part.metadata) {

@@ -20,10 +20,11 @@ struct BackupSet {
     bool of_cluster = false;
     std::string name;  // of what was backed up: the node, or the cluster
     Timestamp instant;
-    std::string rabbitmq_version;      // of several nodes the highest
-    std::vector<BackedUpNode> nodes;   // of a cluster: by name
-    std::size_t metadata = 0;          // which of them has the metadata
-    std::vector<MissingNode> missing;  // of the cluster
+    std::string rabbitmq_version;         // of several nodes the highest
+    std::vector<BackedUpNode> nodes;      // of a cluster: by name
+    std::size_t metadata = 0;             // which of them has the metadata
+    std::vector<MissingNode> missing;     // of the cluster
+    std::vector<AffectedQueue> affected;  // by the missing nodes
 
     const BackedUpNode& with_metadata() const { return nodes.at(metadata); }
 };

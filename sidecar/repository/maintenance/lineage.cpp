@@ -2,9 +2,9 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/parallel.hpp"
-#include "sidecar/definitions/snapshot_reader.hpp"
-#include "sidecar/repository/format/message_estimate.hpp"
-#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/backup_order.hpp"
+#include "sidecar/repository/maintenance/timeline.hpp"
 
 #include <algorithm>
 #include <map>
@@ -12,40 +12,6 @@
 
 namespace hot_backup {
 namespace {
-
-// `summary`: of a node or of a cluster.
-BackupOrigin common_origin(const std::string& backup_id, const auto& summary) {
-    BackupOrigin origin;
-    origin.id = backup_id;
-    origin.instant = summary.instant;
-    origin.identity = summary.identity.id;
-    origin.supersedes = summary.identity.supersedes;
-    origin.basis = origin.identity.empty() ? IdentityBasis::unread : IdentityBasis::certain;
-    origin.queues = summary.counts.queues;
-    origin.messages = estimate_messages(summary);
-    return origin;
-}
-
-BackupOrigin origin_in_manifest(const Repository& repository, const std::string& backup_id) {
-    return repository.has_cluster(backup_id)
-               ? origin_of(backup_id, repository.read_cluster(backup_id))
-               : origin_of(backup_id, repository.read_manifest(backup_id).summary());
-}
-
-// Empty when the metadata has none.
-std::string read_internal_cluster_id(const Repository& repository, const std::string& manifest_id) {
-    StoredSnapshot stored(repository, manifest_id);
-    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    std::string found;
-    snapshot.for_each(Category::global_parameters, [&](const erlang::Term& record) {
-        const auto parameter = global_parameter_of(record);
-        const auto* value = parameter.value->as<erlang::Binary>();
-        if (parameter.name == "internal_cluster_id" && value != nullptr) {
-            found = value->bytes;
-        }
-    });
-    return found;
-}
 
 // The identities of the first and the last backup are known. Where they agree and are at most
 // `stride` apart, those between them are not read.
@@ -120,6 +86,8 @@ class ConnectedNames {
 public:
     void connect(const BackupOrigin& origin) {
         const std::size_t set = find(origin.identity, origin.name);
+        const std::size_t renamed = find(origin.identity, origin.head_name);
+        parents_[renamed] = set;
         for (const std::string& member : origin.members) {
             const std::size_t other = find(origin.identity, member);
             parents_[other] = set;
@@ -143,88 +111,56 @@ private:
     std::vector<std::size_t> parents_;
 };
 
+bool is_written_before(const UnreadableBackup& backup, const BackupOrigin& origin) {
+    return backup.id < origin.id && sequence_at(time_of_backup(backup.id)) <= origin.sequence;
+}
+
 }  // namespace
 
-bool BackupOrigin::is_of(std::string_view node) const {
-    return name == node || std::ranges::find(members, node) != members.end();
-}
-
-bool BackupOrigin::lacks_identity() const {
-    return identity.empty() && (basis == IdentityBasis::absent || basis == IdentityBasis::sampled);
-}
-
-bool BackupOrigin::matches(std::string_view source) const {
-    return source.empty() || is_of(source) || identity == source;
-}
-
-BackupOrigin origin_of(const std::string& backup_id, const Summary& summary) {
-    BackupOrigin origin = common_origin(backup_id, summary);
-    origin.name = summary.node;
-    origin.bootable = !summary.not_bootable;
-    if (origin.identity.empty() && !has_metadata(summary)) {
-        origin.basis = IdentityBasis::elsewhere;
-    }
-    return origin;
-}
-
-BackupOrigin origin_of(const std::string& backup_id, const ClusterManifest& manifest) {
-    BackupOrigin origin = common_origin(backup_id, manifest.summary);
-    origin.of_cluster = true;
-    origin.name = manifest.summary.cluster;
-    for (const ClusterPart& part : manifest.parts) {
-        origin.members.push_back(part.node);
-        if (part.metadata && origin.identity.empty()) {
-            origin.metadata_part = part;
-        }
-    }
-    for (const MissingNode& missing : manifest.missing) {
-        origin.members.push_back(missing.node);
-    }
-    return origin;
-}
-
-BackupOrigin read_origin(const Repository& repository, const std::string& backup_id) {
-    BackupOrigin origin = origin_in_manifest(repository, backup_id);
-    derive_identity(repository, origin);
-    return origin;
-}
-
-void derive_identity(const Repository& repository, BackupOrigin& origin) {
-    if (origin.basis != IdentityBasis::unread && origin.basis != IdentityBasis::sampled) {
-        return;
-    }
-    origin.identity.clear();
-    try {
-        const auto& part = origin.metadata_part;
-        if (part && !repository.has_part(*part)) {
-            origin.basis = IdentityBasis::elsewhere;
-            return;
-        }
-        origin.identity = read_internal_cluster_id(repository, part ? part->backup : origin.id);
-        origin.basis = origin.identity.empty() ? IdentityBasis::absent : IdentityBasis::certain;
-    } catch (const Error&) {
-        throw_if_interrupted();
-        origin.basis = IdentityBasis::damaged;
-    }
-}
-
 void assign_lineages(const Repository& repository, std::vector<BackupOrigin>& origins,
-                     std::size_t samples) {
-    sample_identities(repository, origins, samples);
+                     std::size_t samples, const NodeState& node) {
+    sort_by_data(origins);
+    if (samples > 0) {
+        sample_identities(repository, origins, samples);
+    }
     inherit_identities(origins);
+    follow_successions(origins, node);
     ConnectedNames names;
     for (const BackupOrigin& origin : origins) {
         names.connect(origin);
     }
     std::map<std::size_t, std::size_t> numbers;
     for (BackupOrigin& origin : origins) {
+        origin.position = static_cast<std::size_t>(&origin - origins.data());
         origin.lineage =
             numbers.try_emplace(names.find(origin.identity, origin.name), numbers.size())
                 .first->second;
     }
 }
 
-RepositoryOrigins read_origins(const Repository& repository, std::size_t samples) {
+std::vector<std::string> RepositoryOrigins::ids() const {
+    std::vector<std::string> all;
+    auto next = unreadable.begin();
+    for (const BackupOrigin& origin : readable) {
+        for (; next != unreadable.end() && is_written_before(*next, origin); ++next) {
+            all.push_back(next->id);
+        }
+        all.push_back(origin.id);
+    }
+    std::ranges::transform(next, unreadable.end(), std::back_inserter(all), &UnreadableBackup::id);
+    return all;
+}
+
+std::vector<UnreadableBackup> RepositoryOrigins::unreadable_after(
+    const BackupOrigin& origin) const {
+    std::vector<UnreadableBackup> later(unreadable.rbegin(), unreadable.rend());
+    std::erase_if(
+        later, [&](const UnreadableBackup& backup) { return is_written_before(backup, origin); });
+    return later;
+}
+
+RepositoryOrigins read_origins(const Repository& repository, std::size_t samples,
+                               const NodeState& node) {
     const auto ids = repository.list();
     std::vector<std::optional<BackupOrigin>> read(ids.size());
     std::vector<std::string> problems(ids.size());
@@ -246,7 +182,7 @@ RepositoryOrigins read_origins(const Repository& repository, std::size_t samples
             origins.unreadable.push_back({ids[index], problems[index]});
         }
     }
-    assign_lineages(repository, origins.readable, samples);
+    assign_lineages(repository, origins.readable, samples, node);
     return origins;
 }
 
@@ -268,6 +204,20 @@ std::vector<Lineage> lineages_of(const std::vector<BackupOrigin>& origins) {
         lineages[origin.lineage].add(origin);
     }
     return lineages;
+}
+
+std::vector<Lineage> branches_of(const std::vector<BackupOrigin>& origins,
+                                 const std::function<bool(const BackupOrigin&)>& is_wanted) {
+    std::map<std::pair<std::size_t, std::string_view>, std::size_t> numbers;
+    std::vector<Lineage> branches;
+    for (const BackupOrigin& origin : origins) {
+        if (!is_wanted || is_wanted(origin)) {
+            const auto number = numbers.try_emplace({origin.lineage, origin.head}, numbers.size());
+            branches.resize(numbers.size());
+            branches[number.first->second].add(origin);
+        }
+    }
+    return branches;
 }
 
 }  // namespace hot_backup

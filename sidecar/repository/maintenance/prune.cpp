@@ -2,17 +2,22 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/parallel.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
+#include "sidecar/repository/maintenance/departed_nodes.hpp"
+#include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
-#include "sidecar/repository/maintenance/repair.hpp"
+#include "sidecar/repository/maintenance/timeline.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/pins.hpp"
+#include "sidecar/repository/tags.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <map>
+#include <mutex>
 #include <numeric>
 #include <set>
 #include <tuple>
@@ -34,7 +39,6 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
         const Summary& summary = manifest.summary();
         backup.node = summary.node;
         backup.instant = summary.instant;
-        backup.bootable = !summary.not_bootable;
         candidate.pack_bytes = total_pack_bytes(summary.packs);
         candidate.manifests = {backup.id};
         return origin_of(backup.id, summary);
@@ -58,50 +62,53 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
     return origin_of(backup.id, manifest);
 }
 
-// Why the request does not concern a backup; nothing when it does.
-std::optional<RetentionReason> out_of_scope(const BackupOrigin& origin, const Lineage& lineage,
-                                            const PruneRequest& request) {
-    // The members of a cluster change, so any backup of its lineage may name the node.
-    if (!request.source.empty() && !(origin.of_cluster ? lineage.names.contains(request.source)
-                                                       : origin.name == request.source)) {
-        return RetentionReason::other_node;
-    }
-    if (!request.identity.empty() && origin.identity != request.identity &&
-        !(origin.lacks_identity() && !request.source.empty())) {
-        return RetentionReason::other_identity;
-    }
-    return std::nullopt;
+RetentionReason out_of_scope_reason(BackupRelation relation) {
+    return relation == BackupRelation::other_node       ? RetentionReason::other_node
+           : relation == BackupRelation::other_identity ? RetentionReason::other_identity
+                                                        : RetentionReason::other_timeline;
 }
 
-// For each lineage, whether other data was backed up later under one of its names.
-std::vector<bool> find_superseded(const std::vector<Lineage>& lineages) {
-    std::vector<bool> superseded;
-    for (const Lineage& lineage : lineages) {
-        superseded.push_back(std::ranges::any_of(lineages, [&](const Lineage& other) {
-            return other.newest().id > lineage.newest().id && other.shares_name_with(lineage);
-        }));
+// Whether another identity or timeline was backed up later under one of its names. That does not
+// count where the request selects the identity or the timeline.
+bool is_superseded(const Lineage& branch, const std::vector<Lineage>& branches,
+                   const NodeState& scope) {
+    return std::ranges::any_of(branches, [&](const Lineage& other) {
+        return other.newest().position > branch.newest().position &&
+               other.shares_name_with(branch) &&
+               (other.identity() == branch.identity() ? scope.data.timeline : scope.data.id)
+                   .empty();
+    });
+}
+
+// Backups compete with those of the same group. A cluster without a configured name is named after
+// a member, which may change.
+std::string retention_group(const BackupOrigin& origin) {
+    if (!origin.of_cluster) {
+        return origin.head_name;
     }
-    return superseded;
+    return "cluster/" + (origin.identity.empty() ? origin.name : "") + '/' +
+           joined(origin.missing_nodes(), ",");
 }
 
 class PrunePlanner {
 public:
     PrunePlanner(const Repository& repository, const PruneRequest& request, LockedBackups& locked)
-        : repository_(repository), request_(request), locked_(locked) {}
+        : repository_(repository),
+          request_(request),
+          scope_(request.node.value_or(
+              NodeState{.node = request.source,
+                        .data = {.id = request.identity, .timeline = request.timeline}})),
+          locked_(locked) {}
 
     // Nothing when it has to be made again, from manifests that the storage itself returns.
     std::optional<PrunePlan> plan() && {
         read_backups();
-        auto origins = origins_;
-        assign_lineages(repository_, origins);
-        decide(origins);
-        keep_locked();
-        if (!samples_hold(origins)) {
-            assign_lineages(repository_, origins_, origins_.size());
-            decide(origins_);
-            keep_locked();
+        decide(usual_samples);
+        if (!samples_hold()) {
+            decide(candidates_.size());
         }
         keep_pinned();
+        keep_tagged();
         if (bypass_cache_for_deletions()) {
             return std::nullopt;
         }
@@ -109,95 +116,187 @@ public:
     }
 
 private:
+    struct Candidate {
+        PruneDecision decision;
+        BackupOrigin origin;  // without a sampled identity
+        BackupCondition condition;
+    };
+
     void in_parallel(std::size_t count, const auto& work) const {
         for_each_index(count, repository_.file_system().reads_at_once(), work);
     }
 
+    bool has_kept_tag(const std::vector<std::string>& tags) const {
+        return std::ranges::find_first_of(tags, request_.rules.tags) != tags.end();
+    }
+
+    // False: it was deleted since it was listed.
+    bool read(const std::string& id, const BackupJudge& judge, Candidate& candidate) const {
+        auto& [decision, origin, condition] = candidate;
+        RetentionBackup& backup = decision.backup;
+        backup.id = id;
+        try {
+            origin = read_candidate(repository_, decision);
+        } catch (const Error& error) {
+            backup.readable = false;
+            decision.problem = error.what();
+            decision.reasons = {RetentionReason::unreadable};
+            return error.code() != ErrorCode::not_found;
+        }
+        const auto annotations = read_annotations(repository_, id);
+        condition = judge.judge(origin, annotations);
+        backup.is_protected = annotations.protection.has_value();
+        backup.is_tagged = has_kept_tag(annotations.tags);
+        backup.drill_failed = condition.has(BackupProblem::drill_failed);
+        backup.lacks_messages = condition.has(BackupProblem::missing_messages);
+        backup.bootable = !condition.has(BackupProblem::not_bootable);
+        if (condition.checked || condition.has(BackupProblem::corrupt)) {
+            backup.intact = condition.checked;
+        }
+        return true;
+    }
+
     void read_backups() {
         const auto ids = repository_.list();
-        const auto damaged = backups_with_recorded_damage(repository_);
-        PrunePlan candidates(ids.size());
-        std::vector<BackupOrigin> origins(ids.size());
+        const BackupJudge judge(repository_);
+        std::mutex mutex;
         in_parallel(ids.size(), [&](std::size_t index) {
             throw_if_interrupted();
-            PruneDecision& candidate = candidates[index];
-            candidate.backup.id = ids[index];
-            try {
-                origins[index] = read_candidate(repository_, candidate);
-            } catch (const Error& error) {
-                candidate.backup.readable = false;
-                candidate.problem = error.what();
-                candidate.reasons = {RetentionReason::unreadable};
-                if (error.code() == ErrorCode::not_found) {  // deleted since it was listed
-                    candidate.backup.id.clear();
-                }
-            }
-            const auto annotations = read_annotations(repository_, ids[index]);
-            candidate.backup.is_protected = annotations.protection.has_value();
-            if (damaged.contains(ids[index])) {
-                candidate.backup.intact = false;
-            } else if (annotations.verified) {
-                candidate.backup.intact = annotations.verified->findings == 0;
+            if (Candidate candidate; read(ids[index], judge, candidate)) {
+                const std::lock_guard lock(mutex);
+                candidates_.emplace(ids[index], std::move(candidate));
             }
         });
-        for (std::size_t index = 0; index < ids.size(); ++index) {
-            if (candidates[index].backup.readable) {
-                origins_.push_back(std::move(origins[index]));
-                positions_.push_back(plan_.size());
+    }
+
+    PruneDecision& decision_of(const BackupOrigin& origin) { return *decisions_[origin.position]; }
+
+    // Starts the plan from scratch, in the order of the data.
+    void arrange(std::size_t samples) {
+        origins_ = {};
+        for (const auto& [id, candidate] : candidates_) {
+            if (candidate.decision.backup.readable) {
+                origins_.readable.push_back(candidate.origin);
+            } else {
+                origins_.unreadable.push_back({id, candidate.decision.problem});
             }
-            if (!candidates[index].backup.id.empty()) {
-                plan_.push_back(std::move(candidates[index]));
+        }
+        assign_lineages(repository_, origins_.readable, samples, scope_);
+        plan_.clear();
+        for (const std::string& id : origins_.ids()) {
+            plan_.push_back(candidates_.at(id).decision);
+        }
+        decisions_.clear();
+        conditions_.clear();
+        for (PruneDecision& decision : plan_) {
+            if (decision.backup.readable) {
+                decisions_.push_back(&decision);
+                conditions_.push_back(candidates_.at(decision.backup.id).condition);
             }
         }
     }
 
-    void decide(const std::vector<BackupOrigin>& origins) {
-        const auto lineages = lineages_of(origins);
-        const auto superseded = find_superseded(lineages);
-        std::vector<RetentionBackup> backups;
-        std::vector<PruneDecision*> decisions;
-        for (std::size_t index = 0; index < origins.size(); ++index) {
-            const BackupOrigin& origin = origins[index];
-            PruneDecision& decision = plan_[positions_[index]];
+    // A node that shares its timeline with a clone manages none of it.
+    void mark_scope() {
+        const auto lineages = lineages_of(origins_.readable);
+        const bool is_forked =
+            std::ranges::any_of(origins_.readable, [&](const BackupOrigin& origin) {
+                return foreign_sequence(origin, scope_).has_value();
+            });
+        for (const BackupOrigin& origin : origins_.readable) {
+            PruneDecision& decision = decision_of(origin);
+            const auto relation = relation_of(origin, lineages[origin.lineage], scope_);
             decision.identity = origin.identity;
-            if (const auto reason = out_of_scope(origin, lineages[origin.lineage], request_)) {
-                decision.reasons = {*reason};
-                continue;
+            decision.timeline = origin.timeline;
+            decision.in_scope = is_managed(relation) && !is_forked;
+            if (!decision.in_scope) {
+                decision.reasons = {out_of_scope_reason(relation)};
             }
-            RetentionBackup& backup = backups.emplace_back(decision.backup);
-            // A cluster without a configured name is named after a member, which may change.
-            if (origin.of_cluster && !origin.identity.empty()) {
-                backup.node.erase(std::string_view("cluster/").size(), origin.name.size());
+        }
+    }
+
+    void decide(std::size_t samples) {
+        arrange(samples);
+        mark_scope();
+        const auto branches = branches_of(origins_.readable);
+        for (const Lineage& branch : branches) {
+            apply_rules(branch, is_superseded(branch, branches, scope_));
+            keep_departed(branch);
+        }
+        keep_locked();
+    }
+
+    void apply_rules(const Lineage& branch, bool superseded) {
+        std::vector<RetentionBackup> backups;
+        for (const BackupOrigin* origin : branch.backups) {
+            if (const PruneDecision& decision = decision_of(*origin); decision.in_scope) {
+                RetentionBackup& backup = backups.emplace_back(decision.backup);
+                backup.node = retention_group(*origin);
+                backup.position = origin->position;
+                backup.superseded = superseded;
             }
-            backup.node += '/' + std::to_string(origin.lineage);
-            backup.superseded = request_.identity.empty() && superseded[origin.lineage];
-            decisions.push_back(&decision);
         }
         const auto offset = [this](Timestamp time) {
             return request_.utc ? std::chrono::seconds{0} : local_offset(time);
         };
         auto reasons = apply_retention(backups, request_.rules, offset, request_.time);
-        for (std::size_t index = 0; index < decisions.size(); ++index) {
-            decisions[index]->reasons = std::move(reasons[index]);
+        for (std::size_t index = 0; index < backups.size(); ++index) {
+            decisions_[backups[index].position]->reasons = std::move(reasons[index]);
+        }
+    }
+
+    void keep_departed(const Lineage& branch) {
+        std::map<const BackupOrigin*, RetentionReason> needed;
+        for (const auto& departure : recent_departures(branch, conditions_, request_.time)) {
+            for (const BackupOrigin* last : departure.last_backups) {
+                if (!decision_of(*last).kept()) {
+                    needed[last] = RetentionReason::departed_node;
+                    needed.emplace(departure.first_without, RetentionReason::after_departure);
+                }
+            }
+        }
+        for (const auto& [origin, reason] : needed) {
+            if (PruneDecision& decision = decision_of(*origin); !decision.kept()) {
+                decision.reasons = {reason};
+            }
         }
     }
 
     // No backup is deleted on the evidence of samples: its own metadata has to confirm them.
-    bool samples_hold(const std::vector<BackupOrigin>& origins) {
+    bool samples_hold() {
         std::atomic<bool> hold = true;
-        in_parallel(origins.size(), [&](std::size_t index) {
-            if (origins[index].basis == IdentityBasis::sampled &&
-                !plan_[positions_[index]].kept()) {
-                BackupOrigin& read = origins_[index];
-                derive_identity(repository_, read);
-                if (read.basis != IdentityBasis::absent &&
-                    (read.basis != IdentityBasis::certain ||
-                     read.identity != origins[index].identity)) {
+        in_parallel(origins_.readable.size(), [&](std::size_t index) {
+            const BackupOrigin& sampled = origins_.readable[index];
+            if (sampled.basis == IdentityBasis::sampled && !decision_of(sampled).kept()) {
+                BackupOrigin& origin = candidates_.at(sampled.id).origin;
+                derive_identity(repository_, origin);
+                if (origin.basis != IdentityBasis::absent &&
+                    (origin.basis != IdentityBasis::certain ||
+                     origin.identity != sampled.identity)) {
                     hold = false;
                 }
             }
         });
         return hold;
+    }
+
+    // Neither a listing nor unreadable tags prove that a backup lacks a tag.
+    void keep_tagged() {
+        const auto may_be_tagged = [&](const std::string& id) {
+            try {
+                return repository_.file_system().probe(
+                           annotation_path(repository_, id, tags_annotation)) &&
+                       has_kept_tag(read_tags(repository_, id));
+            } catch (const std::runtime_error&) {
+                throw_if_interrupted();
+                return true;
+            }
+        };
+        in_parallel(request_.rules.tags.empty() ? 0 : plan_.size(), [&](std::size_t index) {
+            if (!plan_[index].kept() && may_be_tagged(plan_[index].backup.id)) {
+                plan_[index].reasons.push_back(RetentionReason::tag);
+            }
+        });
     }
 
     // After the rules, so that a pin never costs another backup its place.
@@ -223,10 +322,12 @@ private:
                 changed |= file_system.bypass_cache(repository_.manifest_path(id));
             }
         };
-        using Source = std::tuple<std::string_view, std::string_view, bool>;
+        using Source = std::tuple<std::size_t, std::string_view, std::string, bool>;
         std::map<Source, const PruneDecision*> successors;
-        for (const PruneDecision& decision : plan_) {
-            const Source source(decision.backup.node, decision.identity, decision.backup.bootable);
+        for (const BackupOrigin& origin : origins_.readable) {
+            const PruneDecision& decision = *decisions_[origin.position];
+            const Source source(origin.lineage, origin.head, retention_group(origin),
+                                origin.bootable);
             if (!decision.kept()) {
                 bypass(decision);
                 successors.try_emplace(source);
@@ -256,10 +357,13 @@ private:
 
     const Repository& repository_;
     const PruneRequest& request_;
+    const NodeState scope_;
     LockedBackups& locked_;
+    std::map<std::string, Candidate> candidates_;
+    RepositoryOrigins origins_;
     PrunePlan plan_;
-    std::vector<BackupOrigin> origins_;   // of the readable backups, without sampled identities
-    std::vector<std::size_t> positions_;  // of each of those in the plan
+    std::vector<PruneDecision*> decisions_;    // of the readable backups, by position
+    std::vector<BackupCondition> conditions_;  // likewise
 };
 
 std::vector<std::string> ids_to_remove(const PrunePlan& plan) {
@@ -269,6 +373,7 @@ std::vector<std::string> ids_to_remove(const PrunePlan& plan) {
             ids.push_back(decision.backup.id);
         }
     }
+    std::ranges::sort(ids);
     return ids;
 }
 
@@ -281,6 +386,14 @@ PrunePlan plan_prune(const Repository& repository, const PruneRequest& request) 
             return std::move(*plan);
         }
     }
+}
+
+std::vector<std::string> failed_in_scope(const Repository& repository, const PrunePlan& plan) {
+    return failed_cluster_backups(repository, [&](const std::string& id) {
+        return std::ranges::any_of(plan, [&](const PruneDecision& decision) {
+            return decision.in_scope && decision.backup.id == id;
+        });
+    });
 }
 
 PruneResult predict_prune(const Repository& repository, const PrunePlan& plan) {

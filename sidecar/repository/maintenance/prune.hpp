@@ -3,12 +3,13 @@
 //     const auto plan = plan_prune(repository, {.rules = rules});
 //     const auto result = prune(repository, lock, plan);
 //
-// The rules apply to each lineage separately (lineage.hpp), and within it to each node's own
-// backups and to those of the cluster.
+// The rules apply to each lineage and timeline separately (lineage.hpp), and within it to each
+// node's own backups and to those of the cluster.
 //
 // A plan that is carried out must have been made under the same lock.
 #pragma once
 
+#include "sidecar/repository/format/node_state.hpp"
 #include "sidecar/repository/maintenance/retention.hpp"
 #include "sidecar/repository/repository.hpp"
 
@@ -26,12 +27,18 @@ struct PruneRequest {
     std::string source = {};
     // Only backups of this identity. Empty: of each, separately.
     std::string identity = {};
+    // Only backups of this timeline and of those that it has succeeded. Empty: of each, separately.
+    std::string timeline = {};
+    // Only the backups that this node manages. It replaces the three fields above.
+    std::optional<NodeState> node = {};
 };
 
 // One backup and the decision about it.
 struct PruneDecision {
     RetentionBackup backup;
-    std::string identity;                // empty: not known
+    std::string identity;  // empty: not known
+    std::string timeline;
+    bool in_scope = false;               // of the request
     std::uint64_t pack_bytes = 0;        // what it added to the repository
     std::vector<std::string> manifests;  // its own, or those of its parts in this repository
     std::string problem;                 // why its manifest cannot be read
@@ -44,12 +51,15 @@ struct PruneDecision {
 using PrunePlan = std::vector<PruneDecision>;
 
 struct PruneResult {
-    std::vector<std::string> removed;  // oldest first
+    std::vector<std::string> removed;  // by ID
     std::uint64_t bytes_freed = 0;
     std::optional<std::string> cleanup_warning = {};
 };
 
 PrunePlan plan_prune(const Repository& repository, const PruneRequest& request);
+
+// The IDs of the failed cluster backups in the scope of the plan (doubtful_parts.hpp).
+std::vector<std::string> failed_in_scope(const Repository& repository, const PrunePlan& plan);
 
 // What prune() would return. Needs no lock.
 PruneResult predict_prune(const Repository& repository, const PrunePlan& plan);

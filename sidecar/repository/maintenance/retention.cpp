@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 namespace hot_backup {
@@ -51,8 +52,10 @@ public:
     }
 
     void decide(const RetentionRules& rules, const UtcOffset& offset, Timestamp now) {
-        std::sort(members_.begin(), members_.end(),
-                  [](const Member& a, const Member& b) { return a.backup->id > b.backup->id; });
+        std::sort(members_.begin(), members_.end(), [](const Member& a, const Member& b) {
+            return std::tie(a.backup->position, a.backup->id) >
+                   std::tie(b.backup->position, b.backup->id);
+        });
         const RetentionBackup& newest = *members_.front().backup;
         keep_within(rules.within, newest.superseded ? std::min(now, newest.instant) : now);
         keep_last(rules.last);
@@ -65,8 +68,9 @@ public:
         for (const auto& [rule, count] : periodic) {
             keep_one_of_each_period(rule, count, offset);
         }
-        keep_protected();
+        keep_marked();
         keep_newest_good();
+        keep_last_complete();
         keep_damaged_unless_better_is_kept();
     }
 
@@ -77,6 +81,7 @@ private:
 
         bool damaged() const { return backup->intact == false; }
         bool intact() const { return backup->intact == true; }
+        bool usable() const { return !damaged() && !backup->drill_failed; }
     };
 
     // It takes no other one's place, so a damaged one stays, too: much of it can be had.
@@ -92,13 +97,13 @@ private:
         for (const Member& member : members_) {
             if (count > 0 && !member.damaged()) {
                 member.reasons->push_back(RetentionReason::last);
-                --count;
+                count -= member.usable() ? 1U : 0U;
             }
         }
     }
 
     void keep_one_of_each_period(RetentionReason rule, unsigned count, const UtcOffset& offset) {
-        // A set, because the clock may have gone back: IDs are in order all the same.
+        // A set, because the clock may have gone back.
         std::set<Period> seen;
         for (const Member& member : members_) {
             if (seen.size() == count) {
@@ -108,14 +113,18 @@ private:
                 continue;
             }
             const Timestamp instant = member.backup->instant;
-            if (seen.insert(period_of(rule, instant, offset(instant))).second) {
+            const Period period = period_of(rule, instant, offset(instant));
+            if (member.usable() ? seen.insert(period).second : !seen.contains(period)) {
                 member.reasons->push_back(rule);
             }
         }
     }
 
-    void keep_protected() {
+    void keep_marked() {
         for (const Member& member : members_) {
+            if (member.backup->is_tagged) {
+                member.reasons->push_back(RetentionReason::tag);
+            }
             if (member.backup->is_protected) {
                 member.reasons->push_back(RetentionReason::is_protected);
             }
@@ -130,13 +139,25 @@ private:
         auto found = newest([](const Member& member) { return member.intact(); });
         auto reason = RetentionReason::newest_intact;
         if (found == members_.end()) {
-            found = newest([](const Member& member) { return !member.damaged(); });
+            found = newest([](const Member& member) { return member.usable(); });
             reason = RetentionReason::newest_readable;
         }
         if (found == members_.end()) {
             found = members_.begin();
         }
         found->reasons->push_back(reason);
+    }
+
+    void keep_last_complete() {
+        const auto found = std::ranges::find_if(members_, [](const Member& member) {
+            return member.usable() && !member.backup->lacks_messages;
+        });
+        const auto lacks_messages = [](const Member& member) {
+            return member.backup->lacks_messages;
+        };
+        if (found != members_.end() && std::any_of(members_.begin(), found, lacks_messages)) {
+            found->reasons->push_back(RetentionReason::last_complete);
+        }
     }
 
     // Better is a newer one that is intact: most of a recent backup can be had from it although it
@@ -190,6 +211,16 @@ std::string_view name_of(RetentionReason reason) {
             return "other_node";
         case RetentionReason::other_identity:
             return "other_identity";
+        case RetentionReason::other_timeline:
+            return "other_timeline";
+        case RetentionReason::tag:
+            return "tag";
+        case RetentionReason::last_complete:
+            return "last_complete";
+        case RetentionReason::departed_node:
+            return "departed_node";
+        case RetentionReason::after_departure:
+            return "after_departure";
     }
     return "";
 }

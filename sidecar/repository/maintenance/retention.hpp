@@ -3,7 +3,7 @@
 // Each node's backups are considered separately; those of a cluster count as the node
 // "cluster/NAME". For each node, the rule "daily 7" keeps the newest backup of each of the last
 // seven days that have one, and so on. A backup is kept if any rule keeps it. "Newest" is by
-// creation order, which is ID order; the day is that of the backup's instant, in the caller's
+// position (backup_order.hpp); the day is that of the backup's instant, in the caller's
 // calendar. The rule "within" keeps all backups newer than the given age.
 //
 // Backups that are not bootable are considered separately too: neither kind replaces the other.
@@ -30,6 +30,10 @@ struct RetentionBackup {
     // Its node has other data by now. "within" then counts back from the last such backup.
     bool superseded = false;
     bool bootable = true;
+    std::size_t position = 0;  // in the order of the data; the ID breaks a tie
+    bool drill_failed = false;
+    bool lacks_messages = false;
+    bool is_tagged = false;  // with one of the rules' tags
 };
 
 enum class RetentionReason {
@@ -40,15 +44,20 @@ enum class RetentionReason {
     weekly,
     monthly,
     yearly,
+    tag,
     is_protected,
     newest_intact,      // the newest that is known to be intact
     newest_readable,    // none is known to be intact: the newest that may be
+    last_complete,      // all newer ones may lack messages
     unreadable,         // nobody knows what it is
     no_intact_is_kept,  // damaged, but nothing newer is kept that is known to be intact
     locked,             // no rule keeps it, but the store does: never of apply_retention()
     pinned,             // the same: it is being read
     other_node,         // the same: prune was restricted to another node
     other_identity,     // the same: to another identity
+    other_timeline,     // the same: to another timeline
+    departed_node,      // the same: departed_nodes.hpp
+    after_departure,    // the same
 };
 
 // As it is written in JSON: "last", "protected", "newest_intact".
@@ -61,7 +70,8 @@ using RetentionReasons = std::vector<RetentionReason>;
 using UtcOffset = std::function<std::chrono::seconds(Timestamp)>;
 
 // The reasons for each of the backups, in the order in which they are given. A damaged backup
-// counts for no rule but "within"; it goes only when a newer one known to be intact is kept.
+// counts for no rule but "within"; it goes only when a newer one known to be intact is kept. One
+// that failed its drill is kept like any other, but takes no other backup's place.
 std::vector<RetentionReasons> apply_retention(const std::vector<RetentionBackup>& backups,
                                               const RetentionRules& rules, const UtcOffset& offset,
                                               Timestamp now);

@@ -1,0 +1,41 @@
+#include "sidecar/cli/acting_node.hpp"
+
+#include "erlang_port/node_channel.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/cli/choose_repository.hpp"
+#include "sidecar/storage/store_settings.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+
+NodeState acting_node(const Repository& repository, const std::vector<BackupOrigin>& origins,
+                      const Arguments& arguments) {
+    if (arguments.node_state) {
+        return *arguments.node_state;
+    }
+    const auto has_backups = [&](const NodeState& node) {
+        return std::ranges::any_of(origins, [&](const BackupOrigin& origin) {
+            return origin.is_of(node.node) ||
+                   (!node.data.id.empty() && origin.identity == node.data.id);
+        });
+    };
+    try {
+        if (const auto access = local_node_access(arguments.credentials, arguments.node)) {
+            const Broker broker(std::make_unique<erlang::NodeChannel>(*access),
+                                throw_if_interrupted);
+            auto node = broker.identity().state.value_or(NodeState{.node = broker.identity().node});
+            if (has_backups(node) || is_same_location(choose_repository(arguments).path,
+                                                      repository.directory().string())) {
+                return node;
+            }
+        }
+    } catch (const Error&) {
+        throw_if_interrupted();  // otherwise it is down, or this user may not connect to it
+    }
+    const NodeState stopped{.node = arguments.node};
+    return has_backups(stopped) ? stopped : NodeState();
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,137 @@
+#include "sidecar/repository/maintenance/assessment.hpp"
+
+#include "sidecar/repository/maintenance/timeline.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+namespace hot_backup {
+namespace {
+
+using OtherHistories = std::map<std::string_view, OtherHistory>;
+
+void extend_history(OtherHistory& history, const BackupOrigin& origin) {
+    ++history.backups;
+    history.newest = origin;
+}
+
+std::vector<OtherHistory> oldest_first(const OtherHistories& histories) {
+    std::vector<OtherHistory> sorted;
+    std::ranges::copy(histories | std::views::values, std::back_inserter(sorted));
+    std::ranges::sort(sorted, {}, [](const OtherHistory& one) { return one.newest.position; });
+    return sorted;
+}
+
+OtherHistories find_other_identities(const std::vector<BackupOrigin>& origins,
+                                     const NodeState& node) {
+    OtherHistories found;
+    for (const BackupOrigin& origin : origins) {
+        if (!node.data.id.empty() && !origin.identity.empty() && origin.identity != node.data.id &&
+            origin.nodes.contains(node.node)) {
+            extend_history(found[origin.identity], origin);
+        }
+    }
+    for (auto& [identity, history] : found) {
+        history.acknowledged = std::ranges::count(node.data.supersedes, identity) > 0;
+    }
+    return found;
+}
+
+OtherHistories find_other_timelines(const std::vector<BackupOrigin>& origins,
+                                    const NodeState& node) {
+    OtherHistories found;
+    std::map<std::string_view, std::set<std::string_view>> names;
+    for (const BackupOrigin& origin : origins) {
+        if (!node.instance.empty() && origin.identity == node.data.id &&
+            origin.head != node.data.timeline) {
+            extend_history(found[origin.timeline], origin);
+            for (const auto& [name, stamp] : origin.nodes) {
+                names[origin.timeline].insert(name);
+            }
+        }
+    }
+    for (auto& [timeline, history] : found) {
+        history.acknowledged = std::ranges::count(node.acknowledged, timeline) > 0;
+        history.concurrent = history.newest.sequence >= timeline_start(node);
+        // Only a single node can be renamed.
+        if (const auto& all = names[timeline];
+            !node.clustered && all.size() == 1 && !all.contains(node.node)) {
+            history.former_name = *all.begin();
+        }
+    }
+    return found;
+}
+
+// The backups from before its restore protect a node, unless all that it has made since are gone.
+// An old backup whose identity cannot be determined is presumed to be the node's.
+bool is_inherited(const BackupOrigin& origin, BackupRelation relation, const NodeState& node,
+                  bool has_lost_own) {
+    return origin.nodes.contains(node.node) &&
+           ((relation == BackupRelation::other_identity && origin.identity.empty()) ||
+            (relation == BackupRelation::other_timeline && !has_lost_own && node.restored &&
+             origin.instant <= *node.restored));
+}
+
+void judge_newest(const Repository& repository, const RepositoryOrigins& origins,
+                  const std::vector<const BackupOrigin*>& own, const BackupJudge& judge,
+                  Assessment& assessment) {
+    const auto add_bad = [&](const std::string& id, const std::string& problem) {
+        if (assessment.newer_bad.empty()) {
+            assessment.failure = "the newest backup, " + id + ", " + problem;
+        }
+        assessment.newer_bad.push_back(id);
+    };
+    // An unreadable backup may belong to any node.
+    for (const auto& backup :
+         origins.unreadable_after(own.empty() ? BackupOrigin() : *own.back())) {
+        add_bad(backup.id, "is corrupt or unreadable");
+    }
+    for (const BackupOrigin* origin : own | std::views::reverse) {
+        const auto condition = judge.judge(*origin, read_annotations(repository, origin->id));
+        if (!assessment.last_good && condition.is_bad()) {
+            add_bad(origin->id, describe_problems(*origin, condition));
+        } else if (!assessment.last_good) {
+            assessment.last_good = {*origin, condition};
+        }
+        if (condition.checked) {
+            assessment.last_checked = {*origin, condition};
+            return;
+        }
+    }
+}
+
+}  // namespace
+
+Assessment assess(const Repository& repository, const RepositoryOrigins& origins,
+                  const NodeState& node, const BackupJudge& judge) {
+    const auto timelines = find_other_timelines(origins.readable, node);
+    Assessment assessment;
+    assessment.other_identities = oldest_first(find_other_identities(origins.readable, node));
+    assessment.other_timelines = oldest_first(timelines);
+    const auto lineages = lineages_of(origins.readable);
+    const bool has_lost_own =
+        node.data.since > 0 &&
+        std::ranges::count(origins.readable, node.data.timeline, &BackupOrigin::timeline) == 0;
+    std::vector<const BackupOrigin*> own;
+    for (const BackupOrigin& origin : origins.readable) {
+        const auto relation = relation_of(origin, lineages[origin.lineage], node);
+        const auto foreign = foreign_sequence(origin, node);
+        const auto other = timelines.find(origin.timeline);
+        assessment.foreign_sequence = std::max(assessment.foreign_sequence, foreign);
+        if (foreign || (origin.identity == node.data.id && other != timelines.end() &&
+                        other->second.concurrent)) {
+            assessment.relations["concurrent_timeline"].push_back(origin.id);
+        } else if (relation == BackupRelation::own) {
+            own.push_back(&origin);
+        } else if (is_inherited(origin, relation, node, has_lost_own)) {
+            own.push_back(&origin);
+            assessment.relations["inherited"].push_back(origin.id);
+        } else {
+            assessment.relations[name_of(relation)].push_back(origin.id);
+        }
+    }
+    judge_newest(repository, origins, own, judge, assessment);
+    return assessment;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,81 @@
+// Backup origin: the node, data and timeline that one backup came from, as its manifest records it.
+#pragma once
+
+#include "sidecar/repository/repository.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// How the identity of a backup is known.
+enum class IdentityBasis {
+    unread,     // the manifest has none, and the metadata was not read yet
+    certain,    // from the manifest, or from the metadata
+    sampled,    // the nearest older and newer backups that were read agree on it
+    absent,     // the metadata has none: it is that of a neighbouring backup, or empty
+    elsewhere,  // the same, because the metadata is in another repository
+    damaged,    // the metadata cannot be read: it is empty
+};
+
+struct BackupOrigin {
+    std::string id;
+    Timestamp instant;
+    bool of_cluster = false;
+    std::string name;                                       // of the node, or of the cluster
+    std::vector<std::string> members;                       // of a cluster, including missing ones
+    std::map<std::string, BackupStamp, std::less<>> nodes;  // whose files it contains
+    std::string identity;                                   // may be empty: see `basis`
+    std::vector<std::string> supersedes;  // earlier identities that the operator has acknowledged
+    IdentityBasis basis = IdentityBasis::unread;
+    std::optional<ClusterPart> metadata_part;  // of a cluster, while `basis` is `unread`
+    std::string timeline;
+    std::uint64_t timeline_since = 0;
+    std::vector<Succession> succeeds;
+    bool offline = false;        // made from a stopped node's files
+    std::uint64_t sequence = 0;  // backup_order.hpp
+    std::uint64_t queues = 0;
+    std::optional<std::uint64_t> messages;
+    bool lacks_messages = false;  // that it was meant to contain
+    bool bootable = true;
+
+    // assign_lineages() sets the rest.
+    std::size_t position = 0;  // in the order of the data
+    std::size_t lineage = 0;   // counts from 0
+    // Its timeline and its name, or those of their last confirmed successor.
+    std::string head;
+    std::uint64_t head_since = 0;
+    std::string head_name;
+
+    // Whether this is the name of its node, of its cluster, or of a member.
+    bool is_of(std::string_view node) const;
+    // The same, or its identity or timeline. An empty source matches every backup.
+    bool matches(std::string_view source) const;
+    // Whether it is known to have none, as opposed to one that cannot be found out.
+    bool lacks_identity() const;
+    std::vector<std::string> missing_nodes() const;
+};
+
+// Sequence numbers are on the scale of Unix time in microseconds.
+std::uint64_t sequence_at(Timestamp time);
+
+BackupOrigin origin_of(const std::string& backup_id, const Summary& summary);
+BackupOrigin origin_of(const std::string& backup_id, const ClusterManifest& manifest);
+
+// Errors as of reading its manifest.
+BackupOrigin origin_in_manifest(const Repository& repository, const std::string& backup_id);
+// The same, followed by derive_identity().
+BackupOrigin read_origin(const Repository& repository, const std::string& backup_id);
+
+// Takes the identity from the backup's metadata, unless it is certain already.
+void derive_identity(const Repository& repository, BackupOrigin& origin);
+
+// Visits the node's readable backups among the last 100 manifests, most recently written first,
+// until `visit` returns false. `manifests` is the result of Repository::list_manifests().
+void visit_recent_backups(const Repository& repository, const std::vector<std::string>& manifests,
+                          std::string_view node,
+                          const std::function<bool(const BackupOrigin&)>& visit);
+
+}  // namespace hot_backup

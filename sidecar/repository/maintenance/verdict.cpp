@@ -1,0 +1,98 @@
+#include "sidecar/repository/maintenance/verdict.hpp"
+
+#include "sidecar/base/text.hpp"
+#include "sidecar/repository/maintenance/repair.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace hot_backup {
+
+std::string_view name_of(BackupProblem problem) {
+    constexpr std::array names{"corrupt", "drill_failed", "missing_nodes", "missing_messages",
+                               "not_bootable"};
+    return names.at(static_cast<std::size_t>(problem));
+}
+
+bool BackupCondition::has(BackupProblem problem) const {
+    return std::ranges::count(problems, problem) > 0;
+}
+
+std::string_view BackupCondition::verdict() const {
+    return is_bad() ? "bad" : problems.empty() ? "good" : "degraded";
+}
+
+BackupJudge::BackupJudge(const Repository& repository)
+    : damaged_(backups_with_recorded_damage(repository)) {}
+
+BackupJudge BackupJudge::for_display(const Repository& repository) {
+    try {
+        return BackupJudge(repository);
+    } catch (const SystemError&) {
+        return {};
+    }
+}
+
+BackupCondition BackupJudge::judge(const BackupOrigin& origin,
+                                   const Annotations& annotations) const {
+    BackupCondition condition;
+    const auto add_if = [&](bool applies, BackupProblem problem) {
+        if (applies) {
+            condition.problems.push_back(problem);
+        }
+    };
+    const auto failed = [](const std::optional<Check>& check) {
+        return check && check->findings > 0;
+    };
+    add_if(has_recorded_damage(origin.id) || failed(annotations.verified), BackupProblem::corrupt);
+    add_if(failed(annotations.booted), BackupProblem::drill_failed);
+    add_if(!origin.missing_nodes().empty(), BackupProblem::missing_nodes);
+    add_if(origin.lacks_messages, BackupProblem::missing_messages);
+    add_if(!origin.bootable, BackupProblem::not_bootable);
+    condition.checked = (annotations.verified || annotations.booted) && !condition.is_bad();
+    return condition;
+}
+
+std::string describe_problems(const BackupOrigin& origin, const BackupCondition& condition) {
+    const std::array<std::string, 5> texts{"is corrupt", "failed its restore drill",
+                                           "lacks " + joined(origin.missing_nodes(), ", "),
+                                           "may lack messages", "is not bootable"};
+    std::vector<std::string> found;
+    for (const BackupProblem problem : condition.problems) {
+        found.push_back(texts.at(static_cast<std::size_t>(problem)));
+    }
+    return joined(found, " and ");
+}
+
+Timestamp plausible_from(const BackupOrigin& origin) {
+    constexpr std::chrono::minutes tolerated_skew{5};
+    return origin.instant - tolerated_skew;
+}
+
+std::string_view name_of(BackupRelation relation) {
+    constexpr std::array names{"own", "without_node", "other_node", "other_identity",
+                               "other_timeline"};
+    return names.at(static_cast<std::size_t>(relation));
+}
+
+BackupRelation relation_of(const BackupOrigin& origin, const Lineage& lineage,
+                           const NodeState& node) {
+    const bool is_named = !node.node.empty();
+    const bool has_node = !is_named || origin.nodes.contains(node.node) ||
+                          (!origin.of_cluster && origin.head_name == node.node);
+    // The members of a cluster change, so any backup of its lineage may name the node.
+    if (!has_node && !(origin.of_cluster && lineage.names.contains(node.node))) {
+        return BackupRelation::other_node;
+    }
+    const DataIdentity& data = node.data;
+    if (!data.id.empty() && origin.identity != data.id && !(origin.lacks_identity() && is_named)) {
+        return BackupRelation::other_identity;
+    }
+    if (!data.timeline.empty() && origin.head != data.timeline &&
+        origin.timeline != data.timeline) {
+        return BackupRelation::other_timeline;
+    }
+    return has_node ? BackupRelation::own : BackupRelation::without_node;
+}
+
+}  // namespace hot_backup

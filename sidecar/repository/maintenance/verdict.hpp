@@ -1,0 +1,70 @@
+// Verdict: the one definition of a good backup, for `list`, `check`, retention and the plugin.
+// docs/verify.md, "The verdict".
+//
+// It has two halves: the condition of the backup itself, and its relation to a node.
+#pragma once
+
+#include "sidecar/repository/annotations.hpp"
+#include "sidecar/repository/maintenance/lineage.hpp"
+
+namespace hot_backup {
+
+enum class BackupProblem { corrupt, drill_failed, missing_nodes, missing_messages, not_bootable };
+
+// As it is written in JSON.
+std::string_view name_of(BackupProblem problem);
+
+struct BackupCondition {
+    std::vector<BackupProblem> problems;
+    bool checked = false;  // it has passed a verification or a drill, and is not bad
+
+    bool has(BackupProblem problem) const;
+    // It cannot be relied on. A backup with any other problem is degraded.
+    bool is_bad() const { return has(BackupProblem::corrupt) || has(BackupProblem::drill_failed); }
+    // "good", "degraded" or "bad".
+    std::string_view verdict() const;
+};
+
+// Safe in any thread.
+class BackupJudge {
+public:
+    // Reads the damage records: a backup is also corrupt if data that it shares was found corrupt.
+    explicit BackupJudge(const Repository& repository);
+    // Does without the damage records if they cannot be read.
+    static BackupJudge for_display(const Repository& repository);
+
+    BackupCondition judge(const BackupOrigin& origin, const Annotations& annotations) const;
+    bool has_recorded_damage(const std::string& id) const { return damaged_.contains(id); }
+
+private:
+    BackupJudge() = default;
+
+    std::set<std::string> damaged_;
+};
+
+// To follow "the backup": "lacks rabbit@c", "is corrupt and failed its restore drill".
+std::string describe_problems(const BackupOrigin& origin, const BackupCondition& condition);
+
+// Before this time the backup is dated in the future, so its age proves nothing.
+Timestamp plausible_from(const BackupOrigin& origin);
+
+enum class BackupRelation {
+    own,
+    without_node,  // of its cluster and timeline, but without its files
+    other_node,
+    other_identity,
+    other_timeline,
+};
+
+// As it is written in JSON.
+std::string_view name_of(BackupRelation relation);
+
+BackupRelation relation_of(const BackupOrigin& origin, const Lineage& lineage,
+                           const NodeState& node);
+
+// Whether the node's retention, and its `delete latest`, may touch such a backup.
+constexpr bool is_managed(BackupRelation relation) {
+    return relation == BackupRelation::own || relation == BackupRelation::without_node;
+}
+
+}  // namespace hot_backup
