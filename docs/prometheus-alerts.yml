@@ -126,6 +126,27 @@ groups:
           summary: "The data of {{ $labels.rabbitmq_node }} was replaced since an earlier backup; the node may have lost its volume"
           description: "Restore the backup that `rabbitmqctl hot_backup_status` names. If the change is intended, add `--acknowledge-identity`."
 
+      - alert: RabbitMQBackupTimelineChanged
+        expr: |
+          (rabbitmq_hot_backup_timeline_changed == 1)
+          * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
+        labels:
+          severity: warning
+        annotations:
+          summary: "The data of {{ $labels.rabbitmq_node }} was restored or cloned, and retention does not apply to the other timeline"
+          description: "Run `rabbitmqctl hot_backup_status`, then confirm the succession or acknowledge it."
+
+      - alert: RabbitMQBackupDegraded
+        expr: |
+          (rabbitmq_hot_backup_last_degraded == 1)
+          * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The newest backup of {{ $labels.rabbitmq_node }} lacks nodes or messages"
+          description: "`rabbitmq-hot-backup show` lists what it lacks."
+
       - alert: RabbitMQBackupFails
         expr: |
           (sum by (instance, kind, reason) (increase(rabbitmq_hot_backup_failures_total{reason!="cancelled"}[1h])) > 0)

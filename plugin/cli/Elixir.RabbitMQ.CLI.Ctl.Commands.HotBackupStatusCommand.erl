@@ -9,13 +9,17 @@
 
 -spec usage() -> binary().
 usage() ->
-    <<"hot_backup_status [--seen] [--acknowledge-identity]">>.
+    <<"hot_backup_status [--seen] [--acknowledge-identity] [--review-succession [--timeline <timeline>]] "
+      "[--confirm-succession <token>]">>.
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
     [{<<"--seen">>, <<"acknowledge the last failure, so that it is no longer shown">>},
      {<<"--acknowledge-identity">>,
-      <<"acknowledge that the node's data was replaced on purpose">>}].
+      <<"acknowledge that the node's data was replaced, restored or cloned on purpose">>},
+     {<<"--review-succession">>, <<"list what retention would delete if it also applied to earlier timelines">>},
+     {<<"--timeline <timeline>">>, <<"review only this timeline; required if it ran concurrently">>},
+     {<<"--confirm-succession <token>">>, <<"apply retention to the timelines of that review">>}].
 
 -spec usage_doc_guides() -> [binary()].
 usage_doc_guides() ->
@@ -35,7 +39,8 @@ scopes() ->
 
 -spec switches() -> [{atom(), atom()}].
 switches() ->
-    [{seen, boolean}, {acknowledge_identity, boolean}].
+    [{seen, boolean}, {acknowledge_identity, boolean}, {review_succession, boolean}, {timeline, string},
+     {confirm_succession, string}].
 
 -spec aliases() -> [{atom(), atom()}].
 aliases() ->
@@ -50,6 +55,10 @@ merge_defaults(Arguments, Options) ->
     {Arguments, Options}.
 
 -spec validate([binary()], map()) -> ok | {validation_failure, term()}.
+validate([], #{review_succession := true, confirm_succession := _}) ->
+    {validation_failure, {bad_argument, <<"--review-succession and --confirm-succession cannot be combined">>}};
+validate([], #{timeline := _} = Options) when not is_map_key(review_succession, Options) ->
+    {validation_failure, {bad_argument, <<"--timeline needs --review-succession">>}};
 validate([], _) -> ok;
 validate(_, _) -> {validation_failure, too_many_args}.
 
@@ -58,10 +67,14 @@ banner(_, #{node := Node}) ->
     <<"Hot backups of node ", (atom_to_binary(Node))/binary>>.
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
-run(Arguments, #{acknowledge_identity := true} = Options) ->
-    case rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_identity_change, acknowledge,
-                                    [rabbit_hot_backup_cli:actor()]) of
-        {answer, ok} -> run(Arguments, maps:remove(acknowledge_identity, Options));
+run(_, #{acknowledge_identity := true} = Options) ->
+    change(acknowledge_identity, rabbit_hot_backup_identity_change, acknowledge, [], Options);
+run(_, #{confirm_succession := Token} = Options) ->
+    change(confirm_succession, rabbit_hot_backup_succession, confirm, [Token], Options);
+run(_, #{review_succession := true} = Options) ->
+    case rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_succession, review,
+                                    [maps:get(timeline, Options, earlier)]) of
+        {answer, {ok, Review}} -> {answer, Review};
         {answer, {error, Error}} -> rabbit_hot_backup_cli:failure(Error);
         Other -> Other
     end;
@@ -75,6 +88,15 @@ run(_, Options) ->
             end;
         {Answer, _} ->
             Answer
+    end.
+
+-spec change(Option :: atom(), module(), Function :: atom(), [term()], rabbit_hot_backup_cli:options()) -> term().
+%% Continues with the other options afterwards.
+change(Option, Module, Function, Arguments, Options) ->
+    case rabbit_hot_backup_cli:call(Options, Module, Function, Arguments ++ [rabbit_hot_backup_cli:actor()]) of
+        {answer, ok} -> run([], maps:remove(Option, Options));
+        {answer, {error, Error}} -> rabbit_hot_backup_cli:failure(Error);
+        Other -> Other
     end.
 
 -spec milliseconds(binary()) -> integer().
@@ -91,6 +113,15 @@ output(Other, Options) ->
     'Elixir.RabbitMQ.CLI.DefaultOutput':output(Other, Options).
 
 -spec lines(map()) -> [iodata()].
+lines(#{timelines := Timelines, deletions := Deletions, token := Token}) ->
+    [["Timeline ", Name, ": ", backups(Count), ", up to ", Newest,
+      [". WARNING: it ran concurrently with this one. Make sure that its broker has stopped." || IsConcurrent]]
+     || #{timeline := Name, backups := Count, newest := Newest, concurrent := IsConcurrent} <- Timelines]
+        ++ ["The current retention rules would delete nothing now." || Deletions =:= []]
+        ++ [["Retention would delete ", backups(length(Ids)), " in ", Location, ":", [["\n  ", Id] || Id <- Ids]]
+            || #{repository := Location, backups := Ids} <- Deletions]
+        ++ ["The other backups then expire as new ones are made. To confirm, run:",
+            ["  rabbitmqctl hot_backup_status --confirm-succession ", Token]];
 lines(#{version := Version, program := Program, repository := Repository, running := Running,
         schedule := Schedule, last_success := Success, backups_left := Left,
         sources := Sources, problems := Problems, settings := #{time_zone := Zone}} = Status) ->
@@ -107,7 +138,10 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
         ++ last_copy(Status)
         ++ [Line || #{standby := #{} = Standby} <- [Status], Line <- standby(Standby)]
         ++ [["Identity: ", Identity] || #{identity := <<Identity/binary>>} <- [Status]]
-        ++ [["WARNING: ", Message, "."] || #{identity_change := #{message := Message}} <- [Status]]
+        ++ [["Timeline: ", Timeline] || #{timeline := <<Timeline/binary>>} <- [Status]]
+        ++ [["WARNING: ", Message, "."]
+            || Change <- [identity_change, timeline_change], #{Change := #{message := Message}} <- [Status]]
+        ++ [["In doubt: parts of the unfinished cluster backup ", Id] || Id <- maps:get(in_doubt, Status, [])]
         ++ [["Retention keeps every backup of the last ", Period]
             || #{retention_period := <<Period/binary>>} <- [Status]]
         ++ case Running of
@@ -121,6 +155,10 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
                Names <- [[Name || {Name, From} <- lists:sort(maps:to_list(Sources)), From =:= Source]],
                Names =/= []]
         ++ [["Ignored setting: ", Reason] || #{reason := Reason} <- Problems].
+
+-spec backups(pos_integer()) -> iodata().
+backups(1) -> "1 backup";
+backups(Count) -> [integer_to_list(Count), " backups"].
 
 -spec standby(map()) -> [iodata()].
 standby(#{state := promoted} = Standby) ->
@@ -183,8 +221,10 @@ last_copy(_) ->
 -spec success(map() | null) -> iodata().
 success(null) ->
     "none, this node has no backup";
-success(#{backup := Backup, age_seconds := Age}) ->
-    ["backup ", Backup, ", ", rabbit_hot_backup_health:age(Age), " ago"].
+success(#{backup := Backup, age_seconds := Age} = Success) ->
+    ["backup ", Backup, ", ", rabbit_hot_backup_health:age(Age), " ago",
+     [[", ", Verdict, ": ", string:replace(lists:join(", ", Problems), "_", " ", all)]
+      || #{verdict := Verdict, problems := [_ | _] = Problems} <- [Success]]].
 
 -spec last_failure(map()) -> iodata().
 last_failure(#{unseen_failure := #{kind := Kind, 'when' := Time, message := Message, hint := Hint}}) ->

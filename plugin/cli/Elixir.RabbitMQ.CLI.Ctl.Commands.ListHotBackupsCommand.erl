@@ -78,12 +78,13 @@ output(Other, Options) ->
 -spec row(map()) -> [{atom(), term()}].
 row(#{<<"backup">> := Id, <<"unreadable">> := Reason}) ->
     [{backup, Id}, {instant, <<"unreadable">>}, {bytes, <<>>}, {queues, <<>>},
-     {protected, <<>>}, {verified, Reason}, {tags, <<>>}];
+     {protected, <<>>}, {verified, Reason}, {tags, <<>>}, {verdict, <<"bad">>}];
 row(#{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes,
       <<"counts">> := #{<<"queues">> := Queues}} = Backup) ->
     [{backup, Id}, {instant, Instant}, {bytes, Bytes}, {queues, Queues},
      {protected, maps:get(<<"protected">>, Backup, false)}, {verified, verified(Backup)},
-     {tags, iolist_to_binary(lists:join(",", maps:get(<<"tags">>, Backup, [])))}].
+     {tags, iolist_to_binary(lists:join(",", maps:get(<<"tags">>, Backup, [])))},
+     {verdict, maps:get(<<"verdict">>, Backup, <<>>)}].
 
 -spec verified(map()) -> binary().
 verified(#{<<"booted">> := #{<<"outcome">> := Outcome, <<"when">> := When}}) ->

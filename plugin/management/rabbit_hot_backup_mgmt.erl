@@ -15,6 +15,8 @@ dispatcher() ->
     [resource("/hot-backup/status", node, status),
      resource("/hot-backup/failure/seen", node, seen),
      resource("/hot-backup/identity/acknowledge", node, acknowledge),
+     resource("/hot-backup/succession/review", node, review),
+     resource("/hot-backup/succession/confirm", node, confirm),
      resource("/hot-backup/settings", settings, settings),
      resource("/hot-backup/settings/check", settings, check),
      resource("/hot-backup/prune", node, prune),

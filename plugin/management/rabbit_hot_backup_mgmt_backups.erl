@@ -39,7 +39,11 @@ answer(post, backups, #{actor := Actor, body := Body}) ->
             {error, Error}
     end;
 answer(Method, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
-    case find(repository, Id, Query) of
+    Purpose = case Method =:= put orelse Method =:= delete of
+                  true -> change;
+                  false -> read
+              end,
+    case find(repository, Id, Query, Purpose) of
         {ok, Backup} -> of_one(Method, Name, Backup, Request);
         {error, Error} -> {error, Error}
     end.
@@ -161,13 +165,30 @@ shown({error, Error}) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
 %% The ID of an existing backup; unlike the program, it accepts no prefix of an ID. `latest` is the
 %% newest readable backup or, with `at` in the query, the last one at or before that time.
-find(Place, <<"latest">>, Query) ->
-    case rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>) of
-        <<>> -> rabbit_hot_backup_catalogue:view(Place, fun newest/1);
-        Text -> find_at(Place, moment(Text))
+find(Place, Id, Query) ->
+    find(Place, Id, Query, read).
+
+-spec find(rabbit_hot_backup_catalogue:place(), Id :: binary(), [{binary(), binary() | true}], read | change) ->
+          {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
+find(Place, <<"latest">>, Query, Purpose) ->
+    Among = fun(Choose) ->
+                    rabbit_hot_backup_catalogue:view(
+                      Place, fun({Backups, Error}) -> Choose({eligible(Purpose, Backups), Error}) end)
+            end,
+    Text = rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>),
+    case Text =/= <<>> andalso moment(Text) of
+        false -> Among(fun newest/1);
+        {ok, Moment} -> Among(fun(Listing) -> newest(Listing, Moment) end);
+        {error, Invalid} -> {error, Invalid}
     end;
-find(Place, Id, _) ->
+find(Place, Id, _, _) ->
     rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> known(Id, Listing) end).
+
+-spec eligible(read | change, Backups) -> Backups when Backups :: [rabbit_hot_backup_program:object()].
+eligible(change, Backups) ->
+    rabbit_hot_backup_listing:managed(Backups);
+eligible(read, Backups) ->
+    [Backup || Backup <- Backups, maps:get(<<"relation">>, Backup, none) =/= <<"concurrent_timeline">>].
 
 -spec known(Id :: binary(), rabbit_hot_backup_catalogue:listing()) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
@@ -181,14 +202,6 @@ known(Id, Listing) ->
         {error, Error} ->
             {error, Error}
     end.
-
--spec find_at(rabbit_hot_backup_catalogue:place(),
-              {ok, float()} | {error, rabbit_hot_backup_protocol:error()}) ->
-          {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
-find_at(Place, {ok, Moment}) ->
-    rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> newest(Listing, Moment) end);
-find_at(_, {error, Error}) ->
-    {error, Error}.
 
 -spec is_called(binary(), rabbit_hot_backup_program:object()) -> boolean().
 is_called(Id, #{<<"backup">> := Known}) -> Known =:= Id;

@@ -1,16 +1,16 @@
 %% Resources of the API: what is to be known of the node, that its last failure has been seen, its
-%% health check, and the retention.
+%% health check, successions, and the retention.
 -module(rabbit_hot_backup_mgmt_node).
 
 -export([methods/1, answer/3]).
 
--type name() :: status | seen | acknowledge | prune | last_verified.
+-type name() :: status | seen | acknowledge | review | confirm | prune | last_verified.
 
 -type reply() :: rabbit_hot_backup_mgmt_reply:answer().
 
 -spec methods(name()) -> [binary()].
-methods(Name) when Name =:= prune; Name =:= seen; Name =:= acknowledge -> [<<"POST">>];
-methods(_) -> [<<"HEAD">>, <<"GET">>].
+methods(Name) when Name =:= status; Name =:= last_verified -> [<<"HEAD">>, <<"GET">>];
+methods(_) -> [<<"POST">>].
 
 -spec answer(get | post, name(), rabbit_hot_backup_mgmt_resource:request()) -> reply().
 answer(get, status, _) ->
@@ -21,13 +21,22 @@ answer(post, seen, #{body := Body, actor := Actor}) ->
         {error, Error} -> {error, Error}
     end;
 answer(post, acknowledge, #{actor := Actor}) ->
-    case rabbit_hot_backup_identity_change:acknowledge(Actor) of
-        ok -> no_content;
+    done(rabbit_hot_backup_identity_change:acknowledge(Actor));
+answer(post, review, #{body := Body}) ->
+    case rabbit_hot_backup_mgmt_body:fields(Body, #{timeline => text}) of
+        {ok, Fields} -> rabbit_hot_backup_succession:review(maps:get(timeline, Fields, earlier));
+        {error, Error} -> {error, Error}
+    end;
+answer(post, confirm, #{body := Body, actor := Actor}) ->
+    case rabbit_hot_backup_mgmt_body:fields(Body, #{token => text}) of
+        {ok, #{token := Token}} -> done(rabbit_hot_backup_succession:confirm(Token, Actor));
+        {ok, _} -> {error, rabbit_hot_backup_protocol:error(usage, "the field \"token\" is required")};
         {error, Error} -> {error, Error}
     end;
 answer(post, prune, #{body := Body, actor := Actor}) ->
     Rules = maps:from_list([{Rule, positive} || Rule <- rabbit_hot_backup_settings:rules()]),
-    case rabbit_hot_backup_mgmt_body:fields(Body, Rules#{keep_within := text, dry_run => boolean}) of
+    case rabbit_hot_backup_mgmt_body:fields(Body, Rules#{keep_within := text, keep_tag := text,
+                                                         dry_run => boolean}) of
         {ok, Fields} ->
             How = case Fields of
                       #{dry_run := true} -> dry_run;
@@ -61,8 +70,13 @@ seen_until(Time, Actor) ->
     ok = rabbit_hot_backup_unseen:seen(Time, Actor),
     no_content.
 
--spec health(ok | {failed, Reason :: binary()}) -> reply().
+-spec done(ok | {error, rabbit_hot_backup_protocol:error()}) -> reply().
+done(ok) -> no_content;
+done({error, Error}) -> {error, Error}.
+
+-spec health(rabbit_hot_backup_health:health()) -> reply().
 health(ok) -> {ok, #{status => ok}};
+health({degraded, Reason}) -> {ok, #{status => ok, degraded => Reason}};
 health({failed, Reason}) -> {unhealthy, #{status => failed, reason => Reason}}.
 
 -spec seconds(binary(), binary()) ->
@@ -99,14 +113,15 @@ prune_asked(#{keep_within := Text} = Rules, How, Actor) when is_binary(Text) ->
 prune_asked(Rules, How, Actor) ->
     prune(maps:to_list(Rules), How, Actor).
 
--spec prune([{rabbit_hot_backup_settings:rule(), pos_integer()}],
+-spec prune(rabbit_hot_backup_settings:retention(),
             rabbit_hot_backup_catalogue:pruning(),
             rabbit_hot_backup_jobs:actor()) -> reply().
-%% By the rules that the request has, or else those that are configured.
+%% By the rules that the request has, or else those that are configured. The configured tags are kept
+%% in either case.
 prune(Asked, How, Actor) ->
-    Rules = case Asked of
-                [] -> rabbit_hot_backup_settings:retention();
-                _ -> Asked
+    Rules = case lists:keydelete(keep_tag, 1, Asked) of
+                [] -> rabbit_hot_backup_settings:retention() ++ Asked;
+                _ -> Asked ++ rabbit_hot_backup_settings:kept_tags(retention)
             end,
     case rabbit_hot_backup_settings:retention_options(Rules) of
         [] ->

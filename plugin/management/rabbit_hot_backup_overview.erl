@@ -10,18 +10,22 @@
 status() ->
     #{jobs := Running, port := Port, repository := Path} = rabbit_hot_backup:status(),
     Space = rabbit_hot_backup_catalogue:space(),
-    {Error, LastSuccess, Left, Candidates} =
+    {Error, LastSuccess, Left} =
         rabbit_hot_backup_catalogue:view(
           fun({Backups, Problem}) ->
                   {Problem, rabbit_hot_backup_health:last_success(Backups),
-                   rabbit_hot_backup_health:backups_left(Backups, Space),
-                   rabbit_hot_backup_identity_change:candidates(Backups)}
+                   rabbit_hot_backup_health:backups_left(Backups, Space)}
           end),
+    Assessment = rabbit_hot_backup_catalogue:assessment(),
+    Changes = rabbit_hot_backup_identity_change:pending(Assessment),
     Copy = rabbit_hot_backup_last_copy:read(),
     #{node => node(),
       version => rabbit_hot_backup_compat:plugin_version(),
       identity => text(rabbit_hot_backup_identity:id()),
-      identity_change => identity_change(rabbit_hot_backup_identity_change:pending(Candidates)),
+      identity_change => change(identity, [], Changes),
+      timeline => text(rabbit_hot_backup_identity:timeline()),
+      timeline_change => change(timeline, [concurrent], Changes),
+      in_doubt => [Id || Running =:= [], Id <- maps:get(<<"in_doubt">>, Assessment, [])],
       standby => standby(rabbit_hot_backup_standby_runner:status()),
       repository => repository(Path, Space, Error),
       program => rabbit_hot_backup_json:program(Port),
@@ -35,7 +39,7 @@ status() ->
                           end,
       settings => settings(),
       unseen_failure => unseen_failure(rabbit_hot_backup_unseen:last()),
-      last_success => last_success(LastSuccess),
+      last_success => LastSuccess,
       last_copy => last_copy(Copy),
       copied_by => case Copy of
                        {left_to, Node} -> Node;
@@ -68,11 +72,14 @@ repository(Path, Space, Error) ->
                    _ -> rabbit_hot_backup_json:error(Error)
                end}.
 
--spec identity_change([rabbit_hot_backup_identity_change:earlier()]) -> part() | null.
-identity_change([]) ->
-    null;
-identity_change(Earlier) ->
-    #{earlier => Earlier, message => rabbit_hot_backup_identity_change:describe(Earlier)}.
+-spec change(identity | timeline, Fields :: [atom()], rabbit_hot_backup_identity_change:changes()) ->
+          part() | null.
+change(Kind, Fields, Changes) ->
+    case map_get(Kind, Changes) of
+        [] -> null;
+        Others -> #{earlier => [maps:with([Kind, backups, newest | Fields], Other) || Other <- Others],
+                    message => rabbit_hot_backup_identity_change:describe(Kind, Others)}
+    end.
 
 -spec standby(rabbit_hot_backup_standby_runner:status() | none) -> part() | null.
 standby(none) ->
@@ -101,12 +108,6 @@ unseen_failure(none) ->
 unseen_failure(#{job := Job, time := Time, error := #{message := Message, hint := Hint}} = Failure) ->
     #{job => maps:get(id, Failure, null), kind => Job, 'when' => rabbit_hot_backup_json:time(Time),
       message => Message, hint => Hint}.
-
--spec last_success({ok, binary(), binary(), non_neg_integer()} | none) -> part() | null.
-last_success({ok, Backup, Instant, Age}) ->
-    #{backup => Backup, instant => Instant, age_seconds => Age};
-last_success(none) ->
-    null.
 
 -spec last_copy(rabbit_hot_backup_last_copy:state()) -> part() | null.
 last_copy({copied, Backup, Time}) ->

@@ -115,6 +115,25 @@ var actions = {
         return confirm('Was the data of this node replaced intentionally? No backup is deleted.') ?
             send('POST', '/identity/acknowledge', {}) : undefined;
     },
+    acknowledge_timelines: function() {
+        return confirm('Stop reporting these timelines? Their backups are kept.') ?
+            send('POST', '/identity/acknowledge', {}) : undefined;
+    },
+    review_succession: function(button) {
+        return send('POST', '/succession/review', {timeline: button.getAttribute('data-timeline')})
+            .then(function(answer) {
+                page.succession = answer.ok ? answer.body : undefined;
+            });
+    },
+    confirm_succession: function() {
+        if (!confirm('Apply retention to this timeline? Deleted backups cannot be recovered.')) return undefined;
+        var token = page.succession.token;
+        page.succession = undefined;
+        return send('POST', '/succession/confirm', {token: token});
+    },
+    close_succession: function() {
+        page.succession = undefined;
+    },
     toggle: function(button) {
         var key = button.getAttribute('data-key');
         page.open = page.open || {};
@@ -218,7 +237,7 @@ function read_rules() {
     document.querySelectorAll('#hb-prune-form input').forEach(function(input) {
         var text = input.value.trim();
         if (text === '') return;
-        if (input.name === 'keep_within') {
+        if (input.name === 'keep_within' || input.name === 'keep_tag') {
             rules[input.name] = text;
         } else if (/^[1-9]\d{0,5}$/.test(text)) {
             rules[input.name] = Number(text);

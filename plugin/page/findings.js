@@ -52,6 +52,8 @@ function finding_text(finding) {
             ': the restored messages were appended';
     case 'other_identity':
         return 'this node also has backups with a different data identity; the newest is ' + origin_text(finding);
+    case 'other_timeline':
+        return 'this data also has backups on another timeline; the newest is ' + origin_text(finding);
     case 'candidate':
         return 'possible match: ' + origin_text(finding);
     case 'blocked':
@@ -155,6 +157,10 @@ var keep_reasons = {
     last: 'among the last backups', hourly: 'hourly', daily: 'daily', weekly: 'weekly',
     monthly: 'monthly', yearly: 'yearly', protected: 'protected',
     other_node: 'belongs to another node', other_identity: 'different data identity',
+    other_timeline: 'on another timeline', tag: 'tagged',
+    departed_node: 'last backup of a node that has left',
+    after_departure: 'first backup after a node left',
+    last_complete: 'newer backups may lack messages',
     locked: 'under object lock',
     pinned: 'pinned by a restore, copy or other reader',
     newest_intact: 'newest verified backup',
@@ -167,4 +173,10 @@ function keep_text(reasons) {
     return reasons.map(function(reason) {
         return keep_reasons[reason] || fmt_label(reason);
     }).join(', ');
+}
+
+// "degraded: missing nodes"; empty for a good backup.
+function verdict_text(backup) {
+    var problems = (backup.problems || []).join(', ').replace(/_/g, ' ');
+    return problems && backup.verdict + ': ' + problems;
 }

@@ -139,7 +139,7 @@ function load_list(list) {
             moment: list.moment, then: answers[1][2],
             timeline: list.timeline.backups, range: list.range,
             prune: list.prune, pruned: list.pruned, deleted: list.deleted, copies: list.copies,
-            settings: answers[0].settings, checked: list.checked,
+            settings: answers[0].settings, checked: list.checked, succession: list.succession,
             settings_notice: list.settings_notice
         });
     });

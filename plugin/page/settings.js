@@ -52,7 +52,7 @@ function fill_settings(drawn) {
 function wanted_value(setting, text) {
     if (text === setting_text(setting.default)) return null;
     if (text !== '') return text;
-    if (/schedule$|^copy_to$/.test(setting.name)) return 'none';
+    if (/schedule$|^copy_to$|keep_tag$/.test(setting.name)) return 'none';
     return /(^|\.)retention\./.test(setting.name) ? 0 : null;
 }
 
@@ -105,8 +105,8 @@ function save_settings() {
 // Features that are on as long as one of their settings has a value.
 var features = {
     'scheduled backups': /^schedule$/, 'scheduled restore drills': /^drill\.schedule$/,
-    'retention': /^retention\./, 'off-site copies': /^copy_to$/,
-    'off-site retention': /^copy_to\.retention\./
+    'retention': /^retention\.(?!keep_tag)/, 'off-site copies': /^copy_to$/,
+    'off-site retention': /^copy_to\.retention\.(?!keep_tag)/
 };
 
 function is_on(value) {

@@ -169,7 +169,9 @@ function find_moment(list) {
         return;
     }
     // Another node's backups count only where this one has none.
-    var own = list.timeline.backups.filter(function(one) { return one.foreign !== 'node'; });
+    var own = list.timeline.backups.filter(function(one) {
+        return one.foreign !== 'node' && one.foreign !== 'concurrent_timeline';
+    });
     var backup = backup_at(own.length > 0 ? own : list.timeline.backups, moment);
     if (!backup) {
         show_error({message: 'no backup was taken at or before ' + fmt_time(moment)});

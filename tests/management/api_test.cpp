@@ -177,6 +177,8 @@ TEST_CASE("only administrators get in") {
         {"PUT", "/settings"},
         {"POST", "/settings/check"},
         {"POST", "/failure/seen"},
+        {"POST", "/succession/review"},
+        {"POST", "/succession/confirm"},
         {"POST", "/identity/acknowledge"}};
 
     const std::vector<harness::HttpClient> strangers{

@@ -160,6 +160,21 @@ void check_copies(Checked& api, const harness::Broker& broker, const Json& selec
     api.check({"PUT", "/settings", 200, "", {{"copy_to", nullptr}}});
 }
 
+void check_succession(Checked& api, const harness::Broker& broker) {
+    api.check({"POST", "/succession/review", 404});
+    broker.eval(
+        "ok = rabbit_hot_backup_identity:change_timeline(fun "
+        "rabbit_hot_backup_timeline:restored/1).");
+    api.check({"DELETE", "/backups/{id}", 404, "", nullptr, "latest"});
+    api.check({"GET", "/status", 200});
+    api.check({"POST", "/succession/review", 200, "", {{"timeline", "initial"}}});
+    api.check({"POST", "/succession/confirm", 400, "", {{"token", "guessed"}}});
+    const auto review = call(administrator(broker), "POST", "/succession/review", 200);
+    api.check({"POST", "/succession/confirm", 204, "", {{"token", review["token"]}}});
+    make_backup(administrator(broker));
+    api.check({"GET", "/backups", 200});
+}
+
 TEST_CASE("the document has every route and every method, and no other") {
     auto& broker = managed_broker();
     const auto client = administrator(broker);
@@ -282,6 +297,7 @@ TEST_CASE("every operation answers as the document says") {
     api.check({"POST", "/backups", 201});
     wait_until_idle(client);
     api.check({"DELETE", backup, 204});
+    check_succession(api, broker);
     broker.eval("application:set_env(rabbitmq_hot_backup, retention, []).");
     api.check({"POST", "/prune", 409});
     broker.eval(R"(

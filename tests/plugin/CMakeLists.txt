@@ -68,4 +68,4 @@ set_tests_properties(plugin.port PROPERTIES COST ${cost_of_minutes})
 
 # Clocks are put forward and back there, as in Berlin.
 set_property(TEST plugin.cron APPEND PROPERTY ENVIRONMENT "TZ=CET-1CEST,M3.5.0,M10.5.0/3")
-set_property(TEST plugin.task plugin.setting APPEND PROPERTY ENVIRONMENT "ERL_LIBS=${rabbitmq_libraries}")
+set_property(TEST plugin.task plugin.setting plugin.keeper APPEND PROPERTY ENVIRONMENT "ERL_LIBS=${rabbitmq_libraries}")

@@ -28,9 +28,14 @@ a_restore_brings_its_identity_test() ->
     ?assertMatch(#{id := <<"restored">>, restored := true},
                  resolve(stored(), #{restored_as => <<"restored">>})).
 
+every_restore_starts_a_timeline_test() ->
+    [?assertMatch(#{id := <<"own">>, timeline := #{name := Name}} when Name =/= <<"initial">>,
+                  resolve(stored(), #{restored_as => Marker}))
+     || Marker <- [<<"own">>, <<>>]].
+
 stored() ->
     #{id => <<"own">>, since => 1, supersedes => [], restored => false, store => {mnesia, cookie},
-      cluster_id => <<"seen">>}.
+      cluster_id => <<"seen">>, timeline => rabbit_hot_backup_timeline:initial()}.
 
 id(Stored, Evidence) ->
     maps:get(id, resolve(Stored, Evidence)).

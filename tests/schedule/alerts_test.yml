@@ -82,6 +82,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="RabbitMQBackupIdentityChanged", rabbitmq_node="a"}', value: 1}
 
+  - name: a restored node makes degraded backups
+    interval: 5m
+    input_series:
+      - {series: 'rabbitmq_hot_backup_up{instance="a"}', values: 1+0x30}
+      - {series: 'rabbitmq_hot_backup_timeline_changed{instance="a"}', values: 1+0x30}
+      - {series: 'rabbitmq_hot_backup_last_degraded{instance="a"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: group by (alertname, rabbitmq_node) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="RabbitMQBackupTimelineChanged", rabbitmq_node="a"}', value: 1}
+          - {labels: '{alertname="RabbitMQBackupDegraded", rabbitmq_node="a"}', value: 1}
+
   - name: a pod comes back at another address without the plugin
     interval: 5m
     input_series:

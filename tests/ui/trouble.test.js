@@ -40,6 +40,23 @@ test('a change of identity is shown until it is acknowledged', async () => {
     await become(identity);
 });
 
+test('a succession is confirmed after a review of what it deletes', async () => {
+    const [{backup}] = await broker.backups();
+    const retain = rules => broker.eval(`application:set_env(rabbitmq_hot_backup, retention, ${rules}).`);
+    await retain('[{keep_last, 1}]');
+    await broker.eval('rabbit_hot_backup_identity:change_timeline(fun rabbit_hot_backup_timeline:restored/1).');
+    await broker.backUp();
+    await admin.openList();
+    await admin.button('review_succession').click();
+    const review = admin.page.locator('[data-succession]');
+    await review.waitFor();
+    assert.match(await review.innerText(), new RegExp(`would delete 1 backup .*${backup}`));
+
+    await admin.button('confirm_succession').click();
+    await admin.page.locator('[data-timeline-change]').waitFor({state: 'detached'});
+    await retain('[]');
+});
+
 test('a standby shows its lag, and why it has stopped', async () => {
     const become = state => broker.eval(
         'rabbit_hot_backup_standby_activity:watch(true), ' +

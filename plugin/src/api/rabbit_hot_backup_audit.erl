@@ -12,11 +12,11 @@
 -export_type([action/0, subject/0]).
 
 -type action() :: back_up | verify | drill | restore | cancel | protect | unprotect | delete | prune
-                | download | read | configure | see | acknowledge.
+                | download | read | configure | see | acknowledge | confirm_succession.
 
 -type subject() :: #{backup => binary(), repository => binary(), job => pos_integer(),
                      queue => binary(), reason => binary(), settings => binary(), failure => binary(),
-                     identity => binary()}.
+                     identity => binary(), timeline => binary()}.
 %% What it was done to. `reason`: that of a protection. `settings`: with their new values.
 
 -spec record(action(), rabbit_hot_backup_jobs:actor(), subject(), Result) -> Result
@@ -48,7 +48,7 @@ follows_backup(Action) ->
 wish(Action, Subject) ->
     [string:replace(atom_to_list(Action), "_", " "), " "
     | lists:join(", ", [[atom_to_list(Key), " ", text(maps:get(Key, Subject))]
-                        || Key <- [backup, queue, repository, job, reason, settings, failure, identity],
+                        || Key <- [backup, queue, repository, job, reason, settings, failure, identity, timeline],
                            maps:is_key(Key, Subject)])].
 
 -spec text(binary() | pos_integer()) -> iodata().
@@ -78,6 +78,7 @@ event(download) -> hot_backup_downloaded;
 event(read) -> hot_backup_messages_read;
 event(configure) -> hot_backup_configured;
 event(acknowledge) -> hot_backup_identity_acknowledged;
+event(confirm_succession) -> hot_backup_succession_confirmed;
 event(see) -> hot_backup_failure_seen.
 
 -spec properties(rabbit_hot_backup_jobs:actor(), subject()) -> [{atom(), term()}].

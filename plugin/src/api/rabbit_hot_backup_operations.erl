@@ -110,6 +110,12 @@ plan(describe, Arguments, _) ->
                     {ok, maps:merge(rabbit_hot_backup_describe:describe(),
                                     known_repository(Arguments)), #{}}
             end};
+plan(stamp, #{sequence := Sequence, forked := Forked}, _)
+  when is_integer(Sequence), Sequence > 0, is_binary(Forked) ->
+    {later, fun() ->
+                    ok = rabbit_hot_backup_identity:stamp(Sequence, Forked),
+                    {ok, #{state => rabbit_hot_backup_identity:to_json(rabbit_hot_backup_identity:current())}, #{}}
+            end};
 plan(remember_repository, #{path := Path, id := Id} = Arguments, _)
   when is_binary(Path), is_binary(Id) ->
     MasterKey = case Arguments of
@@ -267,7 +273,7 @@ plan(Operation, _, _)
   when Operation =:= job_begin; Operation =:= job_end; Operation =:= stop;
        Operation =:= checkpoint_stream; Operation =:= statistics_stream;
        Operation =:= inventory_stream; Operation =:= remember_repository;
-       Operation =:= census_stream; Operation =:= transient_stream;
+       Operation =:= census_stream; Operation =:= transient_stream; Operation =:= stamp;
        Operation =:= declare; Operation =:= withdraw_queue;
        Operation =:= lock_queue; Operation =:= fingerprint_stream;
        Operation =:= hash_ring; Operation =:= retain_messages;

@@ -12,8 +12,10 @@
 
 -include_lib("kernel/include/logger.hrl").
 
+-include_lib("kernel/include/file.hrl").
+
 -export([log/3, notify/2, has/3, backup_level/0, set_backup_level/1]).
--export([rabbitmq_version/0, cluster_name/0, data_dir/0, plugins/0, plugin_version/0]).
+-export([rabbitmq_version/0, cluster_name/0, data_dir/0, data_dir_inode/0, plugins/0, plugin_version/0]).
 -export([variables/0]).
 -export([is_booted/0, disk_free_limit/0, limits/0]).
 -export([metadata_store/0, store_fingerprint/0, is_first_boot/0, imports_definitions_at_boot/0]).
@@ -126,6 +128,14 @@ memory_headroom() ->
         exit:_ -> 0;
         %% RabbitMQ may run a command to find out, which fails on a node without descriptors.
         error:_ -> 0
+    end.
+
+-spec data_dir_inode() -> non_neg_integer().
+%% 0 if it cannot be read.
+data_dir_inode() ->
+    case file:read_file_info(data_dir()) of
+        {ok, #file_info{inode = Inode}} -> Inode;
+        {error, _} -> 0
     end.
 
 -spec data_dir() -> binary().

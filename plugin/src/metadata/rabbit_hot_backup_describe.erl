@@ -20,8 +20,11 @@
 %% What the plugin says in its hello.
 info() ->
     Data = case rabbit_hot_backup_identity:current() of
-               #{id := Id, supersedes := Others} -> #{data_identity => Id, supersedes => Others};
-               none -> #{}
+               #{id := Id, supersedes := Others} = Identity ->
+                   #{data_identity => Id, supersedes => Others,
+                     state => rabbit_hot_backup_identity:to_json(Identity)};
+               none ->
+                   #{}
            end,
     Data#{
       plugin_version => rabbit_hot_backup_compat:plugin_version(),
@@ -36,12 +39,11 @@ info() ->
 %% A port program lives for months: what it heard in the hello may be wrong by now.
 describe() ->
     ok = rabbit_hot_backup_identity:refresh(),
-    DataDir = rabbit_hot_backup_compat:data_dir(),
     #{identity => info(),
       disc_node => rabbit_hot_backup_compat:is_disc_node(),
       plugins => rabbit_hot_backup_compat:plugins(),
-      data_dir => DataDir,
-      data_dir_inode => inode(DataDir),
+      data_dir => rabbit_hot_backup_compat:data_dir(),
+      data_dir_inode => rabbit_hot_backup_compat:data_dir_inode(),
       boot_id => boot_id(),
       disk_free_limit => rabbit_hot_backup_compat:disk_free_limit(),
       directories => rabbit_hot_backup_compat:directories(),
@@ -49,13 +51,6 @@ describe() ->
       warnings => rabbit_hot_backup_late_writes:warnings(),
       configuration => [file(Role, Path)
                         || {Role, Path} <- rabbit_hot_backup_compat:configuration_files()]}.
-
--spec inode(file:filename_all()) -> non_neg_integer().
-inode(Path) ->
-    case file:read_file_info(Path) of
-        {ok, #file_info{inode = Inode}} -> Inode;
-        {error, _} -> 0
-    end.
 
 -spec boot_id() -> binary().
 %% Of the kernel: all containers of a machine have the same. Empty where there is none.

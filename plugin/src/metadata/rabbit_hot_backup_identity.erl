@@ -8,6 +8,7 @@
 
 -export([start/0, stop/0, refresh/0]).
 -export([current/0, id/0, supersede/1]).
+-export([timeline/0, change_timeline/1, stamp/2, to_json/1]).
 -export([resolve/2]).
 
 -export_type([id/0, identity/0, evidence/0]).
@@ -18,18 +19,22 @@
                       since := integer(),
                       supersedes := [id()],
                       restored := boolean(),
+                      clustered => boolean(),
+                      directory => Inode :: non_neg_integer(),
+                      timeline := rabbit_hot_backup_timeline:timeline(),
                       store := rabbit_hot_backup_compat:store_fingerprint(),
                       cluster_id := term()}.
 %% `since`: Unix time in microseconds. `supersedes`: other identities that the operator has
 %% acknowledged. `restored`: the data comes from a restore, and what that replaced is not known yet.
-%% `store` and `cluster_id`: as they were last seen.
+%% `clustered`, `directory`, `store` and `cluster_id`: as they were last seen.
 
 -type evidence() :: #{store := rabbit_hot_backup_compat:store_fingerprint(),
                       cluster_id := term(),
                       is_imported := boolean(),
                       restored_as := id() | none}.
 %% What a starting plugin finds. `is_imported`: the data began with this boot, and its cluster ID may
-%% come from a definitions file. `restored_as`: what a restore has left in the data directory.
+%% come from a definitions file. `restored_as`: what a restore has left in the data directory;
+%% empty if the backup recorded no identity.
 
 %% How long other members may take to answer, in milliseconds.
 -define(ANSWER, 2000).
@@ -44,10 +49,11 @@ start() ->
         Store ->
             ?MODULE = ets:new(?MODULE, [named_table, public]),
             Stored = read(),
+            Directory = rabbit_hot_backup_compat:data_dir_inode(),
             Evidence = #{store => Store, cluster_id => cluster_id(), restored_as => restored_as(),
                          is_imported => rabbit_hot_backup_compat:is_first_boot()
                              andalso rabbit_hot_backup_compat:imports_definitions_at_boot()},
-            #{id := Id} = Identity = with_peers(resolve(Stored, Evidence)),
+            #{id := Id} = Identity = with_peers(in_directory(Directory, resolve(Stored, Evidence))),
             _ = [rabbit_hot_backup_compat:log(
                    warning, "the identity of this node's data has changed from ~ts to ~ts", [Old, Id])
                  || #{id := Old} <- [Stored], Old =/= Id],
@@ -87,17 +93,54 @@ id() ->
 %% Records that this data is meant to replace that of the others. A member that is down learns it
 %% when it starts.
 supersede(Others) ->
-    Result = update(fun(#{supersedes := Known} = Identity) ->
-                            Identity#{supersedes := lists:usort(Known ++ Others), restored := false}
-                    end),
-    _ = rpc:multicall(peers(), ?MODULE, refresh, [], 2 * ?ANSWER),
-    Result.
+    update_on_all(fun(#{supersedes := Known} = Identity) ->
+                          Identity#{supersedes := lists:usort(Known ++ Others), restored := false}
+                  end).
+
+-spec timeline() -> rabbit_hot_backup_timeline:name() | none.
+timeline() ->
+    case current() of
+        #{timeline := #{name := Name}} -> Name;
+        none -> none
+    end.
+
+-spec change_timeline(fun((Timeline) -> Timeline)) -> ok | {error, rabbit_hot_backup_protocol:error()}
+              when Timeline :: rabbit_hot_backup_timeline:timeline().
+%% For the whole cluster.
+change_timeline(Change) ->
+    update_on_all(fun(Identity) -> maps:update_with(timeline, Change, with_peers(Identity)) end).
+
+-spec stamp(Sequence :: pos_integer(), ForkedFrom :: rabbit_hot_backup_timeline:name()) -> ok.
+%% A file that cannot be written does not stop the backup. After a restart the node then disowns that
+%% backup and starts a new timeline, which deletes nothing.
+stamp(Sequence, ForkedFrom) ->
+    _ = update(fun(#{timeline := Timeline} = Identity) ->
+                       Identity#{timeline := rabbit_hot_backup_timeline:stamped(
+                                               Sequence, rabbit_hot_backup_timeline:forked(ForkedFrom, Timeline))}
+               end),
+    ok.
+
+-spec to_json(identity() | none) -> binary().
+%% For the program: docs/internals/protocol.md, "Node state".
+to_json(Identity) ->
+    State = case Identity of
+                #{id := Id, supersedes := Others, timeline := Timeline} ->
+                    (rabbit_hot_backup_timeline:to_json(Timeline))#{
+                      identity => Id, supersedes => Others,
+                      clustered => maps:get(clustered, Identity, false)};
+                none ->
+                    #{}
+            end,
+    iolist_to_binary(rabbit_hot_backup_compat:encode_json(State#{node => atom_to_binary(node())})).
 
 -spec resolve(Stored :: identity() | none, evidence()) -> identity().
 %% The identity of a starting node, before other members are asked.
+resolve(Stored, #{restored_as := <<>>} = Evidence) ->
+    (maps:remove(directory, resolve(Stored, Evidence#{restored_as := none})))#{
+      timeline := restored_timeline(Stored)};
 resolve(Stored, #{restored_as := Id} = Evidence) when Id =/= none ->
     Known = [Other || #{id := Same, supersedes := Others} <- [Stored], Same =:= Id, Other <- Others],
-    (new(Id, Evidence))#{restored := true, supersedes := Known};
+    (new(Id, Evidence))#{restored := true, supersedes := Known, timeline := restored_timeline(Stored)};
 resolve(#{store := Store, cluster_id := ClusterId} = Stored, #{store := Store, cluster_id := ClusterId}) ->
     Stored;
 resolve(#{store := Store} = Stored, #{store := Store, cluster_id := ClusterId}) ->
@@ -118,7 +161,18 @@ resolve(Stored, #{cluster_id := ClusterId, is_imported := IsImported} = Evidence
 -spec new(id(), evidence()) -> identity().
 new(Id, #{store := Store, cluster_id := ClusterId}) ->
     #{id => Id, since => os:system_time(microsecond), supersedes => [], restored => false,
-      store => Store, cluster_id => ClusterId}.
+      timeline => rabbit_hot_backup_timeline:initial(), store => Store, cluster_id => ClusterId}.
+
+-spec in_directory(Inode :: non_neg_integer(), identity()) -> identity().
+%% Another directory with the same metadata store is a copy, or the one that a restore moved aside.
+in_directory(Inode, #{directory := Other} = Identity) when Other =/= Inode ->
+    Identity#{directory := Inode, timeline := restored_timeline(Identity)};
+in_directory(Inode, Identity) ->
+    Identity#{directory => Inode}.
+
+-spec restored_timeline(Replaced :: identity() | none) -> rabbit_hot_backup_timeline:timeline().
+restored_timeline(#{timeline := Timeline}) -> rabbit_hot_backup_timeline:restored(Timeline);
+restored_timeline(none) -> rabbit_hot_backup_timeline:restored(rabbit_hot_backup_timeline:initial()).
 
 -spec is_id(term()) -> boolean().
 %% An import can set the cluster ID to anything.
@@ -147,16 +201,29 @@ observed(Identity) ->
 
 -spec with_peers(identity()) -> identity().
 with_peers(Own) ->
-    {Answers, _} = rpc:multicall(peers(), ?MODULE, current, [], ?ANSWER),
+    Members = rabbit_hot_backup_compat:members(),
+    {Answers, _} = rpc:multicall(peers(Members), ?MODULE, current, [], ?ANSWER),
     All = [Own | [Answer || #{id := _} = Answer <- Answers]],
     {Since, Id} = lists:min([{Time, Of} || #{since := Time, id := Of} <- All]),
-    Own#{id := Id, since := Since,
+    Timeline = case Own of
+                   #{id := Id, timeline := Same} -> Same;
+                   _ -> rabbit_hot_backup_timeline:initial()
+               end,
+    Own#{id := Id, since := Since, clustered => length(Members) > 1,
+         timeline := rabbit_hot_backup_timeline:merged(
+                       Timeline, [Peer || #{id := Of, timeline := Peer} <- Answers, Of =:= Id]),
          supersedes := lists:usort([Other || #{id := Of, supersedes := Others} <- All, Of =:= Id,
                                              Other <- Others])}.
 
--spec peers() -> [node()].
-peers() ->
-    [Node || Node <- rabbit_hot_backup_compat:members(), lists:member(Node, nodes())].
+-spec peers(Members :: [node()]) -> [node()].
+peers(Members) ->
+    [Node || Node <- Members, lists:member(Node, nodes())].
+
+-spec update_on_all(fun((identity()) -> identity())) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+update_on_all(Change) ->
+    Result = update(Change),
+    _ = rpc:multicall(peers(rabbit_hot_backup_compat:members()), ?MODULE, refresh, [], 2 * ?ANSWER),
+    Result.
 
 -spec update(fun((identity()) -> identity())) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 update(Change) ->
@@ -194,7 +261,8 @@ read() ->
     case file:consult(file()) of
         {ok, [#{id := Id, since := _, supersedes := _, restored := _, store := _, cluster_id := _} = Identity]}
           when is_binary(Id) ->
-            Identity;
+            %% Version 1.0 stored no timeline.
+            maps:merge(#{timeline => rabbit_hot_backup_timeline:initial()}, Identity);
         _ ->
             none
     end.
@@ -206,7 +274,7 @@ file() ->
 -spec restored_as() -> id() | none.
 restored_as() ->
     case file:read_file(restore_marker()) of
-        {ok, Id} when Id =/= <<>> -> Id;
+        {ok, Id} -> Id;
         _ -> none
     end.
 

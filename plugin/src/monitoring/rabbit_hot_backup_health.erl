@@ -3,51 +3,60 @@
 
 -export([last_verified/1, last_success/1, backups_left/2, age/1]).
 
--spec last_verified(Seconds :: pos_integer()) -> ok | {failed, Reason :: binary()}.
-%% Whether there is a backup of this node that is not older than this and was found intact when it
-%% was looked at last. Recent backups of data that has silently replaced other data are no comfort.
-%% A standby makes no backups, so none is overdue.
+-export_type([health/0]).
+
+-type health() :: ok | {degraded | failed, Reason :: binary()}.
+
+-spec last_verified(Seconds :: pos_integer()) -> health().
+%% Applies an age limit to the program's verdict. A standby makes no backups, so none is overdue.
 last_verified(Seconds) ->
     case rabbit_hot_backup_standby_state:is_standby() of
         true -> ok;
         false -> check_backups(Seconds)
     end.
 
--spec check_backups(Seconds :: pos_integer()) -> ok | {failed, Reason :: binary()}.
+-spec check_backups(Seconds :: pos_integer()) -> health().
 check_backups(Seconds) ->
-    {Backups, _} = Listing = rabbit_hot_backup_catalogue:list(),
-    case rabbit_hot_backup_identity_change:pending(
-           rabbit_hot_backup_identity_change:candidates(Backups)) of
-        [] -> last_verified(Seconds, Listing);
-        Earlier -> {failed, rabbit_hot_backup_identity_change:describe(Earlier)}
+    case rabbit_hot_backup_catalogue:view(fun({Backups, Error}) -> Backups =:= [] andalso Error end) of
+        #{message := Message} ->
+            failed("the backups cannot be listed: ~ts", [Message]);
+        _ ->
+            Assessment = rabbit_hot_backup_catalogue:assessment(),
+            case rabbit_hot_backup_identity_change:failure(rabbit_hot_backup_identity_change:pending(Assessment)) of
+                none -> judge(Assessment, Seconds);
+                Change -> {failed, Change}
+            end
     end.
 
--spec last_verified(Seconds :: pos_integer(), rabbit_hot_backup_catalogue:listing()) ->
-          ok | {failed, Reason :: binary()}.
-last_verified(Seconds, {Backups, Error}) ->
-    case rabbit_hot_backup_listing:newest_verified(rabbit_hot_backup_listing:of_node(Backups)) of
-        {ok, #{<<"backup">> := Id} = Backup} ->
-            Age = age_of(Backup),
-            case Age =< Seconds of
-                true -> ok;
-                false -> failed("the newest verified backup of this node, ~ts, is ~ts old",
-                                [Id, age(Age)])
-            end;
-        none when Backups =:= [], Error =/= undefined ->
-            failed("the backups cannot be listed: ~ts", [maps:get(message, Error)]);
-        none ->
-            failed("there is no verified backup of this node", [])
-    end.
+-spec judge(rabbit_hot_backup_assessment:assessment(), Seconds :: pos_integer()) -> health().
+judge(#{<<"failure">> := Failure}, _) ->
+    {failed, Failure};
+judge(#{<<"last_checked">> := #{<<"backup">> := Id} = Checked, <<"last_good">> := Newest}, Seconds) ->
+    Future = [Backup || Backup <- [Newest, Checked],
+                        os:system_time(second) < rabbit_hot_backup_listing:time(<<"plausible_from">>, Backup)],
+    case {Future, age_of(Checked), Checked} of
+        {[#{<<"backup">> := Dated, <<"instant">> := Instant} | _], _, _} ->
+            failed("backup ~ts of this node is dated in the future, ~ts: check the clock", [Dated, Instant]);
+        {[], Age, _} when Age > Seconds ->
+            failed("the newest verified backup of this node, ~ts, is ~ts old", [Id, age(Age)]);
+        {[], _, #{<<"degraded">> := Problems}} ->
+            {degraded, <<"backup ", Id/binary, " ", Problems/binary>>};
+        _ ->
+            ok
+    end;
+judge(_, _) ->
+    failed("there is no verified backup of this node", []).
 
--spec last_success([rabbit_hot_backup_program:object()]) ->
-          {ok, Backup :: binary(), Instant :: binary(), Seconds :: non_neg_integer()} | none.
-%% The newest of these backups that is of this node, and its age.
+-spec last_success([rabbit_hot_backup_program:object()]) -> #{atom() => term()} | null.
+%% The newest of these backups that is of this node, with its age and verdict.
 last_success(Backups) ->
     case newest(Backups) of
-        {ok, #{<<"backup">> := Id, <<"instant">> := Instant} = Backup} ->
-            {ok, Id, Instant, max(0, age_of(Backup))};
+        {ok, #{<<"backup">> := Id, <<"instant">> := Instant, <<"verdict">> := Verdict,
+               <<"problems">> := Problems} = Backup} ->
+            #{backup => Id, instant => Instant, age_seconds => max(0, age_of(Backup)),
+              verdict => Verdict, problems => Problems};
         none ->
-            none
+            null
     end.
 
 -spec backups_left([rabbit_hot_backup_program:object()],
@@ -57,8 +66,7 @@ last_success(Backups) ->
 %% average.
 backups_left(Backups, {ok, #{free_bytes := Free, total_bytes := Total}}) ->
     Left = max(0, Free - rabbit_hot_backup_settings:min_free_bytes(Total)),
-    Added = [new_bytes(Backup) || Backup <- rabbit_hot_backup_listing:of_node(Backups),
-                                  not is_map_key(<<"unreadable">>, Backup)],
+    Added = [new_bytes(Backup) || Backup <- rabbit_hot_backup_listing:of_node(Backups)],
     case lists:sum(Added) of
         0 -> unknown;
         Sum -> {ok, Left * length(Added) div Sum}

@@ -1,120 +1,133 @@
-%% Whether this node's data has been replaced: its repository, or its copies, have backups of this
-%% node with another identity that nobody has acknowledged. The evidence is in the backups, because
-%% a node that has lost its volume remembers nothing.
+%% Whether this node's data has been replaced, restored or cloned: its repository, or its copies, have
+%% backups of another identity or timeline that nobody has acknowledged. The evidence is in the
+%% backups, because a node that has lost its volume remembers nothing.
 -module(rabbit_hot_backup_identity_change).
 
--export([candidates/1, pending/1, unacknowledged/1, note_copies/1]).
--export([describe/1, acknowledge/1]).
+-export([pending/1, unacknowledged/1, note_copies/1, timelines/1]).
+-export([describe/2, failure/1, acknowledge/1]).
 
--export_type([candidates/0, earlier/0]).
+-export_type([changes/0, other/0]).
 
--type earlier() :: #{identity := rabbit_hot_backup_identity:id(), backups := pos_integer(),
-                     newest := binary()}.
-%% Another identity of this node, how many backups it has, and the ID of the newest.
+-type other() :: #{identity := rabbit_hot_backup_identity:id(),
+                   timeline := rabbit_hot_backup_timeline:name(),
+                   backups := pos_integer(), newest := binary(), through := non_neg_integer(),
+                   concurrent := boolean(), node := binary()}.
+%% Another identity or timeline: docs/internals/protocol.md, "Node state".
 
--type candidates() :: #{rabbit_hot_backup_identity:id() | unrecorded =>
-                            {Backups :: pos_integer(), Newest :: binary()}}.
+-type changes() :: #{identity := [other()], timeline := [other()]}.
+%% Each list has the oldest first.
 
--spec candidates([rabbit_hot_backup_program:object()]) -> candidates().
-%% The backups under this node's name by identity. Cheap enough for a view of the catalogue.
-candidates(Backups) ->
-    lists:foldl(fun(#{<<"backup">> := Id} = Backup, Found) ->
-                        Identity = maps:get(<<"identity">>, Backup, unrecorded),
-                        {Count, _} = maps:get(Identity, Found, {0, Id}),
-                        Found#{Identity => {Count + 1, Id}}
-                end, #{}, rabbit_hot_backup_listing:named_as_node(Backups)).
+-type assessment() :: rabbit_hot_backup_assessment:assessment().
 
--spec note_copies([rabbit_hot_backup_program:object()]) -> ok.
+-spec note_copies(assessment()) -> ok.
 %% The repository may have been lost together with the data.
-note_copies(Copies) ->
-    application:set_env(rabbitmq_hot_backup, identities_of_copies,
-                        maps:remove(unrecorded, candidates(Copies))).
+note_copies(Assessment) ->
+    application:set_env(rabbitmq_hot_backup, assessment_of_copies,
+                        maps:with([<<"other_identities">>, <<"other_timelines">>], Assessment)).
 
--spec pending(candidates()) -> [earlier()].
-%% The oldest first. A restore is deliberate, so it acknowledges what it has replaced.
-pending(Candidates) ->
-    case rabbit_hot_backup_identity:current() of
-        #{id := Own, restored := IsRestored} ->
-            Earlier = others(Own, Candidates),
-            _ = [rabbit_hot_backup_identity:supersede(identities(Earlier))
-                 || IsRestored, Candidates =/= #{}],
-            unacknowledged(Earlier);
-        none ->
-            []
-    end.
+-spec pending(assessment()) -> changes().
+%% A restore is deliberate, so it acknowledges the identities that it has replaced.
+pending(Assessment) ->
+    Both = [Assessment, application:get_env(rabbitmq_hot_backup, assessment_of_copies, #{})],
+    Identities = others(<<"other_identities">>, identity, Both),
+    _ = [rabbit_hot_backup_identity:supersede(values(identity, Identities))
+         || #{restored := true} <- [rabbit_hot_backup_identity:current()],
+            Identities =/= [] orelse is_map_key(<<"last_good">>, Assessment)],
+    unacknowledged(#{identity => Identities, timeline => timelines(Both)}).
 
--spec unacknowledged([earlier()]) -> [earlier()].
-unacknowledged(Earlier) ->
-    [One || #{id := Own, supersedes := Acknowledged} <- [rabbit_hot_backup_identity:current()],
-            #{identity := Identity} = One <- Earlier,
-            not lists:member(Identity, [Own | Acknowledged])].
+-spec timelines([assessment()]) -> [other()].
+%% The other timelines in any of the repositories.
+timelines(Assessments) ->
+    others(<<"other_timelines">>, timeline, Assessments).
 
--spec describe([earlier(), ...]) -> binary().
+-spec unacknowledged(changes()) -> changes().
+unacknowledged(#{identity := Identities, timeline := Timelines}) ->
+    Current = [rabbit_hot_backup_identity:current()],
+    #{identity => [Other || #{id := Own, supersedes := Known} <- Current,
+                            #{identity := Id} = Other <- Identities, not lists:member(Id, [Own | Known])],
+      timeline => [Other || #{id := Own, timeline := Timeline} <- Current,
+                            #{identity := Id} = Other <- Timelines, Id =:= Own,
+                            not is_settled(Other, Timeline)]}.
+
+-spec describe(identity | timeline, [other(), ...]) -> binary().
 %% For the log, the status and the health check.
-describe(Earlier) ->
-    #{identity := Identity, newest := Newest} = lists:last(Earlier),
-    unicode:characters_to_binary(
-      io_lib:format("the identity of this node's data has changed: it is ~ts, but backup ~ts of this "
-                    "node has ~ts. The backups of the earlier data are kept. If the node has lost its "
-                    "data, restore that backup. If the change is intended, run `rabbitmqctl "
-                    "hot_backup_status --acknowledge-identity`",
-                    [rabbit_hot_backup_identity:id(), Newest, Identity])).
+describe(identity, Others) ->
+    #{identity := Identity, newest := Newest} = lists:last(Others),
+    text("the identity of this node's data has changed: it is ~ts, but backup ~ts of this "
+         "node has ~ts. The backups of the earlier data are kept. If the node has lost its "
+         "data, restore that backup. If the change is intended, run `rabbitmqctl "
+         "hot_backup_status --acknowledge-identity`",
+         [rabbit_hot_backup_identity:id(), Newest, Identity]);
+describe(timeline, Others) ->
+    #{timeline := Timeline, newest := Newest, concurrent := IsConcurrent} = lists:last(Others),
+    Cause = case {is_forked(Others), IsConcurrent} of
+                {true, _} -> "this node found a backup under its name that it did not make, so it was "
+                             "cloned or its disk was reverted";
+                {false, true} -> "another copy of this node's data has made backups at the same time";
+                {false, false} -> "this node's data was restored or copied"
+            end,
+    text("~ts. It is on timeline ~ts, and backup ~ts is on timeline ~ts. Retention keeps the backups "
+         "of other timelines. If that timeline has ended, run `rabbitmqctl hot_backup_status "
+         "--review-succession~ts`. Otherwise run `rabbitmqctl hot_backup_status --acknowledge-identity`",
+         [Cause, rabbit_hot_backup_identity:timeline(), Newest, Timeline,
+          [[" --timeline ", Timeline] || IsConcurrent]]).
+
+-spec failure(changes()) -> binary() | none.
+%% A restore is deliberate, so it does not fail the health check.
+failure(#{identity := [_ | _] = Others}) ->
+    describe(identity, Others);
+failure(#{timeline := Others}) ->
+    case is_forked(Others) of
+        true -> describe(timeline, Others);
+        false -> none
+    end.
 
 -spec acknowledge(rabbit_hot_backup_jobs:actor()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
-%% For the whole cluster. It deletes nothing.
+%% For the whole cluster. It deletes nothing, and brings no backup under retention.
 acknowledge(Actor) ->
-    Candidates = rabbit_hot_backup_catalogue:view(fun({Backups, _}) -> candidates(Backups) end),
-    case identities(pending(Candidates)) of
-        [] ->
-            ok;
-        Identities ->
-            rabbit_hot_backup_audit:record(
-              acknowledge, Actor, #{identity => iolist_to_binary(lists:join(" ", Identities))},
-              rabbit_hot_backup_identity:supersede(Identities))
-    end.
+    ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
+    Results = [rabbit_hot_backup_audit:record(
+                 acknowledge, Actor, #{Kind => iolist_to_binary(lists:join(" ", Names))}, settle(Kind, Names))
+               || {Kind, Others} <- maps:to_list(pending(rabbit_hot_backup_catalogue:assessment())),
+                  [_ | _] = Names <- [values(Kind, Others)]],
+    hd([Error || {error, _} = Error <- Results] ++ [ok]).
 
 %% ------------------------------------------------------------------
 
--spec others(Own :: rabbit_hot_backup_identity:id(), candidates()) -> [earlier()].
-others(Own, Candidates) ->
-    Copies = application:get_env(rabbitmq_hot_backup, identities_of_copies, #{}),
-    All = maps:merge(Copies, with_derived(Candidates)),
-    [#{identity => Identity, backups => Count, newest => Newest}
-     || {Newest, Identity, Count} <- lists:sort([{Last, Of, Number}
-                                                 || {Of, {Number, Last}} <- maps:to_list(All)]),
-        Identity =/= Own].
+-spec settle(identity | timeline, [binary()]) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+settle(identity, Ids) ->
+    rabbit_hot_backup_identity:supersede(Ids);
+settle(timeline, Names) ->
+    rabbit_hot_backup_identity:change_timeline(
+      fun(Timeline) -> rabbit_hot_backup_timeline:acknowledged(Names, Timeline) end).
 
--spec identities([earlier()]) -> [rabbit_hot_backup_identity:id()].
-identities(Earlier) ->
-    [Identity || #{identity := Identity} <- Earlier].
+-spec is_settled(other(), rabbit_hot_backup_timeline:timeline()) -> boolean().
+%% The assessment may be older than a confirmation.
+is_settled(#{timeline := Name, through := Last}, #{name := Own, acknowledged := Known, succeeds := Successions}) ->
+    lists:member(Name, [Own | Known])
+        orelse lists:any(fun({Of, Through, _}) -> Of =:= Name andalso Through >= Last end, Successions).
 
--spec with_derived(candidates()) -> candidates().
-%% The list has no identity for backups of older versions. The newest of them stands for all.
-with_derived(Candidates) ->
-    case maps:take(unrecorded, Candidates) of
-        {{Count, Newest}, Recorded} ->
-            case derived(Newest) of
-                none -> Recorded;
-                Identity -> maps:update_with(Identity, fun({More, Last}) -> {Count + More, max(Newest, Last)} end,
-                                             {Count, Newest}, Recorded)
-            end;
-        error ->
-            Candidates
+-spec is_forked([other()]) -> boolean().
+is_forked(Others) ->
+    case rabbit_hot_backup_identity:current() of
+        #{timeline := #{forked_from := Name}} -> lists:member(Name, values(timeline, Others));
+        none -> false
     end.
 
--spec derived(Backup :: binary()) -> rabbit_hot_backup_identity:id() | none.
-%% It takes a pass over the backup's metadata, so the answer is remembered.
-derived(Backup) ->
-    case application:get_env(rabbitmq_hot_backup, derived_identity) of
-        {ok, {Backup, Identity}} ->
-            Identity;
-        _ ->
-            case rabbit_hot_backup_catalogue:show(Backup) of
-                {ok, Shown} ->
-                    Identity = maps:get(<<"identity">>, Shown, none),
-                    ok = application:set_env(rabbitmq_hot_backup, derived_identity, {Backup, Identity}),
-                    Identity;
-                {error, _} ->
-                    none
-            end
-    end.
+-spec others(List :: binary(), identity | timeline, [assessment()]) -> [other()].
+%% Each once, from the repository that has its newest backup.
+others(List, Key, Assessments) ->
+    Fields = [identity, timeline, backups, newest, through, concurrent, node],
+    All = [maps:from_list([{Field, map_get(atom_to_binary(Field), Other)} || Field <- Fields])
+           || Assessment <- lists:reverse(Assessments), Other <- maps:get(List, Assessment, [])],
+    IsOlder = fun(#{through := One}, #{through := Other}) -> One =< Other end,
+    Newest = maps:from_list([{map_get(Key, Other), Other} || Other <- lists:sort(IsOlder, All)]),
+    lists:sort(IsOlder, maps:values(Newest)).
+
+-spec values(identity | timeline, [other()]) -> [binary()].
+values(Key, Others) ->
+    [map_get(Key, Other) || Other <- Others].
+
+-spec text(io:format(), [term()]) -> binary().
+text(Format, Arguments) ->
+    unicode:characters_to_binary(io_lib:format(Format, Arguments)).

@@ -45,7 +45,7 @@
                         newest => #{instant := float(), seconds := float(),
                                     bytes := non_neg_integer(),
                                     new_bytes => non_neg_integer(), ratio => number(),
-                                    coverage => rabbit_hot_backup_program:object(),
+                                    coverage => rabbit_hot_backup_program:object(), verdict => binary(),
                                     pause_us => non_neg_integer()},
                         newest_verified => float(),                       % its instant
                         checks := #{verify | drill => {Time :: float(), IsGood :: boolean()}}}.
@@ -60,14 +60,14 @@
                      running := #{rabbit_hot_backup_jobs:kind() => non_neg_integer()},
                      planned := #{backup | drill => rabbit_hot_backup_cron:seconds()},
                      readable := boolean(),
-                     earlier := [rabbit_hot_backup_identity_change:earlier()],
+                     changes := rabbit_hot_backup_identity_change:changes(),
                      logged := rabbit_hot_backup_log_throttle:digest(),
                      copy_check => {Time :: float(), IsGood :: boolean()},
                      last_copy => rabbit_hot_backup_last_copy:state(),
                      repository => repository()}.
 %% `unresolved`: the last failures of jobs that nothing of their sort has followed that went well.
 %% `readable`: whether the repository could be looked at; if not, `repository` is as it was last.
-%% `earlier`: other identities of this node that were not acknowledged then. `copy_check`: the last
+%% `changes`: other identities and timelines that were not acknowledged then. `copy_check`: the last
 %% verification of a copy. `unmeasured`: new backups whose pause is not in `pauses` yet.
 
 %% How often the repository is looked at, and whether Prometheus is there, in milliseconds.
@@ -162,7 +162,8 @@ init(Collector) ->
     ok = rabbit_hot_backup_jobs:subscribe(),
     Metrics = #{done => #{}, failures => #{}, unresolved => #{}, running => #{}, planned => #{},
                 pauses => {[{Bound, 0} || Bound <- ?BOUNDS], 0, 0}, readable => true,
-                unmeasured => [], earlier => [], logged => rabbit_hot_backup_log_throttle:new()},
+                unmeasured => [], changes => #{identity => [], timeline => []},
+                logged => rabbit_hot_backup_log_throttle:new()},
     {ok, publish(Metrics), {continue, {start, Collector}}}.
 
 -spec handle_continue({start, module()}, metrics()) -> {noreply, metrics()}.
@@ -325,29 +326,31 @@ with_repository(Metrics) ->
         andalso rabbit_hot_backup_catalogue:view(fun look/1) of
         false -> Metrics;
         unreadable -> Metrics#{readable := false};
-        {Repository, Candidates} ->
-            with_earlier(rabbit_hot_backup_identity_change:pending(Candidates),
-                         with_pauses(Metrics#{readable := true, repository => with_space(Repository)}))
+        Repository ->
+            Changes = rabbit_hot_backup_identity_change:pending(rabbit_hot_backup_catalogue:assessment()),
+            maps:fold(fun log_change/3,
+                      with_pauses(Metrics#{readable := true, repository => with_space(Repository),
+                                           changes := Changes}),
+                      Changes)
     end.
 
--spec look(rabbit_hot_backup_catalogue:listing()) ->
-          {repository(), rabbit_hot_backup_identity_change:candidates()} | unreadable.
+-spec look(rabbit_hot_backup_catalogue:listing()) -> repository() | unreadable.
 look({[], #{code := Code}}) when Code =/= not_found -> unreadable;
-look({Backups, _}) -> {repository(Backups), rabbit_hot_backup_identity_change:candidates(Backups)}.
+look({Backups, _}) -> repository(Backups).
 
--spec with_earlier([rabbit_hot_backup_identity_change:earlier()], metrics()) -> metrics().
+-spec log_change(identity | timeline, [rabbit_hot_backup_identity_change:other()], metrics()) -> metrics().
 %% The log has it at once, and then every hour.
-with_earlier([], Metrics) ->
-    Metrics#{earlier := []};
-with_earlier(Earlier, #{logged := Logged} = Metrics) ->
-    Event = [Identity || #{identity := Identity} <- Earlier],
+log_change(_, [], Metrics) ->
+    Metrics;
+log_change(Kind, Others, #{logged := Logged} = Metrics) ->
+    Event = [map_get(Kind, Other) || Other <- Others],
     case rabbit_hot_backup_log_throttle:add(Event, erlang:monotonic_time(millisecond), Logged) of
         {tell, _, Next} ->
             rabbit_hot_backup_compat:log(warning, "~ts",
-                                         [rabbit_hot_backup_identity_change:describe(Earlier)]),
-            Metrics#{earlier := Earlier, logged := Next};
+                                         [rabbit_hot_backup_identity_change:describe(Kind, Others)]),
+            Metrics#{logged := Next};
         {quiet, Next} ->
-            Metrics#{earlier := Earlier, logged := Next}
+            Metrics#{logged := Next}
     end.
 
 -spec with_space(repository()) -> repository().
@@ -374,13 +377,13 @@ repository(Backups) ->
 -spec newest(rabbit_hot_backup_program:object()) ->
           #{instant := float(), seconds := float(), bytes := non_neg_integer(),
             new_bytes => non_neg_integer(), ratio => number(), pause_us => non_neg_integer(),
-            coverage => rabbit_hot_backup_program:object()}.
+            coverage => rabbit_hot_backup_program:object(), verdict => binary()}.
 newest(#{<<"bytes">> := Bytes} = Backup) ->
     [Started, Finished] = [rabbit_hot_backup_listing:time(Key, Backup)
                            || Key <- [<<"started">>, <<"finished">>]],
     Stored = maps:from_list([{Known, Value}
                              || {Key, Known} <- [{<<"new_bytes">>, new_bytes},
-                                                 {<<"coverage">>, coverage},
+                                                 {<<"coverage">>, coverage}, {<<"verdict">>, verdict},
                                                  {<<"compression_ratio">>, ratio}],
                                 #{Key := Value} <- [Backup]]),
     Known = Stored#{instant => rabbit_hot_backup_listing:instant(Backup),

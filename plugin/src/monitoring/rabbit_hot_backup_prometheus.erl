@@ -105,7 +105,8 @@ standby(none) ->
 
 -spec jobs(rabbit_hot_backup_monitor:metrics()) -> [family()].
 jobs(#{done := Done, failures := Failures, pauses := Pauses, running := Running,
-       planned := Planned, readable := Readable, earlier := Earlier}) ->
+       planned := Planned, readable := Readable, changes := Changes}) ->
+    #{identity := Identities, timeline := Timelines} = rabbit_hot_backup_identity_change:unacknowledged(Changes),
     Jobs = [backup, verify, drill, restore, copy],
     [{"completed_total", counter, "Jobs that succeeded since the plugin started",
       [{[{kind, Job}], maps:get(Job, Done, 0)} || Job <- [prune | Jobs]]},
@@ -121,7 +122,10 @@ jobs(#{done := Done, failures := Failures, pauses := Pauses, running := Running,
       [case Readable of true -> 1; false -> 0 end]},
      {"identity_changed", gauge,
       "Whether the node's data was replaced since an earlier backup and the change is unacknowledged",
-      [min(1, length(rabbit_hot_backup_identity_change:unacknowledged(Earlier)))]}].
+      [min(1, length(Identities))]},
+     {"timeline_changed", gauge,
+      "Whether the node's data has backups on another timeline that is neither succeeded nor acknowledged",
+      [min(1, length(Timelines))]}].
 
 -spec no_failures() -> map().
 %% A counter that appears with its first failure never rises, as Prometheus sees it.
@@ -173,6 +177,8 @@ newest(Repository, Now) ->
      {"last_verified_age_seconds", gauge,
       "Age of this node's newest verified backup",
       [Now - Instant || Instant <- Verified]},
+     {"last_degraded", gauge, "Whether the newest backup lacks nodes or messages, or is not bootable",
+      [case Verdict of <<"degraded">> -> 1; _ -> 0 end || #{verdict := Verdict} <- Newest]},
      {"last_duration_seconds", gauge, "Duration of the newest backup",
       [Seconds || #{seconds := Seconds} <- Newest]},
      {"last_size_bytes", gauge, "Size of the newest backup", [Bytes || #{bytes := Bytes} <- Newest]},

@@ -10,7 +10,10 @@
 -export([start/1, tell/2, received/2, error_of/1, exited/1, interrupt/1, leave/2, kill/1]).
 -export([start_for_bytes/1, ask/1, receive_bytes/2]).
 
--export_type([program/0, object/0]).
+-export_type([result/0, program/0, object/0]).
+
+-type result() :: {ok, [object()]} | {error, rabbit_hot_backup_protocol:error(), [object()]}
+                | {late, rabbit_hot_backup_os_process:os_process()}.
 
 -type object() :: #{binary() => term()}.
 %% A line that the program printed: `message_type` says what it is.
@@ -53,9 +56,7 @@ run(Arguments, Milliseconds) ->
         {late, _} -> {error, not_in_time()}
     end.
 
--spec run_all([iodata()], FirstLine :: pos_integer(), Milliseconds :: pos_integer()) ->
-          {ok, [object()]} | {error, rabbit_hot_backup_protocol:error(), [object()]}
-        | {late, rabbit_hot_backup_os_process:os_process()}.
+-spec run_all([iodata()], FirstLine :: pos_integer(), Milliseconds :: pos_integer()) -> result().
 %% Like run/2, but its first line has to come earlier, and on failure also returns what was printed
 %% before. `late`: it was killed, which does not help while a disk does not answer it.
 run_all(Arguments, FirstLine, Milliseconds) ->
@@ -67,9 +68,7 @@ run_all(Arguments, FirstLine, Milliseconds) ->
             {error, Error, []}
     end.
 
--spec collect(program(), [object()], Deadline :: integer(), Last :: integer()) ->
-          {ok, [object()]} | {error, rabbit_hot_backup_protocol:error(), [object()]}
-        | {late, rabbit_hot_backup_os_process:os_process()}.
+-spec collect(program(), [object()], Deadline :: integer(), Last :: integer()) -> result().
 %% After a line the last deadline counts.
 collect(#program{port = Port, process = Process} = Program, Objects, Deadline, Last) ->
     receive

@@ -5,11 +5,15 @@
 
 -spec write(File :: binary(), [term()]) ->
           ok | {error, file:posix() | badarg | terminated | system_limit}.
-%% Replaces the file atomically. file:consult/1 reads it.
+%% Replaces the file atomically and durably. file:consult/1 reads it.
 write(File, Terms) ->
     Temporary = <<File/binary, "~">>,
     Text = unicode:characters_to_binary([io_lib:format("~p.~n", [Term]) || Term <- Terms]),
-    case file:write_file(Temporary, Text, [raw, sync]) of
-        ok -> file:rename(Temporary, File);
-        {error, Reason} -> {error, Reason}
-    end.
+    Result = case file:write_file(Temporary, Text, [raw, sync]) of
+                 ok -> file:rename(Temporary, File);
+                 {error, Reason} -> {error, Reason}
+             end,
+    %% Not every file system can sync a directory.
+    _ = [begin _ = file:sync(Directory), file:close(Directory) end
+         || {ok, Directory} <- [file:open(filename:dirname(File), [raw, read, directory])]],
+    Result.

@@ -13,9 +13,9 @@
 -behaviour(gen_server).
 
 -export([start_link/0, start_link/1]).
--export([list/0, view/1, view/2, timeline/1, space/0, is_encrypted/0]).
+-export([list/0, view/1, view/2, timeline/1, space/0, is_encrypted/0, assessment/0, assess/2]).
 -export([show/1, show/2, part/3, part/4, definitions/1]).
--export([protect/2, unprotect/1, note/3, delete/1, prune/2, own_backups/0]).
+-export([protect/2, unprotect/1, note/3, delete/1, prune/2, plan_prune/3, own_backups/0]).
 -export([changed/0, changed_on_all/0, expire/1]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
@@ -37,7 +37,7 @@
 -type pruning() :: dry_run | {remove, LockPatience :: non_neg_integer()}.
 %% How long another writer of the repository is waited for, in milliseconds.
 
--type question() :: list | space | encrypted
+-type question() :: list | space | encrypted | assessment
                   | {view, place(), fun((listing()) -> term())} | {timeline, binary()}.
 
 %% How long the program may take to say whether the list has changed, to read manifests, and to
@@ -49,12 +49,16 @@
 -define(AGE, 30).
 %% With it the program always reads the list.
 -define(NO_STAMP, <<"none">>).
+%% How often a listing is repeated because the node's state changed meanwhile.
+-define(RELISTS, 2).
 -define(COPIES, rabbit_hot_backup_copy_catalogue).
 
 -record(state, {stamp = ?NO_STAMP :: binary(),  % of the list: docs/json.md, "list --unless"
                 listing = {[], undefined} :: listing(),
                 space = unknown :: {ok, space()} | unknown,
                 encrypted = unknown :: boolean() | unknown,
+                assessment = #{} :: rabbit_hot_backup_assessment:assessment(),
+                basis :: term(),  % of the assessment
                 timeline :: binary() | undefined,  % once it was asked for
                 read :: integer() | undefined,  % when, in seconds of the monotonic clock
                 %% The object storage of which all this is believed until changed/0.
@@ -107,6 +111,23 @@ space() ->
 %% As of the last listing. Unknown while the repository does not exist, or cannot be opened.
 is_encrypted() ->
     ask(encrypted, unknown).
+
+-spec assessment() -> rabbit_hot_backup_assessment:assessment().
+%% As of the last listing.
+assessment() ->
+    ask(assessment, #{}).
+
+-spec assess(Location :: binary(), FirstLine :: pos_integer()) ->
+          {ok, rabbit_hot_backup_assessment:assessment()} | {error, rabbit_hot_backup_protocol:error()}
+        | {late, rabbit_hot_backup_os_process:os_process()}.
+%% Of any repository, as it is now. Runs in the caller's process, and keeps no list.
+assess(Location, FirstLine) ->
+    {Result, _} = run_list(Location, ?NO_STAMP, FirstLine),
+    case {Result, assessment_in(Result)} of
+        {{late, Process}, _} -> {late, Process};
+        {{error, #{code := Code} = Error, _}, None} when None =:= #{}, Code =/= not_found -> {error, Error};
+        {_, Assessment} -> {ok, Assessment}
+    end.
 
 -spec changed() -> ok.
 %% The next answer has to reflect the repository as it is now.
@@ -238,8 +259,7 @@ delete(Backup) ->
 %% Removes what the rules, as the program's options, do not keep; or only says what it would remove.
 %% It concerns this node's own backups only.
 prune(Rules, dry_run) ->
-    rabbit_hot_backup_program:run(in_repository("prune") ++ own_backups() ++ Rules ++ ["--dry-run"],
-                                  ?LOOK);
+    plan_prune(location(repository), Rules, rabbit_hot_backup_identity:current());
 prune(Rules, {remove, LockPatience}) ->
     Patience = ["--retry-lock=", integer_to_list(LockPatience div 1000)],
     Result = rabbit_hot_backup_program:run(in_repository("prune") ++ own_backups() ++ [Patience | Rules],
@@ -247,18 +267,24 @@ prune(Rules, {remove, LockPatience}) ->
     ok = changed(),
     Result.
 
+-spec plan_prune(Location :: binary(), Rules :: [iodata()], rabbit_hot_backup_identity:identity() | none) ->
+          {ok, [rabbit_hot_backup_program:object()]} | {error, rabbit_hot_backup_protocol:error()}.
+%% What the retention of a node with this identity and timeline would delete.
+plan_prune(Location, Rules, Identity) ->
+    rabbit_hot_backup_program:run(["prune", "--repository", Location, "--dry-run",
+                                   rabbit_hot_backup_assessment:option(Identity) | Rules], ?LOOK).
+
 -spec own_backups() -> [iodata()].
-%% The options that restrict `prune` and `history` to the backups of this node's present data.
+%% The options that restrict a command to the backups of this node's present data.
 own_backups() ->
-    [["--source=", atom_to_binary(node())]
-     | [["--identity=", Id] || Id <- [rabbit_hot_backup_identity:id()], Id =/= none]].
+    [rabbit_hot_backup_assessment:option(rabbit_hot_backup_identity:current())].
 
 -spec run(Command :: string(), Backup :: binary(), [iodata()], pos_integer()) ->
           {ok, [rabbit_hot_backup_program:object()]}
         | {error, rabbit_hot_backup_protocol:error()}.
 run(Command, Backup, Options, Milliseconds) ->
     case rabbit_hot_backup_program:check_id(Backup) of
-        ok -> rabbit_hot_backup_program:run(in_repository(Command) ++ [Backup | Options],
+        ok -> rabbit_hot_backup_program:run(in_repository(Command) ++ [Backup | Options] ++ own_backups(),
                                             Milliseconds);
         {error, Error} -> {error, Error}
     end.
@@ -309,6 +335,8 @@ handle_call({timeline, Known}, _, State) ->
         #state{stamp = Stamp, timeline = Timeline} = Looked ->
             {reply, {Stamp, Timeline}, Looked}
     end;
+handle_call(assessment, _, State) ->
+    {reply, State#state.assessment, State};
 handle_call(encrypted, _, State) ->
     {reply, State#state.encrypted, State};
 handle_call(space, _, State) ->
@@ -331,16 +359,20 @@ handle_cast(_, State) ->
 
 -spec current(#state{}) -> #state{}.
 current(#state{believed = Believed} = State) ->
-    case rabbit_hot_backup_settings:repository() of
-        Believed ->
+    case {rabbit_hot_backup_settings:repository(), has_current_basis(State)} of
+        {Believed, true} ->
             State;
-        Repository ->
+        {Repository, _} ->
             Looked = look(Repository, State#state{believed = undefined}),
             case filename:pathtype(Repository) =/= absolute andalso has_answered(Looked#state.listing) of
                 true -> Looked#state{believed = Repository};
                 false -> Looked
             end
     end.
+
+-spec has_current_basis(#state{}) -> boolean().
+has_current_basis(#state{basis = Basis}) ->
+    Basis =:= rabbit_hot_backup_assessment:basis(rabbit_hot_backup_identity:current()).
 
 -spec has_answered(listing()) -> boolean().
 has_answered({[], #{code := Code}}) -> Code =:= not_found;
@@ -354,12 +386,12 @@ age(#state{read = Read}) -> erlang:monotonic_time(second) - Read.
 -spec look(Location :: binary(), #state{}) -> #state{}.
 %% A look that hangs is not followed by a second.
 look(Location, #state{stuck = undefined} = State) ->
-    Arguments = ["list", "--repository", Location, "--changes", "--unless", known(State)],
-    case rabbit_hot_backup_program:run_all(Arguments, ?GLANCE, ?LOOK) of
+    {Result, Basis} = run_list(Location, known(State), ?GLANCE),
+    case Result of
         {ok, [#{<<"changed">> := false} | Objects]} ->
             unchanged(State#state{space = space(Objects, State)});
-        {ok, Objects} -> listed(Location, Objects, undefined, State);
-        {error, Error, Objects} -> listed(Location, Objects, Error, State);
+        {ok, Objects} -> listed(Location, Objects, undefined, State#state{basis = Basis});
+        {error, Error, Objects} -> listed(Location, Objects, Error, State#state{basis = Basis});
         {late, Process} -> #state{listing = {[], stalled(Location)}, stuck = Process}
     end;
 look(Location, #state{stuck = Process} = State) ->
@@ -367,6 +399,28 @@ look(Location, #state{stuck = Process} = State) ->
         gone -> look(Location, State#state{stuck = undefined});
         running -> State
     end.
+
+-spec run_list(Location :: binary(), Stamp :: binary(), FirstLine :: pos_integer()) ->
+          {rabbit_hot_backup_program:result(), Basis :: term()}.
+run_list(Location, Stamp, FirstLine) ->
+    run_list(Location, Stamp, FirstLine, ?RELISTS).
+
+-spec run_list(binary(), binary(), pos_integer(), Retries :: non_neg_integer()) ->
+          {rabbit_hot_backup_program:result(), Basis :: term()}.
+run_list(Location, Stamp, FirstLine, Retries) ->
+    Identity = rabbit_hot_backup_identity:current(),
+    Result = rabbit_hot_backup_program:run_all(["list", "--repository", Location, "--changes", "--unless", Stamp,
+                                                rabbit_hot_backup_assessment:option(Identity)], FirstLine, ?LOOK),
+    case rabbit_hot_backup_assessment:follow(assessment_in(Result), Identity) of
+        outdated when Retries > 0 -> run_list(Location, Stamp, FirstLine, Retries - 1);
+        outdated -> {Result, outdated};
+        current -> {Result, rabbit_hot_backup_assessment:basis(Identity)}
+    end.
+
+-spec assessment_in(rabbit_hot_backup_program:result()) -> rabbit_hot_backup_assessment:assessment().
+assessment_in({ok, Objects}) -> rabbit_hot_backup_assessment:find(Objects);
+assessment_in({error, _, Objects}) -> rabbit_hot_backup_assessment:find(Objects);
+assessment_in({late, _}) -> #{}.
 
 -spec unchanged(#state{}) -> #state{}.
 %% What was wrong with a list is not believed for longer because of this.
@@ -377,7 +431,7 @@ unchanged(State) ->
 
 -spec known(#state{}) -> Stamp :: binary().
 known(#state{stamp = Stamp, listing = {_, Error}} = State) ->
-    case Error =:= undefined orelse age(State) =< ?AGE of
+    case (Error =:= undefined orelse age(State) =< ?AGE) andalso has_current_basis(State) of
         true -> Stamp;
         false -> ?NO_STAMP
     end.
@@ -388,13 +442,16 @@ known(#state{stamp = Stamp, listing = {_, Error}} = State) ->
 listed(Location, Objects, Error, #state{listing = {Known, KnownError}} = State) ->
     Told = [Object || #{<<"message_type">> := <<"summary">>} = Object <- Objects],
     Names = [Ids || #{<<"message_type">> := <<"names">>, <<"backups">> := Ids} <- Objects],
+    Assessment = rabbit_hot_backup_assessment:find(Objects),
     case listing(Names, Told, Known) of
         {ok, Backups} when Names =:= []; KnownError =:= undefined, Error =:= undefined ->
             #state{stamp = case Objects of
                                [#{<<"stamp">> := Stamp} | _] -> Stamp;
                                _ -> ?NO_STAMP
                            end,
-                   listing = {Backups, Error},
+                   listing = {rabbit_hot_backup_assessment:relate(Backups, Assessment), Error},
+                   assessment = Assessment,
+                   basis = State#state.basis,
                    space = space(Objects, State),
                    encrypted = encrypted(Objects),
                    read = erlang:monotonic_time(second)};

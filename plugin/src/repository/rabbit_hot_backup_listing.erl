@@ -2,33 +2,25 @@
 %% has is in docs/json.md.
 -module(rabbit_hot_backup_listing).
 
--export([of_node/1, named_as_node/1, bootable/1, newest/1, newest_verified/1, is_verified/1]).
+-export([of_node/1, managed/1, bootable/1, newest/1, newest_verified/1]).
 -export([instant/1, time/2, pause_us/1]).
 -export([timeline/1]).
 
 -type backup() :: rabbit_hot_backup_program:object().
 
 -spec of_node([backup()]) -> [backup()].
-%% Those of this node's present data. Backups of older versions name no identity, and count.
+%% Those that protect this node's present data.
 of_node(Backups) ->
-    Own = rabbit_hot_backup_identity:id(),
-    [Backup || Backup <- named_as_node(Backups), has_identity(Own, Backup)].
+    related([<<"own">>, <<"inherited">>], Backups).
 
--spec named_as_node([backup()]) -> [backup()].
-%% A repository may have backups of several nodes, and some that cannot be read. One of the cluster
-%% is of each node that has a part in it.
-named_as_node(Backups) ->
-    Node = atom_to_binary(node()),
-    [Backup || Backup <- Backups, names(Node, Backup)].
+-spec managed([backup()]) -> [backup()].
+%% Those that this node's retention applies to.
+managed(Backups) ->
+    related([<<"own">>, <<"without_node">>], Backups).
 
--spec names(Node :: binary(), backup()) -> boolean().
-names(Node, #{<<"node">> := Name}) -> Name =:= Node;
-names(Node, #{<<"parts">> := Parts}) -> lists:any(fun(Part) -> names(Node, Part) end, Parts);
-names(_, _) -> false.
-
--spec has_identity(rabbit_hot_backup_identity:id() | none, backup()) -> boolean().
-has_identity(Own, Backup) ->
-    Own =:= none orelse maps:get(<<"identity">>, Backup, Own) =:= Own.
+-spec related(Relations :: [binary()], [backup()]) -> [backup()].
+related(Relations, Backups) ->
+    [Backup || #{<<"relation">> := Relation} = Backup <- Backups, lists:member(Relation, Relations)].
 
 -spec bootable([backup()]) -> [backup()].
 %% Those of the node that can be booted here: of a cluster's backup all parts have to be in this
@@ -46,12 +38,7 @@ newest(Backups) -> {ok, lists:last(Backups)}.
 
 -spec newest_verified([backup()]) -> {ok, backup()} | none.
 newest_verified(Backups) ->
-    newest([Backup || Backup <- Backups, is_verified(Backup)]).
-
--spec is_verified(backup()) -> boolean().
-%% Whether all of it was as it should be when it was looked at last.
-is_verified(#{<<"verified">> := #{<<"outcome">> := <<"intact">>}}) -> true;
-is_verified(_) -> false.
+    newest([Backup || #{<<"checked">> := true} = Backup <- Backups]).
 
 -spec instant(backup()) -> float().
 %% What it is a backup of, in seconds of Unix time.
@@ -72,13 +59,11 @@ pause_us(_) -> none.
 %% Of those that can be read, the newest first, as an array of objects. There may be ten thousand: they
 %% are written down once, and by hand. The program's own times, IDs and words have nothing to escape.
 timeline(Backups) ->
-    Self = {atom_to_binary(node()), rabbit_hot_backup_identity:id()},
-    Points = lists:foldl(fun(Backup, Newer) -> point(Backup, Self, Newer) end, [], Backups),
+    Points = lists:foldl(fun point/2, [], Backups),
     iolist_to_binary([$[, lists:join($,, Points), $]]).
 
--spec point(backup(), {Node :: binary(), rabbit_hot_backup_identity:id() | none}, [iodata()]) -> [iodata()].
-point(#{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes} = Backup,
-      {Node, Own}, Points) ->
+-spec point(backup(), [iodata()]) -> [iodata()].
+point(#{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes} = Backup, Points) ->
     Pause = case pause_us(Backup) of
                 {ok, Microseconds} -> integer_to_binary(Microseconds);
                 none -> <<"null">>
@@ -87,14 +72,16 @@ point(#{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes} = Ba
                    #{<<"verified">> := #{<<"outcome">> := Outcome}} -> [$", Outcome, $"];
                    _ -> <<"null">>
                end,
-    Foreign = case {names(Node, Backup), has_identity(Own, Backup)} of
-                  {true, true} -> <<>>;
-                  {true, false} -> <<",\"foreign\":\"identity\"">>;
-                  {false, _} -> <<",\"foreign\":\"node\"">>
+    Foreign = case map_get(<<"relation">>, Backup) of
+                  Own when Own =:= <<"own">>; Own =:= <<"inherited">> -> <<>>;
+                  <<"other_identity">> -> <<",\"foreign\":\"identity\"">>;
+                  <<"other_timeline">> -> <<",\"foreign\":\"timeline\"">>;
+                  <<"concurrent_timeline">> -> <<",\"foreign\":\"concurrent_timeline\"">>;
+                  _ -> <<",\"foreign\":\"node\"">>
               end,
     [[<<"{\"backup\":\"">>, Id, <<"\",\"instant\":\"">>, Instant, <<"\",\"bytes\":">>,
       integer_to_binary(Bytes), <<",\"pause_us\":">>, Pause, <<",\"verified\":">>, Verified,
       Foreign, $}]
      | Points];
-point(_, _, Points) ->
+point(_, Points) ->
     Points.

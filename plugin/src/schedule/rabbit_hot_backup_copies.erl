@@ -18,9 +18,8 @@
                 again = none :: binary() | none,  % the newest backup that is waiting
                 stuck = none :: stuck()}).
 
-%% How long the directory may take to answer, and to be listed, in milliseconds.
+%% How long the directory may take to answer, in milliseconds.
 -define(GLANCE, 10000).
--define(LOOK, 60000).
 %% How long another writer there is waited for, and how long a retention may take then.
 -define(PATIENCE, 3600000).
 -define(REMOVE, 600000).
@@ -123,14 +122,13 @@ failed(Error, Job) ->
 -spec glance(Directory :: binary(), stuck()) -> stuck().
 %% A process that waits for a dead server cannot even be killed: one of them is enough.
 glance(Directory, none) ->
-    case rabbit_hot_backup_program:run_all(["list", "--repository", Directory], ?GLANCE, ?LOOK) of
+    case rabbit_hot_backup_catalogue:assess(Directory, ?GLANCE) of
         {late, Process} ->
             Process;
-        {ok, Objects} ->
-            ok = rabbit_hot_backup_identity_change:note_copies(
-                   [Copy || #{<<"message_type">> := <<"summary">>} = Copy <- Objects]),
+        {ok, Assessment} ->
+            ok = rabbit_hot_backup_identity_change:note_copies(Assessment),
             none;
-        {error, _, _} ->
+        {error, _} ->
             none
     end;
 glance(Directory, Stuck) ->

@@ -23,7 +23,7 @@
 -export([hook/1, hook_timeout/0]).
 
 %% What stays.
--export([rules/0, retention/0, written_retention/0, retention_options/1]).
+-export([rules/0, kept_tags/1, retention/0, written_retention/0, retention_options/1]).
 
 %% The copies elsewhere.
 -export([copy_to/0, copy_retention/0]).
@@ -37,9 +37,12 @@
 %% The environment, when the plugin is disabled and enabled again.
 -export([keep/0, take_back/0]).
 
--export_type([rule/0, source/0]).
+-export_type([rule/0, retention/0, source/0]).
 
--type rule() :: keep_within | keep_last | keep_hourly | keep_daily | keep_weekly | keep_monthly | keep_yearly.
+-type rule() :: keep_within | keep_last | keep_hourly | keep_daily | keep_weekly | keep_monthly | keep_yearly
+              | keep_tag.
+
+-type retention() :: [{rule(), pos_integer() | binary()}].
 
 -type source() :: parameter | configuration | default.
 
@@ -316,7 +319,7 @@ hook_timeout() ->
 
 %% ------------------------------------------------------------------
 
--spec retention() -> [{rule(), pos_integer()}].
+-spec retention() -> retention().
 %% What is kept by the rules that are set. None: everything. `keep_within` has milliseconds, all
 %% others a number of backups.
 %%
@@ -327,17 +330,22 @@ retention() ->
     Recent = [Rule || {Rule, _} <- Rules, Rule =:= keep_within orelse Rule =:= keep_last],
     [{keep_within, ?RECENT} || Rules =/= [], Recent =:= [], is_frequent()] ++ Rules.
 
--spec retention(retention | copy_retention) -> [{rule(), pos_integer()}].
+-spec retention(retention | copy_retention) -> retention().
 %% Without a rule that cannot be read, the others would delete what it was meant to keep. So would
 %% the days of another time zone.
 retention(Key) ->
     Parameter = rabbit_hot_backup_parameter:read(),
     Keys = [time_zone | [{Key, Rule} || Rule <- rules()]],
-    case lists:any(fun(Each) -> is_invalid(Each, Parameter) end, Keys) of
+    Rules = [{Rule, Count} || Rule <- rules(), Count <- [holds({Key, Rule}, Parameter)],
+                              is_integer(Count), Count > 0],
+    case Rules =:= [] orelse lists:any(fun(Each) -> is_invalid(Each, Parameter) end, Keys) of
         true -> [];
-        false -> [{Rule, Count} || Rule <- rules(), Count <- [holds({Key, Rule}, Parameter)],
-                                   is_integer(Count), Count > 0]
+        false -> Rules ++ kept_tags(Key)
     end.
+
+-spec kept_tags(retention | copy_retention) -> retention().
+kept_tags(Key) ->
+    [{keep_tag, Tags} || <<Tags/binary>> <- [holds({Key, keep_tag})]].
 
 -spec is_invalid(rabbit_hot_backup_setting:key(), rabbit_hot_backup_parameter:parameter()) -> boolean().
 %% In the source that has precedence.
@@ -355,14 +363,16 @@ is_invalid(Key, Parameter) ->
 written_retention() ->
     maps:from_list([{Rule, written(Rule, Value)} || {Rule, Value} <- retention()]).
 
--spec written(rule(), pos_integer()) -> pos_integer() | binary().
+-spec written(rule(), pos_integer() | binary()) -> pos_integer() | binary().
 written(Rule, Value) ->
     {ok, Setting} = rabbit_hot_backup_setting:find({retention, Rule}),
     rabbit_hot_backup_setting:write(Setting, Value).
 
--spec retention_options([{rule(), pos_integer()}]) -> [iodata()].
-%% Rules as options of `prune`; none when everything is kept.
+-spec retention_options(retention()) -> [iodata()].
+%% Rules as options of `prune`; none when everything is kept. Tags alone do not turn retention on.
 retention_options([]) ->
+    [];
+retention_options([{keep_tag, _}]) ->
     [];
 retention_options(Rules) ->
     [["--", string:replace(atom_to_list(Rule), "_", "-"), "=", text(written(Rule, Value))]
@@ -376,7 +386,7 @@ text(Text) -> Text.
 
 -spec rules() -> [rule()].
 rules() ->
-    [keep_within, keep_last, keep_hourly, keep_daily, keep_weekly, keep_monthly, keep_yearly].
+    [keep_within, keep_last, keep_hourly, keep_daily, keep_weekly, keep_monthly, keep_yearly, keep_tag].
 
 -spec copy_to() -> binary() | none.
 %% Where scheduled backups are copied to: a directory, or a place in a store.
@@ -386,7 +396,7 @@ copy_to() ->
         Path -> rabbit_hot_backup_compat:path(Path)
     end.
 
--spec copy_retention() -> [{rule(), pos_integer()}].
+-spec copy_retention() -> retention().
 %% As retention/0, of the copies there.
 copy_retention() ->
     retention(copy_retention).
