@@ -14,4 +14,4 @@ add_hot_backup_test(safety.cost
 add_hot_backup_test(safety.model
     LABEL unit
     TIMEOUT 7200
-    SOURCES model_test.cpp)
+    SOURCES model_test.cpp simulated_broker.cpp)

@@ -1,17 +1,19 @@
 // Model-based test of the repository, in memory. HOT_BACKUP_SOAK=1 plays many more seeds;
 // HOT_BACKUP_SEED=N plays only that one.
 #include "tests/safety/model.hpp"
+#include "tests/safety/recovery_model.hpp"
 
 namespace model_cases {
 
 using namespace safety_test;
 
-TEST_CASE("no sequence of commands and faults destroys a backup or publishes one on known damage") {
+// Plays each seed, then requires that all of the situations came about.
+template <class Play>
+void play_seeds(unsigned usual_count, std::initializer_list<const char*> situations, Play play) {
     const char* only = std::getenv("HOT_BACKUP_SEED");
     const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
-    const unsigned seeds = only != nullptr                             ? 1
-                           : std::getenv("HOT_BACKUP_SOAK") != nullptr ? 1600
-                                                                       : 16;
+    const unsigned seeds =
+        only != nullptr ? 1 : usual_count * (std::getenv("HOT_BACKUP_SOAK") != nullptr ? 100 : 1);
     Situations coverage;
     for (unsigned seed = first; seed < first + seeds; ++seed) {
         const auto storage = std::array{Storage::disk, Storage::object_storage,
@@ -19,16 +21,50 @@ TEST_CASE("no sequence of commands and faults destroys a backup or publishes one
                                  .at(seed % 4);
         const bool encrypted = seed / 4 % 2 == 1;
         CAPTURE(seed, seed % 4, encrypted);
-        Model(seed, storage, encrypted, coverage).play(50);
+        play(seed, storage, encrypted, coverage);
     }
-    if (only == nullptr) {
-        for (const char* situation :
-             {"copied", "not copied", "pruned", "repaired", "created beside damage",
-              "empty successor", "killed", "failed on a lie"}) {
-            CAPTURE(situation);
-            CHECK(coverage[situation] > 0);
-        }
+    for (const char* situation : situations) {
+        CAPTURE(situation);
+        CHECK((only != nullptr || coverage[situation] > 0));
     }
+}
+
+auto recoveries(const std::set<Recovery>& kinds) {
+    return [kinds](unsigned seed, Storage storage, bool encrypted, Situations& coverage) {
+        RecoveryModel(seed, storage, encrypted, coverage).play(kinds, 60);
+    };
+}
+
+TEST_CASE("no sequence of commands and faults destroys a backup or publishes one on known damage") {
+    play_seeds(16,
+               {"copied", "not copied", "pruned", "repaired", "created beside damage",
+                "empty successor", "killed", "failed on a lie"},
+               [](unsigned seed, Storage storage, bool encrypted, Situations& coverage) {
+                   Model(seed, storage, encrypted, coverage).play(50);
+               });
+}
+
+TEST_CASE("rollbacks, clones and renames cost no backup") {
+    play_seeds(4, {"fork", "renamed", "pruned after a succession", "ambiguous"},
+               recoveries({Recovery::timelines}));
+}
+
+TEST_CASE("wrong clocks and old snapshots cost no backup") {
+    play_seeds(2, {"lower ID", "old snapshot"}, recoveries({Recovery::order}));
+}
+
+TEST_CASE("retention spares what is being read") {
+    play_seeds(2, {"pinned"}, recoveries({Recovery::readers}));
+}
+
+TEST_CASE("retention spares the last backup of a departed node, for a time") {
+    play_seeds(2, {"departed_node", "departure expired"}, recoveries({Recovery::membership}));
+}
+
+TEST_CASE("no combination of recoveries costs a backup") {
+    play_seeds(8, {"fork", "lower ID", "pinned", "departed_node"},
+               recoveries({Recovery::timelines, Recovery::order, Recovery::readers,
+                           Recovery::membership}));
 }
 
 }  // namespace model_cases
