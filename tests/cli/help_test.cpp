@@ -1,6 +1,5 @@
 // Help, `version` and shell completion. The commands are taken from the program's own help, so new
 // ones are covered automatically. Completion is tried in the real shells.
-#include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -165,17 +164,12 @@ TEST_CASE("the help of every command fits 100 columns and has an example") {
     CHECK_THAT(typo.error_output, Contains("Did you mean create?"));
 }
 
-TEST_CASE("the manual page has every command and option") {
-    auto manual = cli_test::read_file(harness::source_path("docs/man/rabbitmq-hot-backup.1"));
-    std::erase(manual, '\\');
-    for (const auto& command : commands()) {
-        CAPTURE(command);
-        CHECK(manual.find("\n.B " + command) != std::string::npos);
-        for (const auto& option : long_options(command)) {
-            CAPTURE(option);
-            CHECK(manual.find(option) != std::string::npos);
-        }
-    }
+TEST_CASE("the manual page matches the help") {
+    const auto compared = harness::run(
+        "sh", {harness::source_path("docs/man/generate.sh"), harness::cli_path(), "--check"}, {},
+        std::chrono::minutes(2));
+    INFO(compared.output << compared.error_output);
+    CHECK(compared.exit_code == 0);
 }
 
 TEST_CASE("version prints the same number as --version") {
