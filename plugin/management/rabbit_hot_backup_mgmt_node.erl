@@ -110,6 +110,13 @@ prune_asked(#{keep_within := Text} = Rules, How, Actor) when is_binary(Text) ->
                              usage, "keep_within must be a positive duration, such as 90min, 2h or 7d")};
         {error, Reason} -> {error, rabbit_hot_backup_protocol:error(usage, "~ts", [Reason])}
     end;
+prune_asked(#{keep_tag := Text} = Rules, How, Actor) ->
+    {ok, Setting} = rabbit_hot_backup_setting:find({retention, keep_tag}),
+    case rabbit_hot_backup_setting:read(Setting, Text) of
+        {ok, Tags} -> prune([Rule || {_, Value} = Rule <- maps:to_list(Rules#{keep_tag := Tags}), Value =/= none],
+                            How, Actor);
+        {error, Reason} -> {error, rabbit_hot_backup_protocol:error(usage, "~ts", [Reason])}
+    end;
 prune_asked(Rules, How, Actor) ->
     prune(maps:to_list(Rules), How, Actor).
 

@@ -274,6 +274,8 @@ TEST_CASE("every operation answers as the document says") {
         {"DELETE", "/jobs/{job}", 409},
         {"POST", "/prune", 200, "", {{"dry_run", true}}},
         {"POST", "/prune", 200, "", {{"dry_run", true}, {"keep_last", 3}}},
+        {"POST", "/prune", 200, "", {{"dry_run", true}, {"keep_tag", "audit, legal"}}},
+        {"POST", "/prune", 400, "", {{"keep_last", 1}, {"keep_tag", ""}}},
         {"POST", "/prune", 400, "", {{"really", true}}},
         {"GET", "/health/checks/last-verified/within/{within}/{unit}", 200},
         {"POST", backup + "/drill", 201},
