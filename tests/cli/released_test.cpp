@@ -396,4 +396,16 @@ TEST_CASE("what released programs wrote is copied as it is") {
     }
 }
 
+// An encrypted copy of two backups of a three-node cluster: one before a restore, and one after the
+// succession was confirmed.
+TEST_CASE("a repository with stamps, a succession and a copy ledger is read and pruned") {
+    const cli_test::Released repository("timelines");
+    const std::string key = repository / "test.key";
+    repository.run({"verify", "--all", "--key-file", key});
+    CHECK(repository.summary({"show", "--key-file", key})["timeline"] == "20261229-021333-fcf6a3");
+    CHECK(repository.summary({"prune", "--keep-last", "1", "--key-file", key})["removed"] ==
+          nlohmann::json{"20261229T021140.011Z"});
+    repository.run({"verify", "--key-file", key});
+}
+
 }  // namespace released_cases
