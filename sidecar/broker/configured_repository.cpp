@@ -3,6 +3,7 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/broker/conf_file.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/store_address.hpp"
 #include "sidecar/storage/store_settings.hpp"
@@ -14,7 +15,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <fstream>
 #include <iterator>
 #include <sstream>
 
@@ -92,29 +92,28 @@ class Reader {
 public:
     // Empty when there is none.
     std::string read(const fs::path& path) {
-        std::error_code error;
-        const auto status = fs::status(path, error);
-        if (status.type() == fs::file_type::not_found) {
-            return {};
-        }
-        std::ifstream stream;
-        if (fs::is_regular_file(status)) {
-            stream.open(path, std::ios::binary);
-        }
-        if (!stream.is_open()) {
+        const auto text = read_optional_file(path);
+        if (!text) {
             note_unread(path);
-            return {};
         }
-        return {std::istreambuf_iterator<char>(stream), {}};
+        return text.value_or("");
     }
 
-    void look_into(const fs::path& file, std::string Setting::*name,
-                   std::string (*find)(const std::string&, const std::string&)) {
-        const auto text = read(file);
-        const bool is_conf = name == &Setting::in_settings;
-        if (is_conf) {
-            settings_ += text + '\n';
+    void read_conf(const fs::path& file) {
+        const auto sections = read_conf_sections(file);
+        settings_ += concatenated(sections);
+        for (const auto& section : sections) {
+            if (section.text) {
+                look_into(section.file, *section.text, &Setting::in_settings, value_in_settings);
+            } else {
+                note_unread(section.file);
+            }
         }
+    }
+
+    void look_into(const fs::path& file, const std::string& text, std::string Setting::*name,
+                   std::string (*find)(const std::string&, const std::string&)) {
+        const bool is_conf = name == &Setting::in_settings;
         const auto value_of = [&](const Setting& setting) {
             const auto value = find(text, setting.*name);
             return is_conf ? expanded(value) : value;
@@ -406,13 +405,13 @@ ConfiguredRepository configured_repository() {
     if (main.extension() == ".config") {
         terms = main;
     } else {
-        reader.look_into(main, &Setting::in_settings, value_in_settings);
+        reader.read_conf(main);
     }
     for (const auto& file :
          fragments(places.place("RABBITMQ_CONFIG_FILES", "conf.d/*.conf"), reader)) {
-        reader.look_into(file, &Setting::in_settings, value_in_settings);
+        reader.read_conf(file);
     }
-    reader.look_into(terms, &Setting::in_terms, value_in_terms);
+    reader.look_into(terms, reader.read(terms), &Setting::in_terms, value_in_terms);
     const bool has_copy_settings = std::ranges::any_of(reader.store, [](const auto& variable) {
         return variable.first.starts_with(copy_variable_prefix);
     });

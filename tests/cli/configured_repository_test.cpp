@@ -123,6 +123,45 @@ TEST_CASE("files are read where RabbitMQ reads them, and in its order") {
     CHECK(machine.chosen(no_others) == "/older");
 }
 
+TEST_CASE("include lines are followed as RabbitMQ follows them") {
+    const Machine machine;
+    const auto set = [](const std::string& path) {
+        return "hot_backup.repository = " + path + '\n';
+    };
+    fs::create_directory(machine.configuration() / "site");
+    machine.write("site.conf", "hot_backup.repository = /site");
+    machine.write("site/10.conf", set("/ten"));
+    machine.write("site/9.conf", set("/nine"));
+    machine.write("site/.hidden.cfg", set("/hidden"));
+    machine.write("site/nested", "include 10.conf\n");
+    machine.write("site/reference", set("/$(cluster_name)"));
+    machine.write("site/circular", set("/circular") + "include ../rabbitmq.conf\n");
+    for (const auto& [lines, expected] : std::vector<std::pair<std::string, std::string>>{
+             {"include site.conf", "/site"},
+             {" \tinclude  site.conf # a = b\r\n", "/site"},
+             {"include " + (machine.configuration() / "site.conf").string() + "\r\n", "/site"},
+             {"include site.conf\n" + set("/later"), "/later"},
+             {"include site.conf\n" + set("/later") + "include site.conf", "/site"},
+             {"include site/*.conf", "/nine"},
+             {"include site/*.cfg", "/hidden"},
+             {"include site/nested", "/ten"},
+             {"include site/reference\ncluster_name = shop", "/shop"},
+             {"include site/circular", "/circular"},
+             {"include s*/9.conf", "/main"},
+             {"include missing.conf\ninclude missing/*", "/main"},
+             {"# include site.conf\ninclude = site.conf", "/main"}}) {
+        CAPTURE(lines);
+        machine.write("rabbitmq.conf", set("/main") + lines);
+        CHECK(machine.chosen() == expected);
+    }
+
+    machine.write("conf.d/10.conf", "include ../site.conf\n");
+    REQUIRE(::setenv("SYS_PREFIX", (machine / "").parent_path().c_str(), 1) == 0);
+    const auto configured = configured_repository();
+    CHECK(configured.file.filename() == "site.conf");
+    CHECK(configured.unread.empty());
+}
+
 TEST_CASE("references in the repository setting are expanded while the node is down") {
     const Machine machine;
     machine.write("rabbitmq.conf",
@@ -205,7 +244,9 @@ TEST_CASE("where there is no repository, the error says what to do") {
 
 TEST_CASE("a user who may not read the configuration is told") {
     const Machine machine;
-    machine.write("rabbitmq.conf", "hot_backup.repository = /main\n");
+    machine.write("rabbitmq.conf", "hot_backup.repository = /main\ninclude site/*\n");
+    fs::create_directory(machine.configuration() / "site");
+    machine.write("site/local.conf", "");
     const auto open_to_all = fs::perms::all & ~fs::perms::others_write;
     fs::permissions(machine / "", open_to_all);
     for (const auto& entry : fs::recursive_directory_iterator(machine / "")) {
@@ -214,7 +255,7 @@ TEST_CASE("a user who may not read the configuration is told") {
     REQUIRE(::setenv("SYS_PREFIX", (machine / "").parent_path().c_str(), 1) == 0);
     CHECK(configured_repository().path == "/main");
 
-    const auto closed = GENERATE("rabbitmq.conf", "conf.d", "");
+    const auto closed = GENERATE("rabbitmq.conf", "conf.d", "site", "site/local.conf", "");
     CAPTURE(closed);
     const auto path = *closed == '\0' ? machine.configuration() : machine.configuration() / closed;
     const auto self = ::geteuid();

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/sleep.hpp"
+#include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/sandbox/child_process.hpp"
 #include "sidecar/sandbox/rabbitmq_installation.hpp"
@@ -200,7 +201,8 @@ EffectiveSettings read_settings(const SettingsFiles& files) {
             value = found.empty() ? value : found;
         };
         for (const auto& file : files.conf) {
-            override_with(value_in_settings(text_of_file(file), "hot_backup." + name));
+            override_with(
+                value_in_settings(concatenated(read_conf_sections(file)), "hot_backup." + name));
         }
         std::ranges::replace(name, '.', '_');
         for (const auto& file : files.terms) {
