@@ -79,19 +79,18 @@ add_custom_command(
     COMMENT "Compiling the plugin's loader"
     VERBATIM)
 
-# The page, and whatever else RabbitMQ reads of a plugin.
-file(GLOB_RECURSE plugin_private_files CONFIGURE_DEPENDS
-    RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/priv/*)
-set(plugin_private)
-foreach(file ${plugin_private_files})
-    add_custom_command(
-        OUTPUT ${plugin_directory}/${file}
-        COMMAND ${CMAKE_COMMAND} -E copy ${CMAKE_CURRENT_SOURCE_DIR}/${file}
-                ${plugin_directory}/${file}
-        DEPENDS ${file}
-        VERBATIM)
-    list(APPEND plugin_private ${plugin_directory}/${file})
-endforeach()
+# The schema, the application defaults and the program's table of settings.
+execute_process(
+    COMMAND ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/settings.escript build
+            ${plugin_directory}/priv/schema/rabbitmq_hot_backup.schema
+            ${PROJECT_BINARY_DIR}/generated/sidecar/broker/setting_table.hpp
+    OUTPUT_VARIABLE setting_defaults
+    RESULT_VARIABLE failed)
+if(failed)
+    message(FATAL_ERROR "Cannot generate the settings: ${setting_defaults}")
+endif()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
+    settings.escript src/settings/rabbit_hot_backup_setting_table.erl)
 
 # The page Admin > Backups. The management UI loads one script of a plugin, so its parts and its
 # templates become one.
@@ -111,7 +110,7 @@ add_custom_command(
     DEPENDS page/compile.escript ${page_templates} ${page_scripts} ${page_style}
     COMMENT "Compiling the management page"
     VERBATIM)
-list(APPEND plugin_private ${plugin_www}/js/hot-backup.js ${plugin_www}/css/hot-backup.css)
+set(plugin_private ${plugin_www}/js/hot-backup.js ${plugin_www}/css/hot-backup.css)
 
 add_custom_target(hot_backup_plugin ALL DEPENDS ${plugin_beams} ${loader_beams} ${plugin_private})
 

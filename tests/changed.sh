@@ -75,6 +75,7 @@ tests_of() {
         docs/examples/*) echo 'install[.](layout|package)' ;;
         docs/grafana/* | docs/prometheus-alerts.yml) echo 'schedule[.](metrics|alerts)' ;;
         docs/monitoring.md) echo 'schedule[.](metrics|alerts)' 'install[.]documents' ;;
+        docs/settings.md) echo 'plugin[.]settings_reference' 'install[.]documents' ;;
         docs/restore.md) echo 'restore[.]beside_cluster' 'install[.]documents' ;;
         docs/man/*) echo 'cli[.]help' 'install[.](layout|package)' ;;
         *.md) echo 'install[.]documents' ;;

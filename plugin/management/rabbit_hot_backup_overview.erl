@@ -34,7 +34,7 @@ status() ->
       schedule => schedule(rabbit_hot_backup_schedule:status()),
       retention => rabbit_hot_backup_settings:written_retention(),
       retention_period => case rabbit_hot_backup_settings:retention() of
-                              [{keep_within, Period} | _] -> rabbit_hot_backup_setting:spell_out(Period);
+                              [{keep_within, Period} | _] -> rabbit_hot_backup_quantity:spell_out(Period);
                               _ -> null
                           end,
       settings => settings(),

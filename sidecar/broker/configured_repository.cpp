@@ -4,6 +4,7 @@
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
+#include "sidecar/broker/setting_table.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/store_address.hpp"
 #include "sidecar/storage/store_settings.hpp"
@@ -22,52 +23,11 @@ namespace hot_backup {
 namespace {
 
 namespace fs = std::filesystem;
+using setting_table::Setting;
 
 bool is_file(const fs::path& path) {
     std::error_code error;
     return fs::is_regular_file(path, error);
-}
-
-// How it is called in rabbitmq.conf, in the application's environment, and in that of a process.
-struct Setting {
-    std::string in_settings;
-    std::string in_terms;
-    std::string variable;
-};
-
-const Setting repository_setting{"hot_backup.repository", "repository", ""};
-const Setting key_file_setting{"hot_backup.encryption.key_file", "encryption_key_file", ""};
-const Setting copy_to_setting{"hot_backup.copy_to", "copy_to", ""};
-
-// Those of the repository, and the same of the copy destination.
-std::vector<Setting> store_settings() {
-    const std::vector<Setting> of_repository{
-        {"s3.endpoint", "s3_endpoint", "AWS_ENDPOINT_URL_S3"},
-        {"s3.region", "s3_region", "AWS_REGION"},
-        {"s3.ca_file", "s3_ca_file", "AWS_CA_BUNDLE"},
-        {"s3.profile", "s3_profile", "AWS_PROFILE"},
-        {"s3.path_style", "s3_path_style", "HOT_BACKUP_S3_PATH_STYLE"},
-        {"s3.sse", "s3_sse", "HOT_BACKUP_S3_SSE"},
-        {"s3.kms_key_id", "s3_kms_key_id", "HOT_BACKUP_S3_KMS_KEY_ID"},
-        {"s3.storage_class", "s3_storage_class", "HOT_BACKUP_S3_STORAGE_CLASS"},
-        {"s3.lock", "s3_lock", "HOT_BACKUP_S3_LOCK"},
-        {"azure.account", "azure_account", "AZURE_STORAGE_ACCOUNT"},
-        {"azure.endpoint", "azure_endpoint", "HOT_BACKUP_AZURE_ENDPOINT"},
-        {"azure.ca_file", "azure_ca_file", "HOT_BACKUP_AZURE_CA_FILE"},
-        {"azure.key_file", "azure_key_file", "HOT_BACKUP_AZURE_KEY_FILE"},
-        {"azure.sas_file", "azure_sas_file", "HOT_BACKUP_AZURE_SAS_FILE"},
-        {"azure.client_id", "azure_client_id", "AZURE_CLIENT_ID"},
-        {"gs.endpoint", "gs_endpoint", "HOT_BACKUP_GS_ENDPOINT"},
-        {"gs.ca_file", "gs_ca_file", "HOT_BACKUP_GS_CA_FILE"},
-        {"gs.hmac_file", "gs_hmac_file", "HOT_BACKUP_GS_HMAC_FILE"},
-        {"gs.credentials_file", "gs_credentials_file", "GOOGLE_APPLICATION_CREDENTIALS"}};
-    std::vector<Setting> all;
-    for (const Setting& setting : of_repository) {
-        all.push_back({"hot_backup." + setting.in_settings, setting.in_terms, setting.variable});
-        all.push_back({"hot_backup.copy_to." + setting.in_settings, "copy_" + setting.in_terms,
-                       variable_for(StoreRole::copy, setting.variable)});
-    }
-    return all;
 }
 
 bool is_word(const std::string& value, const char* word) {
@@ -76,14 +36,14 @@ bool is_word(const std::string& value, const char* word) {
 
 // As the plugin passes it to the program.
 std::string normalized(const Setting& setting, const std::string& value) {
+    const std::string_view key = setting.in_terms;
     for (const char* word : {"none", "true", "false", "virtual"}) {
-        if (is_word(value, word) && (*word == 'n' || setting.in_terms.ends_with("path_style"))) {
+        if (is_word(value, word) && (*word == 'n' || key.ends_with("path_style"))) {
             return word;
         }
     }
     constexpr std::chrono::days day{1};
-    const auto lock =
-        setting.in_terms.ends_with("s3_lock") ? parse_duration(value, {}) : std::nullopt;
+    const auto lock = key.ends_with("s3_lock") ? parse_duration(value, {}) : std::nullopt;
     return lock && (*lock % day).count() == 0 ? std::to_string(*lock / day) + 'd' : value;
 }
 
@@ -111,14 +71,14 @@ public:
         }
     }
 
-    void look_into(const fs::path& file, const std::string& text, std::string Setting::*name,
+    void look_into(const fs::path& file, const std::string& text, const char* Setting::*name,
                    std::string (*find)(const std::string&, const std::string&)) {
         const bool is_conf = name == &Setting::in_settings;
         const auto value_of = [&](const Setting& setting) {
             const auto value = find(text, setting.*name);
             return is_conf ? expanded(value) : value;
         };
-        for (const auto& setting : store_settings()) {
+        for (const auto& setting : setting_table::store_settings) {
             // As in the plugin: the default of path_style, which leaves the choice to the client.
             if (auto value = normalized(setting, value_of(setting)); value == "false") {
                 store.erase(setting.variable);
@@ -126,15 +86,15 @@ public:
                 store[setting.variable] = std::move(value);
             }
         }
-        if (auto place = value_of(copy_to_setting); !place.empty()) {
+        if (auto place = value_of(setting_table::copy_to); !place.empty()) {
             copy_to = std::move(place);
         }
-        if (auto key = value_of(key_file_setting); key.starts_with('/')) {
+        if (auto key = value_of(setting_table::encryption_key_file); key.starts_with('/')) {
             key_file = std::move(key);
         } else if (is_word(key, "none")) {
             key_file.clear();
         }
-        const auto path = value_of(repository_setting);
+        const auto path = value_of(setting_table::repository);
         if ((path.starts_with('/') || has_scheme(path)) &&
             (!is_conf || path.find("$(") == std::string::npos)) {
             repository = path;

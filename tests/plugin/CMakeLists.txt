@@ -55,6 +55,8 @@ set_property(TEST plugin.nap APPEND PROPERTY ENVIRONMENT "HOT_BACKUP_NATIVE=${na
 set_tests_properties(plugin.holder plugin.stop plugin.appointment plugin.cluster
     PROPERTIES RUN_SERIAL TRUE)
 
+add_watched_test(plugin.settings_reference plugin 300
+    ${ESCRIPT_EXECUTABLE} ${PROJECT_SOURCE_DIR}/plugin/settings.escript check-docs)
 add_watched_test(plugin.xref plugin 300
     ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/xref.escript ${HOT_BACKUP_PLUGIN_EBIN} ${HOT_BACKUP_LOADER_EBIN})
 add_watched_test(plugin.layers plugin 300

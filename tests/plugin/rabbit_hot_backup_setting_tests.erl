@@ -22,7 +22,7 @@ agreement_test_() ->
         [?assertEqual({Name, Text, in_file(Schema, Setting, Text)}, {Name, Text, here(Setting, Text)})
          || #{name := Name} = Setting <- settable(), Text <- ?TEXTS],
         [?assertEqual({Name, {ok, "x y"}}, {Name, in_schema(Schema, Setting, "x y")})
-         || #{name := Name} = Setting <- rabbit_hot_backup_setting:all()]
+         || #{name := Name} = Setting <- rabbit_hot_backup_setting_table:all()]
     end}.
 
 vectors_of_the_cli_test() ->
@@ -75,7 +75,7 @@ common_forms_test() ->
                                 {<<"encryption.key_file">>, "None", none},
                                 {<<"secrets">>, "True", true}]],
     [?assertMatch({Name, {ok, _}}, {Name, rabbit_hot_backup_setting:from_configuration(Setting, "none")})
-     || #{name := Name, default := none} = Setting <- rabbit_hot_backup_setting:all()].
+     || #{name := Name, default := none} = Setting <- rabbit_hot_backup_setting_table:all()].
 
 %% The value stays in force, so that the program refuses it and no backup goes elsewhere.
 an_unknown_scheme_does_not_stop_the_boot_test_() ->
@@ -97,7 +97,7 @@ an_unknown_scheme_does_not_stop_the_boot_test_() ->
 periods_are_spelled_out_test() ->
     [begin
          {ok, Period} = here(setting(<<"retention.keep_within">>), Text),
-         ?assertEqual(Words, rabbit_hot_backup_setting:spell_out(Period))
+         ?assertEqual(Words, rabbit_hot_backup_quantity:spell_out(Period))
      end || {Text, Words} <- [{"6m", <<"6 minutes">>}, {"60min", <<"1 hour">>},
                               {"6mo", <<"6 months (180 days)">>}, {"1y", <<"1 year (365 days)">>}]].
 
@@ -146,7 +146,7 @@ anything_else_is_refused_with_a_sentence_test() ->
                         binary:copy(<<"9">>, 200000), <<"/", (binary:copy(<<"x">>, 5000))/binary>>]].
 
 settable() ->
-    [Setting || #{settable := true} = Setting <- rabbit_hot_backup_setting:all()].
+    [Setting || #{settable := true} = Setting <- rabbit_hot_backup_setting_table:all()].
 
 setting(Name) ->
     {ok, Setting} = rabbit_hot_backup_setting:find(Name),

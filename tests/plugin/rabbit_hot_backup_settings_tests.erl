@@ -76,7 +76,7 @@ what_is_set_is_taken() ->
 %% They are in the application's environment, too, where RabbitMQ shows them.
 defaults_are_those_of_the_application() ->
     [?assertEqual({Key, {ok, Default}}, {Key, application:get_env(rabbitmq_hot_backup, Key)})
-     || #{key := Key, default := Default} <- rabbit_hot_backup_setting:all(), is_atom(Key)],
+     || #{key := Key, default := Default} <- rabbit_hot_backup_setting_table:all(), is_atom(Key)],
     ?assertEqual([], rabbit_hot_backup_settings:problems()).
 
 %% From advanced.config anything may come.

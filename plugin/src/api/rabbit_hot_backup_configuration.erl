@@ -28,7 +28,7 @@ look(Parameter) ->
 -spec period(rabbit_hot_backup_setting:setting(), Value :: term()) -> json().
 %% `6m` is minutes here, and months in other tools.
 period(#{type := age}, Milliseconds) when is_integer(Milliseconds), Milliseconds > 0 ->
-    #{period => rabbit_hot_backup_setting:spell_out(Milliseconds)};
+    #{period => rabbit_hot_backup_quantity:spell_out(Milliseconds)};
 period(_, _) ->
     #{}.
 

@@ -1,22 +1,22 @@
-%% Setting definitions: the name, syntax and valid values of each setting, both in rabbitmq.conf and
-%% in the runtime parameter.
+%% Setting values: parses, validates and formats each type of rabbit_hot_backup_setting_table, both in
+%% rabbitmq.conf and in the runtime parameter.
 %%
-%% priv/schema passes the values of rabbitmq.conf on as text, so this is their only parser.
+%% The schema passes the values of rabbitmq.conf on as text, so this is their only parser.
 -module(rabbit_hot_backup_setting).
 
--export([all/0, find/1]).
--export([read/2, from_configuration/2, write/2, must/1, spell_out/1]).
+-export([find/1]).
+-export([read/2, from_configuration/2, write/2, must/1]).
 -export([is_text/1, has_unknown_scheme/1, without_query/2]).
 
--export_type([setting/0, key/0]).
+-export_type([setting/0, key/0, type/0]).
 
 -type key() :: atom() | {retention | copy_retention, Rule :: atom()}.
 %% Where its value is in the application's environment.
 
 -type setting() :: #{name := binary(), key := key(), type := type(), default := term(),
-                     settable := boolean()}.
-%% `settable`: by the runtime parameter, that is, by every administrator. What runs programs or
-%% stores secrets is up to the owner of the configuration file.
+                     settable := boolean(), variable := {repository | copy, string()} | none,
+                     section := atom(), description := string()}.
+%% `settable`: by the runtime parameter, that is, by every administrator.
 
 -type type() :: place | optional_place | hook | pause | hook_timeout | age | bytes | space | schedule
               | zone | count | tags | period | delay | {one_of, [atom()]} | {storage, storage_type()}.
@@ -30,89 +30,9 @@
 -define(MINUTE, 60000).
 -define(DAY, 86400000).
 
--spec all() -> [setting()].
-all() ->
-    Switch = {one_of, [true, false]},
-    [setting("repository", repository, place, "/var/backups/rabbitmq"),
-     setting("schedule", schedule, schedule, none),
-     setting("schedule.scope", schedule_scope, {one_of, [cluster, node]}, cluster),
-     setting("schedule.allow_missing", schedule_allow_missing, Switch, false),
-     setting("drill.schedule", drill_schedule, schedule, none),
-     setting("time_zone", time_zone, zone, local)]
-        ++ rules("retention", retention)
-        ++ [setting("copy_to", copy_to, optional_place, none)]
-        ++ rules("copy_to.retention", copy_retention)
-        ++
-        [setting("verify_after_backup", verify_after_backup, Switch, true),
-         file_only("verify_period", verify_period, period, none),
-         setting("max_pause", max_pause, pause, 250),
-         setting("rate_limit", rate_limit, bytes, 0),
-         setting("compression", compression, {one_of, [zstd, none]}, zstd),
-         setting("transient_messages", transient_messages, Switch, false),
-         setting("min_free_space", min_free_space, space, {percent, 5})]
-        ++ s3_settings("s3", "s3")
-        ++ s3_settings("copy_to.s3", "copy_s3")
-        ++ cloud_settings("", "")
-        ++ cloud_settings("copy_to.", "copy_")
-        ++
-        [file_only("secrets", secrets, Switch, false),
-         file_only("encryption.key_file", encryption_key_file, hook, none),
-         file_only("standby.repository", standby_repository, optional_place, none),
-         file_only("standby.delay", standby_delay, delay, "0"),
-         file_only("standby.queue_type", standby_queue_type, {one_of, [unchanged, quorum]}, unchanged),
-         file_only("hook.before", hook_before, hook, none),
-         file_only("hook.after", hook_after, hook, none),
-         file_only("hook.timeout", hook_timeout, hook_timeout, 60000)].
-
--spec s3_settings(Prefix :: string(), KeyPrefix :: string()) -> [setting()].
-%% Only the file may set them: the node's credentials are sent to the endpoint, and a profile can
-%% run a command.
-s3_settings(Prefix, KeyPrefix) ->
-    [file_only(Prefix ++ "." ++ Name, list_to_atom(KeyPrefix ++ "_" ++ Name), Type, Default)
-     || {Name, Type, Default} <- [{"endpoint", {storage, address}, none},
-                                  {"region", {storage, region}, none},
-                                  {"path_style", {one_of, [true, false, virtual]}, false},
-                                  {"ca_file", {storage, path}, none},
-                                  {"profile", {storage, word}, none},
-                                  {"sse", {storage, sse}, none},
-                                  {"kms_key_id", {storage, word}, none},
-                                  {"storage_class", {storage, storage_class}, none},
-                                  {"lock", {storage, days}, none}]].
-
--spec cloud_settings(Prefix :: string(), KeyPrefix :: string()) -> [setting()].
-%% The same of azure:// and gs://.
-cloud_settings(Prefix, KeyPrefix) ->
-    [file_only(Prefix ++ Store ++ "." ++ Name, list_to_atom(KeyPrefix ++ Store ++ "_" ++ Name),
-               {storage, Type}, none)
-     || {Store, Name, Type} <- [{"azure", "account", word},
-                                {"azure", "endpoint", address},
-                                {"azure", "ca_file", path},
-                                {"azure", "key_file", path},
-                                {"azure", "sas_file", path},
-                                {"azure", "client_id", word},
-                                {"gs", "endpoint", address},
-                                {"gs", "ca_file", path},
-                                {"gs", "hmac_file", path},
-                                {"gs", "credentials_file", path}]].
-
--spec rules(Prefix :: string(), retention | copy_retention) -> [setting()].
-rules(Prefix, Key) ->
-    [setting(Prefix ++ ".keep_within", {Key, keep_within}, age, none)
-     | [setting(Prefix ++ "." ++ atom_to_list(Rule), {Key, Rule}, count, none)
-        || Rule <- [keep_last, keep_hourly, keep_daily, keep_weekly, keep_monthly, keep_yearly]]]
-        ++ [setting(Prefix ++ ".keep_tag", {Key, keep_tag}, tags, none)].
-
--spec setting(string(), key(), type(), Default :: term()) -> setting().
-setting(Name, Key, Type, Default) ->
-    #{name => list_to_binary(Name), key => Key, type => Type, default => Default, settable => true}.
-
--spec file_only(string(), key(), type(), Default :: term()) -> setting().
-file_only(Name, Key, Type, Default) ->
-    (setting(Name, Key, Type, Default))#{settable := false}.
-
 -spec find(Name :: binary() | key()) -> {ok, setting()} | none.
 find(Wanted) ->
-    case [Setting || #{name := Name, key := Key} = Setting <- all(),
+    case [Setting || #{name := Name, key := Key} = Setting <- rabbit_hot_backup_setting_table:all(),
                      Name =:= Wanted orelse Key =:= Wanted] of
         [Setting] -> {ok, Setting};
         [] -> none
@@ -307,11 +227,6 @@ without_query(#{type := Type}, Value) ->
 -spec fitting(boolean(), Value) -> {ok, Value} | error.
 fitting(true, Value) -> {ok, Value};
 fitting(false, _) -> error.
-
--spec spell_out(Milliseconds :: pos_integer()) -> binary().
-%% A retention period in words.
-spell_out(Milliseconds) ->
-    rabbit_hot_backup_quantity:spell_out(Milliseconds).
 
 -spec must(#{type := type(), _ => _}) -> iodata().
 %% The valid values, to follow "must be".

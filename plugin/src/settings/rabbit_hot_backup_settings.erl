@@ -10,7 +10,7 @@
 -export([warn/0, problems/0, configuration_problems/1, log_problems/1]).
 
 %% All of them, and where each value comes from.
--export([all/1, next_runs/2]).
+-export([all/1, configured/1, next_runs/2]).
 
 %% How backups are made.
 -export([executable/0, environment/0, repository/0, key_file/0, max_pause/0, rate_limit/0,
@@ -31,16 +31,13 @@
 %% What a standby follows.
 -export([standby/0]).
 
-%% Where a store is, when the repository is in one.
--export([store/1]).
-
 %% The environment, when the plugin is disabled and enabled again.
 -export([keep/0, take_back/0]).
 
 -export_type([rule/0, retention/0, source/0]).
 
--type rule() :: keep_within | keep_last | keep_hourly | keep_daily | keep_weekly | keep_monthly | keep_yearly
-              | keep_tag.
+-type rule() :: atom().
+%% One of rules/0, such as keep_daily.
 
 -type retention() :: [{rule(), pos_integer() | binary()}].
 
@@ -107,7 +104,7 @@ consequence(_) -> "".
 
 -spec misconfigured() -> [{Name :: binary(), Must :: iodata()}].
 misconfigured() ->
-    [{Name, Must} || #{name := Name, key := Key} = Setting <- rabbit_hot_backup_setting:all(),
+    [{Name, Must} || #{name := Name, key := Key} = Setting <- rabbit_hot_backup_setting_table:all(),
                      {error, Must} <- [rabbit_hot_backup_setting:from_configuration(Setting, term(Key))]]
         ++ [{Name, "a list of retention rules with their values"}
             || {Name, Key} <- [{<<"retention">>, retention},
@@ -124,7 +121,7 @@ all(Parameter) ->
          {Source, Value} = look(Setting, Parameter),
          {_, Without} = configured(Setting),
          {Setting, Source, Value, Without}
-     end || Setting <- rabbit_hot_backup_setting:all()].
+     end || Setting <- rabbit_hot_backup_setting_table:all()].
 
 -spec next_runs(backup | drill, rabbit_hot_backup_parameter:parameter()) ->
           [rabbit_hot_backup_cron:seconds()].
@@ -386,7 +383,7 @@ text(Text) -> Text.
 
 -spec rules() -> [rule()].
 rules() ->
-    [keep_within, keep_last, keep_hourly, keep_daily, keep_weekly, keep_monthly, keep_yearly, keep_tag].
+    [Rule || #{key := {retention, Rule}} <- rabbit_hot_backup_setting_table:all()].
 
 -spec copy_to() -> binary() | none.
 %% Where scheduled backups are copied to: a directory, or a place in a store.
@@ -405,33 +402,26 @@ copy_retention() ->
 %% The options of the program's `standby`. Following deletes, so only the file counts, and no default
 %% replaces an invalid value: a delay may be what keeps an accident from the standby.
 standby() ->
-    case store(<<"standby.repository">>) =/= none
+    case holds(standby_repository, #{}) =/= none
         andalso [Problem || {<<"standby.", _/binary>>, _} = Problem <- misconfigured()] of
         false ->
             none;
         [] ->
-            {ok, [["--repository=", store(<<"standby.repository">>)],
-                  ["--delay=", store(<<"standby.delay">>)]
-                  | ["--queue-type=quorum" || store(<<"standby.queue_type">>) =:= quorum]]};
+            {ok, [["--repository=", holds(standby_repository, #{})],
+                  ["--delay=", holds(standby_delay, #{})]
+                  | ["--queue-type=quorum" || holds(standby_queue_type, #{}) =:= quorum]]};
         [{Name, Must} | _] ->
             {invalid, Name, Must}
     end.
 
--spec store(Name :: binary()) -> atom() | string() | binary().
-%% A setting that only the file has, such as <<"s3.endpoint">>.
-store(Name) ->
-    %% Only the file counts, so nobody waits for the metadata store.
-    {ok, Setting} = rabbit_hot_backup_setting:find(Name),
-    {_, Value} = configured(Setting),
-    Value.
-
 -spec is_retention(term()) -> boolean().
-is_retention(Rules) ->
-    is_list(Rules) andalso lists:all(fun is_rule/1, Rules).
-
--spec is_rule(term()) -> boolean().
-is_rule({Rule, _}) -> lists:member(Rule, rules());
-is_rule(_) -> false.
+is_retention([_ | _] = Rules) ->
+    Known = rules(),
+    lists:all(fun({Rule, _}) -> lists:member(Rule, Known);
+                 (_) -> false
+              end, Rules);
+is_retention(Other) ->
+    Other =:= [].
 
 %% ------------------------------------------------------------------
 %% The sources
@@ -455,6 +445,7 @@ look(Setting, Parameter) ->
     end.
 
 -spec configured(rabbit_hot_backup_setting:setting()) -> {configuration | default, term()}.
+%% Ignores the runtime parameter, so it never waits for the metadata store.
 configured(#{key := Key} = Setting) ->
     configured(Setting, term(Key)).
 

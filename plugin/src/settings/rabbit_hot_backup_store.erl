@@ -10,43 +10,17 @@
 
 -type variable() :: {Name :: string(), Value :: string()}.
 
--define(SETTINGS, [{"AWS_ENDPOINT_URL_S3", "s3.endpoint"},
-                   {"AWS_REGION", "s3.region"},
-                   {"AWS_CA_BUNDLE", "s3.ca_file"},
-                   {"AWS_PROFILE", "s3.profile"},
-                   {"HOT_BACKUP_S3_PATH_STYLE", "s3.path_style"},
-                   {"HOT_BACKUP_S3_SSE", "s3.sse"},
-                   {"HOT_BACKUP_S3_KMS_KEY_ID", "s3.kms_key_id"},
-                   {"HOT_BACKUP_S3_STORAGE_CLASS", "s3.storage_class"},
-                   {"HOT_BACKUP_S3_LOCK", "s3.lock"},
-                   {"AZURE_STORAGE_ACCOUNT", "azure.account"},
-                   {"HOT_BACKUP_AZURE_ENDPOINT", "azure.endpoint"},
-                   {"HOT_BACKUP_AZURE_CA_FILE", "azure.ca_file"},
-                   {"HOT_BACKUP_AZURE_KEY_FILE", "azure.key_file"},
-                   {"HOT_BACKUP_AZURE_SAS_FILE", "azure.sas_file"},
-                   {"AZURE_CLIENT_ID", "azure.client_id"},
-                   {"HOT_BACKUP_GS_ENDPOINT", "gs.endpoint"},
-                   {"HOT_BACKUP_GS_CA_FILE", "gs.ca_file"},
-                   {"HOT_BACKUP_GS_HMAC_FILE", "gs.hmac_file"},
-                   {"GOOGLE_APPLICATION_CREDENTIALS", "gs.credentials_file"}]).
-
-%% Whoever may ask the node may know these, and the variables of the settings. None is a secret.
--define(TOLD, ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_STS", "AWS_DEFAULT_REGION", "AWS_CONFIG_FILE",
-               "AWS_SHARED_CREDENTIALS_FILE", "AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT",
-               "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"]).
-
 -define(COPY_PREFIX, "HOT_BACKUP_COPY_").
 
 -spec variables() -> [variable()].
 %% Of the repository, as it is set. What is not is as the node's own environment has it.
 variables() ->
-    [{Name, Value} || {Name, Setting} <- ?SETTINGS, Value <- written(Setting)].
+    configured(repository).
 
 -spec copy_variables() -> [variable()].
 %% The same of the copy destination, with its location. None unless it has settings of its own.
 copy_variables() ->
-    Set = [{for_copy(Name), Value} || {Name, Setting} <- ?SETTINGS,
-                                      Value <- written("copy_to." ++ Setting)],
+    Set = configured(copy),
     case Set =/= [] orelse lists:any(fun(Entry) -> lists:prefix(?COPY_PREFIX, Entry) end, os:getenv()) of
         true -> with_destination(rabbit_hot_backup_settings:copy_to(), Set);
         false -> []
@@ -64,13 +38,14 @@ with_destination(Destination, Set) ->
         false -> [{?COPY_PREFIX "TO", unicode:characters_to_list(Destination)} | Set]
     end.
 
--spec for_copy(Name :: string()) -> string().
-for_copy("HOT_BACKUP_" ++ Name) -> ?COPY_PREFIX ++ Name;
-for_copy(Name) -> ?COPY_PREFIX ++ Name.
+-spec configured(repository | copy) -> [variable()].
+configured(Role) ->
+    [{Name, Value} || #{variable := {Owner, Name}} = Setting <- rabbit_hot_backup_setting_table:all(),
+                      Owner =:= Role, Value <- written(Setting)].
 
--spec written(Setting :: string()) -> [string()].
+-spec written(rabbit_hot_backup_setting:setting()) -> [string()].
 written(Setting) ->
-    case rabbit_hot_backup_settings:store(list_to_binary(Setting)) of
+    case element(2, rabbit_hot_backup_settings:configured(Setting)) of
         Unset when Unset =:= none; Unset =:= false -> [];
         Choice when is_atom(Choice) -> [atom_to_list(Choice)];
         Text -> [unicode:characters_to_list(Text)]
@@ -79,8 +54,9 @@ written(Setting) ->
 -spec told() -> [{Name :: binary(), Value :: binary()}].
 %% The same for a program that a person starts: it has another environment, and another home.
 told() ->
-    Names = ?TOLD ++ [Name || {Name, _} <- ?SETTINGS],
-    Inherited = [{Name, Value} || Name <- Names ++ lists:map(fun for_copy/1, Names),
+    Names = [Name || {Name, _} <- rabbit_hot_backup_setting_table:other_store_variables()]
+        ++ [Name || #{variable := {repository, Name}} <- rabbit_hot_backup_setting_table:all()],
+    Inherited = [{Name, Value} || Own <- Names, Name <- [Own, rabbit_hot_backup_setting_table:copy_variable(Own)],
                                   Value <- [os:getenv(Name)], is_list(Value)],
     Files = [{Name, Path} || {Name, File} <- [{"AWS_SHARED_CREDENTIALS_FILE", "credentials"},
                                               {"AWS_CONFIG_FILE", "config"}],
