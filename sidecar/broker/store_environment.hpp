@@ -2,6 +2,8 @@
 // locate the endpoint and the credentials file.
 #pragma once
 
+#include "sidecar/storage/store_settings.hpp"
+
 #include <map>
 #include <string>
 
@@ -9,10 +11,9 @@ namespace hot_backup {
 
 using StoreVariables = std::map<std::string, std::string>;
 
-// Sets those that this program's environment does not have. The node says them, or RabbitMQ's
-// configuration: so whoever may use both needs to set none. Any other variable is left out, and
-// so is a file that this user cannot read. Those of the copy destination are left out when the
-// user has named another one.
-void complete_environment(const StoreVariables& variables);
+// Adds the variables of the node, or of its configuration files, to `config`. Ignores variables
+// that are not in the settings table, files that this user cannot read, and the variables of the
+// copy destination if the user has named another one.
+void adopt_store_variables(const StoreVariables& variables, StoreConfig& config);
 
 }  // namespace hot_backup

@@ -56,7 +56,7 @@ std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& no
     const auto variables =
         store_variables(connection.rpc("rabbit_hot_backup_store", "told", {}, node.timeout));
     if (has_scheme(path->bytes) || variables.contains(copy_destination_variable)) {
-        complete_environment(variables);
+        adopt_store_variables(variables, program_store_config());
     }
     ChosenRepository chosen{path->bytes, "configured on node " + connection.node(),
                             "The node " + connection.node() +
@@ -73,7 +73,7 @@ std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& no
 
 ChosenRepository choose_configured_repository() {
     const auto configured = configured_repository();
-    complete_environment(configured.store);
+    adopt_store_variables(configured.store, program_store_config());
     std::string unread;
     for (const auto& file : configured.unread) {
         unread += (unread.empty() ? "" : ", ") + file.string();

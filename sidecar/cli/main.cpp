@@ -146,7 +146,7 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
     refuse_unknown_schemes(arguments);
     if (is_in_store(arguments.copy.to) &&
         !is_same_location(arguments.copy.to, arguments.repository)) {
-        propose_copy_destination(arguments.copy.to);
+        program_store_config().propose_copy_destination(arguments.copy.to);
     }
     // A standby remembers its repository, which is not that of its own backups.
     if (command == Arguments::Command::standby ||
@@ -154,7 +154,7 @@ ExitCode run_in_repository(Arguments arguments, Output& output) {
         return run(arguments, output);
     }
     if (names_store(arguments)) {
-        complete_environment(configured_repository().store);
+        adopt_store_variables(configured_repository().store, program_store_config());
     }
     if (arguments.repository_given || command == Arguments::Command::port ||
         command == Arguments::Command::import || command == Arguments::Command::fingerprint ||

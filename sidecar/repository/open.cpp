@@ -58,16 +58,16 @@ OpenedStore open_at(Place place, std::unique_ptr<ObjectStore> (*open)(const Plac
     return {open(place), place.lock};
 }
 
-OpenedStore open_store(const std::string& address) {
+OpenedStore open_store(const std::string& address, const StoreConfig& config) {
     switch (store_kind(address).value()) {
         case StoreKind::azure:
-            return open_at(azure_place_from_environment(address), open_azure_store);
+            return open_at(azure_place_from_environment(address, config), open_azure_store);
         case StoreKind::google:
-            return open_at(google_place_from_environment(address), open_s3_store);
+            return open_at(google_place_from_environment(address, config), open_s3_store);
         case StoreKind::s3:
             break;
     }
-    return open_at(s3_place_from_environment(address), open_s3_store);
+    return open_at(s3_place_from_environment(address, config), open_s3_store);
 }
 
 }  // namespace
@@ -84,7 +84,7 @@ FileSystem& storage_of(const Path& place) {
     auto& file_system = known[root];
     if (!file_system) {
         const auto limits = configured_cache_limits();
-        auto [store, lock_days] = open_store(root.native());
+        auto [store, lock_days] = open_store(root.native(), program_store_config());
         file_system =
             std::make_unique<ObjectFileSystem>(std::move(store), root, StoreLockTimes{}, lock_days);
         if (const auto& [directory, cleanup] = cache_choice(); directory) {

@@ -136,18 +136,18 @@ void refuse_unknown_scheme(std::string_view location) {
                     "SFTP and other storage work through `rclone serve s3`.");
 }
 
-std::chrono::days unsupported_lock(std::string_view location) {
+std::chrono::days unsupported_lock(std::string_view location, const StoreConfig& base) {
     const StoreKind kind = store_kind(location).value();
-    const StoreRole role = role_of(location);
+    const StoreConfig config = base.for_location(location);
     std::chrono::days lock{0};
     for (const StoreKind named : {StoreKind::s3, kind}) {
         const std::string start(scheme_of(named).variables);
-        if (const auto as_of = store_setting(role, start + "AS_OF")) {
+        if (const auto as_of = config.setting(start + "AS_OF")) {
             throw Error(ErrorCode::usage,
                         as_of->name + " is not supported for " + std::string(scheme_of(kind).start),
                         "Unset it. Only a versioned S3 bucket can be read at a point in time.");
         }
-        if (store_setting(role, start + "LOCK")) {
+        if (config.setting(start + "LOCK")) {
             lock = std::chrono::days(1);
         }
     }
@@ -164,7 +164,8 @@ std::string undelete_advice(std::string_view location) {
     if (store_kind(location) != StoreKind::s3) {
         return {};
     }
-    if (const auto as_of = store_setting(role_of(location), "HOT_BACKUP_S3_AS_OF")) {
+    if (const auto as_of =
+            program_store_config().for_location(location).setting("HOT_BACKUP_S3_AS_OF")) {
         return " The bucket was read as of " + as_of->value + ": try another time in " +
                as_of->name + '.';
     }

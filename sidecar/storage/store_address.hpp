@@ -10,6 +10,8 @@
 
 namespace hot_backup {
 
+class StoreConfig;
+
 enum class StoreKind { s3, azure, google };
 
 struct StoreAddress {
@@ -35,7 +37,7 @@ void refuse_unknown_scheme(std::string_view location);
 // For a store that has neither object lock nor a view of the past. Throws Error (usage) when the
 // environment asks for that view. A lock that it asks for is returned as one day, for the store to
 // refuse when a backup is written: reading must stay possible.
-std::chrono::days unsupported_lock(std::string_view location);
+std::chrono::days unsupported_lock(std::string_view location, const StoreConfig& base);
 // What a store says to retain() when only S3's object lock is implemented.
 Error no_object_lock(std::string_view scheme);
 

@@ -5,36 +5,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <map>
 
 namespace hot_backup {
-namespace {
-
-std::map<std::string, std::string>& adopted_variables() {
-    static std::map<std::string, std::string> variables;
-    return variables;
-}
-
-bool has_copy_variables() {
-    for (char** entry = ::environ; *entry != nullptr; ++entry) {
-        if (std::string_view(*entry).starts_with(copy_variable_prefix)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-}  // namespace
 
 bool is_same_location(std::string_view one, std::string_view other) {
     return one.substr(0, one.find_last_not_of('/') + 1) ==
            other.substr(0, other.find_last_not_of('/') + 1);
-}
-
-StoreRole role_of(std::string_view location) {
-    const auto destination = environment_value(copy_destination_variable);
-    return destination && is_same_location(*destination, location) ? StoreRole::copy
-                                                                   : StoreRole::repository;
 }
 
 std::string variable_for(StoreRole role, std::string_view name) {
@@ -46,51 +22,83 @@ std::string variable_for(StoreRole role, std::string_view name) {
         .append(name.substr(name.starts_with(prefix) ? prefix.size() : 0));
 }
 
-std::optional<StoreSetting> store_setting(StoreRole role, std::string_view name) {
-    return own_store_setting(role_that_sets(role, {name}), name);
+void StoreConfig::adopt(const std::string& name, const std::string& value) {
+    if (std::getenv(name.c_str()) == nullptr) {
+        adopted_[name] = value;
+    }
 }
 
-StoreRole role_that_sets(StoreRole role, std::initializer_list<std::string_view> names) {
-    const auto is_set = [role](std::string_view name) {
-        return environment_value(variable_for(role, name).c_str()).has_value();
+void StoreConfig::propose_copy_destination(const std::string& location) {
+    const auto is_for_copy = [](const std::string& entry) {
+        return entry.starts_with(copy_variable_prefix);
     };
-    return std::ranges::any_of(names, is_set) ? role : StoreRole::repository;
-}
-
-std::optional<StoreSetting> own_store_setting(StoreRole role, std::string_view name) {
-    const std::string variable = variable_for(role, name);
-    const auto value = environment_value(variable.c_str());
-    if (!value || *value == "none") {
-        return std::nullopt;
-    }
-    return StoreSetting{variable, *value};
-}
-
-std::optional<std::string> store_value(StoreRole role, std::string_view name) {
-    return own_store_value(role_that_sets(role, {name}), name);
-}
-
-std::optional<std::string> own_store_value(StoreRole role, std::string_view name) {
-    const auto setting = own_store_setting(role, name);
-    return setting ? std::optional(setting->value) : std::nullopt;
-}
-
-void propose_copy_destination(const std::string& location) {
-    if (has_copy_variables() && !environment_value(copy_destination_variable)) {
-        ::setenv(copy_destination_variable, location.c_str(), 1);
+    if (!lookup(copy_destination_variable) && std::ranges::any_of(environment(), is_for_copy)) {
+        proposed_destination_ = location;
     }
 }
 
-void adopt_variable(const std::string& name, const std::string& value) {
-    if (std::getenv(name.c_str()) == nullptr || is_adopted(name)) {
-        ::setenv(name.c_str(), value.c_str(), 1);
-        adopted_variables()[name] = value;
-    }
+StoreConfig StoreConfig::for_role(StoreRole role) const {
+    StoreConfig config = *this;
+    config.role_ = role;
+    return config;
 }
 
-bool is_adopted(const std::string& name) {
-    const auto found = adopted_variables().find(name);
-    return found != adopted_variables().end() && environment_value(name.c_str()) == found->second;
+StoreConfig StoreConfig::for_location(std::string_view location) const {
+    const auto destination = lookup(copy_destination_variable);
+    const bool is_copy = destination && is_same_location(*destination, location);
+    return for_role(is_copy ? StoreRole::copy : StoreRole::repository);
+}
+
+StoreConfig StoreConfig::owner_of(std::initializer_list<std::string_view> names) const {
+    const auto is_set = [this](std::string_view name) { return sets(name); };
+    return for_role(std::ranges::any_of(names, is_set) ? role_ : StoreRole::repository);
+}
+
+bool StoreConfig::sets(std::string_view name) const {
+    return lookup(variable_for(role_, name)).has_value();
+}
+
+std::optional<StoreSetting> StoreConfig::setting(std::string_view name) const {
+    return owner_of({name}).own_setting(name);
+}
+
+std::optional<std::string> StoreConfig::value(std::string_view name) const {
+    return owner_of({name}).own_value(name);
+}
+
+std::optional<StoreSetting> StoreConfig::own_setting(std::string_view name) const {
+    const auto found = own_value(name);
+    return found ? std::optional(StoreSetting{variable_for(role_, name), *found}) : std::nullopt;
+}
+
+std::optional<std::string> StoreConfig::own_value(std::string_view name) const {
+    const auto found = lookup(variable_for(role_, name));
+    return found == "none" ? std::nullopt : found;
+}
+
+std::vector<std::string> StoreConfig::environment() const {
+    std::vector<std::string> entries;
+    for (char** entry = ::environ; *entry != nullptr; ++entry) {
+        entries.emplace_back(*entry);
+    }
+    for (const auto& [name, text] : adopted_) {
+        entries.push_back(name + '=' + text);
+    }
+    return entries;
+}
+
+std::optional<std::string> StoreConfig::lookup(const std::string& variable) const {
+    if (proposed_destination_ && variable == copy_destination_variable) {
+        return proposed_destination_;
+    }
+    const auto found = adopted_.find(variable);
+    return found != adopted_.end() && !found->second.empty() ? found->second
+                                                             : environment_value(variable.c_str());
+}
+
+StoreConfig& program_store_config() {
+    static StoreConfig config;
+    return config;
 }
 
 }  // namespace hot_backup

@@ -10,9 +10,11 @@
 #pragma once
 
 #include <initializer_list>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace hot_backup {
 
@@ -23,7 +25,6 @@ inline constexpr const char* copy_destination_variable = "HOT_BACKUP_COPY_TO";
 
 // Slashes at the end make no difference.
 bool is_same_location(std::string_view one, std::string_view other);
-StoreRole role_of(std::string_view location);
 
 struct StoreSetting {
     std::string name;  // for messages: the variable that has the value
@@ -32,26 +33,48 @@ struct StoreSetting {
 
 // What a variable of the repository is called for a role.
 std::string variable_for(StoreRole role, std::string_view name);
-// The role's own value, or else the inherited one. Nothing when it is unset or turned off.
-std::optional<StoreSetting> store_setting(StoreRole role, std::string_view name);
 
-// For variables that belong together, such as the halves of a key. The first function says whose
-// count: the role's if it sets or turns off any of them, else the repository's. The second reads
-// one without inheriting.
-StoreRole role_that_sets(StoreRole role, std::initializer_list<std::string_view> names);
-std::optional<StoreSetting> own_store_setting(StoreRole role, std::string_view name);
+// The variables of a store: the user's environment, then the values adopted from the node. It never
+// changes the environment.
+class StoreConfig {
+public:
+    // Uses the node's value, unless the user has set the variable. An adopted value is less
+    // trusted, because RabbitMQ's user controls it.
+    void adopt(const std::string& name, const std::string& value);
+    bool is_adopted(const std::string& name) const { return adopted_.contains(name); }
+    // For `copy --to`: makes the location the copy destination, if there are variables for one and
+    // none of them names it.
+    void propose_copy_destination(const std::string& location);
 
-// The values alone.
-std::optional<std::string> store_value(StoreRole role, std::string_view name);
-std::optional<std::string> own_store_value(StoreRole role, std::string_view name);
+    StoreRole role() const noexcept { return role_; }
+    StoreConfig for_role(StoreRole role) const;
+    StoreConfig for_location(std::string_view location) const;
+    // For variables that are inherited all or none, such as the halves of a key: this role if it
+    // sets any of them, else the repository's.
+    StoreConfig owner_of(std::initializer_list<std::string_view> names) const;
 
-// For `copy --to`: makes the location the copy destination, if the environment has variables for
-// one and does not name it.
-void propose_copy_destination(const std::string& location);
+    // Whether the role has its own value, even if that is `none`.
+    bool sets(std::string_view name) const;
+    // The role's own value, or else the inherited one. Nothing if it is unset or `none`.
+    std::optional<StoreSetting> setting(std::string_view name) const;
+    std::optional<std::string> value(std::string_view name) const;
+    // The same without inheritance.
+    std::optional<StoreSetting> own_setting(std::string_view name) const;
+    std::optional<std::string> own_value(std::string_view name) const;
 
-// Sets a variable as the node has it, unless the user has set it. Such a value is less trusted:
-// RabbitMQ's user controls it. Not thread-safe, like any change of the environment.
-void adopt_variable(const std::string& name, const std::string& value);
-bool is_adopted(const std::string& name);
+    // The user's environment and the adopted variables, as NAME=VALUE.
+    std::vector<std::string> environment() const;
+
+private:
+    std::optional<std::string> lookup(const std::string& variable) const;
+
+    StoreRole role_ = StoreRole::repository;
+    std::map<std::string, std::string> adopted_;
+    std::optional<std::string> proposed_destination_;
+};
+
+// The configuration that the CLI assembles for this run. Each store gets a copy when it is opened.
+// Changes are not thread-safe.
+StoreConfig& program_store_config();
 
 }  // namespace hot_backup

@@ -138,7 +138,7 @@ TEST_CASE("a container gets its key for its token, and a new one before it ends"
     });
     const Variables set{{"AWS_CONTAINER_CREDENTIALS_FULL_URI", service.url() + "/keys?for=me"},
                         {"AWS_CONTAINER_AUTHORIZATION_TOKEN", "let me in"}};
-    Credentials credentials(brief(), "r", StoreRole::repository, std::chrono::seconds(0));
+    Credentials credentials(brief(), "r", StoreConfig(), std::chrono::seconds(0));
     CHECK(credentials.key().id == "id1");
     CHECK(service.requests().at(0).target == "/keys?for=me");
     CHECK(service.requests().at(0).headers.at("authorization") == "let me in");
@@ -186,7 +186,7 @@ TEST_CASE("a machine in the cloud gets the key of its role, with a session") {
 
 TEST_CASE("the address of EC2's metadata service follows the endpoint mode") {
     const auto address = [](const Variables&) {
-        return instance_service(StoreRole::repository).url.origin();
+        return instance_service(StoreConfig()).url.origin();
     };
     const char* mode = "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE";
     CHECK(address({}) == "http://169.254.169.254");
@@ -205,7 +205,7 @@ TEST_CASE("a key near its end is not fetched for each request") {
         return StandInAnswer{.body = key_in_json(1, std::chrono::minutes(4))};
     });
     const Variables set{{"AWS_CONTAINER_CREDENTIALS_FULL_URI", service.url()}};
-    Credentials credentials(brief(), "r", StoreRole::repository, std::chrono::hours(1));
+    Credentials credentials(brief(), "r", StoreConfig(), std::chrono::hours(1));
     credentials.key();
     credentials.key();
     CHECK(service.requests().size() == 1);
@@ -332,7 +332,9 @@ TEST_CASE("the copy destination inherits all credentials or none") {
                         {"AWS_SECRET_ACCESS_KEY", "s"},
                         {"AWS_SESSION_TOKEN", "t"},
                         {"AWS_SHARED_CREDENTIALS_FILE", files / "credentials"}};
-    const auto key = [] { return Credentials(brief(), "r", StoreRole::copy).key(); };
+    const auto key = [] {
+        return Credentials(brief(), "r", StoreConfig().for_role(StoreRole::copy)).key();
+    };
     CHECK(key() == AccessKey{"near", "s", "t"});
     ::setenv("HOT_BACKUP_COPY_AWS_PROFILE", "far", 1);
     CHECK(key() == AccessKey{"profile", "s", ""});
@@ -369,7 +371,8 @@ TEST_CASE("root runs no command as root that another user could have chosen") {
     const std::string config = files / "config";
     write_process_profile(config, "$(id -u)$OF_ROOT");
     const Variables set{{"AWS_CONFIG_FILE", config}, {"OF_ROOT", "+"}};
-    const auto id = [] { return Credentials(brief(), "r").key().id; };
+    StoreConfig store;
+    const auto id = [&] { return Credentials(brief(), "r", store).key().id; };
     CHECK(id() == "0+");
 
     const std::string link = files / "link";
@@ -379,11 +382,20 @@ TEST_CASE("root runs no command as root that another user could have chosen") {
     CHECK_THROWS_WITH(id(), Contains("another user controls the path"));
 
     ::unsetenv("AWS_CONFIG_FILE");
-    adopt_variable("AWS_CONFIG_FILE", config);
+    store.adopt("AWS_CONFIG_FILE", config);
     CHECK_THROWS_WITH(id(), Contains("the node selected that file"));
 
     REQUIRE(::chown(config.c_str(), nobody, 0) == 0);
     CHECK(id() == std::to_string(nobody));
+}
+
+TEST_CASE("a profile's command receives the variables adopted from the node") {
+    const harness::TempDir files;
+    const Variables set{{"AWS_CONFIG_FILE", files / "config"}};
+    write_process_profile(files / "config", "$AWS_REGION");
+    StoreConfig config;
+    config.adopt("AWS_REGION", "adopted");
+    CHECK(Credentials(brief(), "r", config).key().id == "adopted");
 }
 
 TEST_CASE("an answer without a key is refused") {

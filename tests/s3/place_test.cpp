@@ -149,7 +149,7 @@ TEST_CASE("the profile of AWS is read") {
                         {"AWS_SHARED_CREDENTIALS_FILE", files / "credentials"},
                         {"AWS_PROFILE", "night"}};
     CHECK(s3_place_from_environment("s3://backups").region == "eu-x");
-    CHECK(Profile(StoreRole::repository)["aws_access_key_id"] == "new");
+    CHECK(Profile(StoreConfig())["aws_access_key_id"] == "new");
 }
 
 TEST_CASE("NO_PROXY knows networks and ports") {
@@ -211,9 +211,8 @@ TEST_CASE("the copy destination has its own settings, and inherits the others") 
                         {"HOT_BACKUP_S3_KMS_KEY_ID", "key"},
                         {"HOT_BACKUP_S3_LOCK", "1d"},
                         {"HOT_BACKUP_COPY_S3_SSE", "AES256"},
-                        {"HOT_BACKUP_COPY_S3_LOCK", "30d"}};
-    propose_copy_destination("s3://far/p/");
-    propose_copy_destination("s3://near");
+                        {"HOT_BACKUP_COPY_S3_LOCK", "30d"},
+                        {"HOT_BACKUP_COPY_TO", "s3://far/p/"}};
     const S3Place near = s3_place_from_environment("s3://near");
     CHECK(near.lock.count() == 1);
     CHECK(near.sse == "aws:kms");
@@ -238,14 +237,30 @@ TEST_CASE("the copy destination has its own settings, and inherits the others") 
                Contains("HOT_BACKUP_COPY_S3_LOCK has the invalid value long"));
 }
 
+TEST_CASE("the user's variables override the node's, and the environment is not changed") {
+    const Variables set{{"AWS_REGION", "user"}, {"HOT_BACKUP_COPY_AWS_REGION", "copy"}};
+    StoreConfig config;
+    config.propose_copy_destination("s3://far/p/");
+    config.propose_copy_destination("s3://near");
+    config.adopt("HOT_BACKUP_COPY_TO", "s3://near");
+    config.adopt("AWS_REGION", "node");
+    config.adopt("HOT_BACKUP_S3_LOCK", "1d");
+    config.adopt("HOT_BACKUP_S3_LOCK", "2d");
+    CHECK(s3_place_from_environment("s3://near", config).region == "user");
+    CHECK(s3_place_from_environment("s3://far/p", config).region == "copy");
+    CHECK(s3_place_from_environment("s3://far/p", config).lock.count() == 2);
+    CHECK(std::getenv("HOT_BACKUP_S3_LOCK") == nullptr);
+    CHECK(std::getenv("HOT_BACKUP_COPY_TO") == nullptr);
+}
+
 TEST_CASE("the copy destination's lock counts at a provider without object lock, too") {
     const Variables set{{"HOT_BACKUP_COPY_TO", "azure://far"}, {"HOT_BACKUP_COPY_S3_LOCK", "30d"}};
-    CHECK(unsupported_lock("azure://far").count() > 0);
-    CHECK(unsupported_lock("gs://near").count() == 0);
+    CHECK(unsupported_lock("azure://far", {}).count() > 0);
+    CHECK(unsupported_lock("gs://near", {}).count() == 0);
     ::setenv("HOT_BACKUP_S3_LOCK", "30d", 1);
     ::setenv("HOT_BACKUP_COPY_S3_LOCK", "none", 1);
-    CHECK(unsupported_lock("azure://far").count() == 0);
-    CHECK(unsupported_lock("gs://near").count() > 0);
+    CHECK(unsupported_lock("azure://far", {}).count() == 0);
+    CHECK(unsupported_lock("gs://near", {}).count() > 0);
     ::unsetenv("HOT_BACKUP_S3_LOCK");
 }
 

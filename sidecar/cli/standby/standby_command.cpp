@@ -33,7 +33,7 @@ std::vector<Repository> open_source_repositories(Arguments arguments, Broker& st
     }
     if (is_in_store(arguments.repository) ||
         std::ranges::any_of(arguments.cluster.with, is_in_store)) {
-        complete_environment(configured_repository().store);
+        adopt_store_variables(configured_repository().store, program_store_config());
     }
     return open_repositories(arguments);
 }

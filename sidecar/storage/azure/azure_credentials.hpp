@@ -20,9 +20,10 @@ struct AzureCredentials {
 };
 
 // Whose credentials count: a role that sets any of their variables inherits none of them.
-StoreRole azure_credentials_role(StoreRole role);
+StoreConfig azure_credentials_owner(const StoreConfig& config);
 
 // Throws Error (usage) for variables that are incomplete or malformed.
-AzureCredentials find_azure_credentials(const ConnectionString& connection, StoreRole wanted);
+AzureCredentials find_azure_credentials(const ConnectionString& connection,
+                                        const StoreConfig& wanted);
 
 }  // namespace hot_backup

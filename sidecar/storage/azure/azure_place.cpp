@@ -31,12 +31,12 @@ void read_address(std::string_view url, AzurePlace& place) {
     }
 }
 
-ConnectionString configured_connection(StoreRole role) {
+ConnectionString configured_connection(const StoreConfig& config) {
     const bool has_own_account =
-        role_that_sets(role, {"AZURE_STORAGE_ACCOUNT", "HOT_BACKUP_AZURE_ENDPOINT"}) ==
+        config.owner_of({"AZURE_STORAGE_ACCOUNT", "HOT_BACKUP_AZURE_ENDPOINT"}).role() ==
         StoreRole::copy;
-    const StoreRole owner = has_own_account ? role : azure_credentials_role(role);
-    if (const auto text = own_store_value(owner, "AZURE_STORAGE_CONNECTION_STRING")) {
+    const StoreConfig owner = has_own_account ? config : azure_credentials_owner(config);
+    if (const auto text = owner.own_value("AZURE_STORAGE_CONNECTION_STRING")) {
         const auto parsed = parse_connection_string(*text);
         if (!parsed) {
             throw Error(ErrorCode::usage, "AZURE_STORAGE_CONNECTION_STRING is malformed",
@@ -45,8 +45,8 @@ ConnectionString configured_connection(StoreRole role) {
         return *parsed;
     }
     ConnectionString connection;
-    connection.account = store_value(role, "AZURE_STORAGE_ACCOUNT").value_or("");
-    connection.endpoint = store_value(role, "HOT_BACKUP_AZURE_ENDPOINT")
+    connection.account = config.value("AZURE_STORAGE_ACCOUNT").value_or("");
+    connection.endpoint = config.value("HOT_BACKUP_AZURE_ENDPOINT")
                               .value_or("https://" + connection.account + ".blob.core.windows.net");
     return connection;
 }
@@ -86,16 +86,16 @@ void read_blob_endpoint(const ConnectionString& connection, AzurePlace& place) {
 
 }  // namespace
 
-AzurePlace azure_place_from_environment(std::string_view url) {
+AzurePlace azure_place_from_environment(std::string_view url, const StoreConfig& base) {
     AzurePlace place;
     read_address(url, place);
-    place.lock = unsupported_lock(url);
-    const StoreRole role = role_of(url);
-    const ConnectionString connection = configured_connection(role);
-    place.credentials = find_azure_credentials(connection, role);
+    place.lock = unsupported_lock(url, base);
+    const StoreConfig config = base.for_location(url);
+    const ConnectionString connection = configured_connection(config);
+    place.credentials = find_azure_credentials(connection, config);
     read_account(connection, place);
     read_blob_endpoint(connection, place);
-    place.ca_file = store_value(role, "HOT_BACKUP_AZURE_CA_FILE").value_or("");
+    place.ca_file = config.value("HOT_BACKUP_AZURE_CA_FILE").value_or("");
     // So that a proxy that cannot be used is refused now, not when the first request goes out.
     proxy_for(place.endpoint);
     return place;

@@ -35,7 +35,7 @@ struct AzurePlace {
 
 // Of an address such as azure://CONTAINER/PREFIX, and of the environment. Throws Error (usage) for
 // what is wrong in them.
-AzurePlace azure_place_from_environment(std::string_view url);
+AzurePlace azure_place_from_environment(std::string_view url, const StoreConfig& base = {});
 
 // Does not speak to the store yet.
 std::unique_ptr<ObjectStore> open_azure_store(const AzurePlace& place);

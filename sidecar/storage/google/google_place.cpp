@@ -71,18 +71,18 @@ TokenSource metadata_server() {
     };
 }
 
-void find_google_credentials(S3Dialect& dialect, StoreRole wanted) {
-    const StoreRole role =
-        role_that_sets(wanted, {"GS_ACCESS_KEY_ID", "GS_SECRET_ACCESS_KEY",
-                                "HOT_BACKUP_GS_HMAC_FILE", "GOOGLE_APPLICATION_CREDENTIALS"});
-    const auto id = own_store_value(role, "GS_ACCESS_KEY_ID");
-    const auto secret = own_store_value(role, "GS_SECRET_ACCESS_KEY");
+void find_google_credentials(S3Dialect& dialect, const StoreConfig& wanted) {
+    const StoreConfig config =
+        wanted.owner_of({"GS_ACCESS_KEY_ID", "GS_SECRET_ACCESS_KEY", "HOT_BACKUP_GS_HMAC_FILE",
+                         "GOOGLE_APPLICATION_CREDENTIALS"});
+    const auto id = config.own_value("GS_ACCESS_KEY_ID");
+    const auto secret = config.own_value("GS_SECRET_ACCESS_KEY");
     if (id || secret) {
         dialect.key = [key = checked_hmac_key(id.value_or(""), secret.value_or(""),
                                               "the environment")] { return key; };
-    } else if (const auto hmac_file = own_store_value(role, "HOT_BACKUP_GS_HMAC_FILE")) {
+    } else if (const auto hmac_file = config.own_value("HOT_BACKUP_GS_HMAC_FILE")) {
         dialect.key = [path = *hmac_file] { return hmac_key_in(path); };
-    } else if (const auto file = own_store_value(role, "GOOGLE_APPLICATION_CREDENTIALS")) {
+    } else if (const auto file = config.own_value("GOOGLE_APPLICATION_CREDENTIALS")) {
         dialect.token_source = [path = *file](const HttpOptions& options) {
             return service_account_token(options, path);
         };
@@ -91,10 +91,9 @@ void find_google_credentials(S3Dialect& dialect, StoreRole wanted) {
     }
 }
 
-HttpUrl google_endpoint(const S3Dialect& dialect, StoreRole role) {
+HttpUrl google_endpoint(const S3Dialect& dialect, const StoreConfig& config) {
     static constexpr const char* variable = "HOT_BACKUP_GS_ENDPOINT";
-    const std::string address =
-        store_value(role, variable).value_or("https://storage.googleapis.com");
+    const std::string address = config.value(variable).value_or("https://storage.googleapis.com");
     const auto url = parse_http_url(address);
     if (!url || url->target != "/" || !url->user_info.empty()) {
         throw Error(ErrorCode::usage, std::string(variable) + " is not a valid endpoint",
@@ -105,19 +104,20 @@ HttpUrl google_endpoint(const S3Dialect& dialect, StoreRole role) {
 
 }  // namespace
 
-S3Place google_place_from_environment(std::string_view url) {
+S3Place google_place_from_environment(std::string_view url, const StoreConfig& base) {
     const StoreAddress address = parse_store_address(url, StoreKind::google);
     S3Place place;
     place.bucket = address.bucket;
     place.prefix = address.prefix;
-    place.lock = unsupported_lock(url);
+    place.lock = unsupported_lock(url, base);
+    const StoreConfig config = base.for_location(url);
     place.dialect = google_dialect();
-    find_google_credentials(place.dialect, role_of(url));
-    const HttpUrl endpoint = google_endpoint(place.dialect, role_of(url));
+    find_google_credentials(place.dialect, config);
+    const HttpUrl endpoint = google_endpoint(place.dialect, config);
     place.endpoint = endpoint.origin();
     place.region = "auto";
     place.path_style = true;
-    place.ca_file = store_value(role_of(url), place.dialect.ca_variable).value_or("");
+    place.ca_file = config.value(place.dialect.ca_variable).value_or("");
     // So that a proxy that cannot be used is refused now, not when the first request goes out.
     proxy_for(endpoint);
     return place;

@@ -12,6 +12,6 @@ namespace hot_backup {
 
 // Of an address such as gs://BUCKET/PREFIX, and of the environment. Throws Error (usage) for what
 // is wrong in them.
-S3Place google_place_from_environment(std::string_view url);
+S3Place google_place_from_environment(std::string_view url, const StoreConfig& base = {});
 
 }  // namespace hot_backup

@@ -29,12 +29,12 @@ const Partition& partition_of(const std::string& region) {
 
 }  // namespace
 
-EndpointVariant endpoint_variant(StoreRole role) {
+EndpointVariant endpoint_variant(const StoreConfig& config) {
     const auto is_on = [](const std::optional<StoreSetting>& setting) {
         return setting && ::strcasecmp(setting->value.c_str(), "true") == 0;
     };
-    return {is_on(aws_setting(role, {"AWS_USE_FIPS_ENDPOINT"}, {"use_fips_endpoint"})),
-            is_on(aws_setting(role, {"AWS_USE_DUALSTACK_ENDPOINT"},
+    return {is_on(aws_setting(config, {"AWS_USE_FIPS_ENDPOINT"}, {"use_fips_endpoint"})),
+            is_on(aws_setting(config, {"AWS_USE_DUALSTACK_ENDPOINT"},
                               {"s3.use_dualstack_endpoint", "use_dualstack_endpoint"}))};
 }
 

@@ -13,7 +13,7 @@ struct EndpointVariant {
 };
 
 // As AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT, or the profile, have it.
-EndpointVariant endpoint_variant(StoreRole role);
+EndpointVariant endpoint_variant(const StoreConfig& config);
 
 std::string aws_s3_endpoint(const std::string& region, EndpointVariant variant);
 std::string aws_sts_endpoint(const std::string& region, EndpointVariant variant);

@@ -83,15 +83,13 @@ std::optional<ProcessUser> process_user(uid_t uid) {
 }
 
 // Less than 0 when it cannot be started.
-pid_t start_shell(const std::string& command, std::optional<ProcessUser> user, int output,
-                  int error_output) {
+pid_t start_shell(const std::string& command, const std::optional<ProcessUser>& user,
+                  std::vector<std::string> variables, int output, int error_output) {
     std::vector<char*> environment;
-    if (user) {
-        for (std::string& variable : user->environment) {
-            environment.push_back(variable.data());
-        }
-        environment.push_back(nullptr);
+    for (std::string& variable : variables) {
+        environment.push_back(variable.data());
     }
+    environment.push_back(nullptr);
     const pid_t pid = ::fork();
     if (pid != 0) {
         return pid;
@@ -109,7 +107,7 @@ pid_t start_shell(const std::string& command, std::optional<ProcessUser> user, i
                    ::setuid(user->uid) == 0))) {
         ::closefrom(STDERR_FILENO + 1);
         ::execle("/bin/sh", "sh", "-c", command.c_str(), static_cast<char*>(nullptr),
-                 user ? environment.data() : ::environ);
+                 environment.data());
     }
     ::_exit(126);
 }
@@ -147,7 +145,7 @@ std::string captured_text(const Descriptor& file, std::size_t most) {
 
 }  // namespace
 
-std::string run_credential_process(const Profile& profile,
+std::string run_credential_process(const Profile& profile, const StoreConfig& config,
                                    const std::function<void()>& while_waiting) {
     const ProfileFile& file = profile.file_of("credential_process");
     const std::string subject =
@@ -165,9 +163,11 @@ std::string run_credential_process(const Profile& profile,
     }
     const Descriptor output(::memfd_create("output", MFD_CLOEXEC));
     const Descriptor error_output(::memfd_create("error output", MFD_CLOEXEC));
-    const pid_t pid = output && error_output ? start_shell(profile["credential_process"], user,
-                                                           output.number(), error_output.number())
-                                             : -1;
+    const pid_t pid = output && error_output
+                          ? start_shell(profile["credential_process"], user,
+                                        user ? user->environment : config.environment(),
+                                        output.number(), error_output.number())
+                          : -1;
     if (pid < 0) {
         throw Error(ErrorCode::failed,
                     "cannot start " + subject + ": " + std::system_category().message(errno));

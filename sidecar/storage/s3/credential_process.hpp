@@ -20,7 +20,7 @@ namespace hot_backup {
 
 // The standard output of the profile's command, which a shell runs without input. Throws Error when
 // it may not be run, fails or takes more than a minute, and what `while_waiting` throws.
-std::string run_credential_process(const Profile& profile,
+std::string run_credential_process(const Profile& profile, const StoreConfig& config,
                                    const std::function<void()>& while_waiting);
 
 }  // namespace hot_backup

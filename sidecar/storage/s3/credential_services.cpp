@@ -107,10 +107,10 @@ HttpUrl service_url(const std::string& text, const std::string& variable) {
 }
 
 HttpUrl security_token_service(const CredentialContext& context) {
-    auto named = aws_setting(context.role, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"},
+    auto named = aws_setting(context.config, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"},
                              {"sts.endpoint_url", "endpoint_url"});
     if (!named) {
-        named = {"the region", aws_sts_endpoint(context.region, endpoint_variant(context.role))};
+        named = {"the region", aws_sts_endpoint(context.region, endpoint_variant(context.config))};
     }
     return service_url(named->value, named->name);
 }
@@ -209,8 +209,9 @@ IssuedKey assume_role_with_web_identity(const CredentialContext& context, const 
 }
 
 IssuedKey key_of_process(const CredentialContext& context, const Profile& profile) {
-    return key_in_json(run_credential_process(profile, context.options.while_waiting),
-                       "credential_process of the profile " + profile.name(), "SessionToken");
+    return key_in_json(
+        run_credential_process(profile, context.config, context.options.while_waiting),
+        "credential_process of the profile " + profile.name(), "SessionToken");
 }
 
 std::optional<HttpUrl> container_service() {
@@ -250,12 +251,12 @@ std::optional<IssuedKey> key_of_container(const CredentialContext& context) {
     return key_in_json(ask_service(http, request, service).body, service);
 }
 
-InstanceService instance_service(StoreRole role) {
-    if (const auto endpoint = aws_setting(role, {"AWS_EC2_METADATA_SERVICE_ENDPOINT"},
+InstanceService instance_service(const StoreConfig& config) {
+    if (const auto endpoint = aws_setting(config, {"AWS_EC2_METADATA_SERVICE_ENDPOINT"},
                                           {"ec2_metadata_service_endpoint"})) {
         return {service_url(endpoint->value, endpoint->name), true};
     }
-    const auto mode = aws_setting(role, {"AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"},
+    const auto mode = aws_setting(config, {"AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"},
                                   {"ec2_metadata_service_endpoint_mode"});
     const bool is_ipv6 = mode && ::strcasecmp(mode->value.c_str(), "IPv6") == 0;
     if (mode && !is_ipv6 && ::strcasecmp(mode->value.c_str(), "IPv4") != 0) {
@@ -271,7 +272,7 @@ std::optional<IssuedKey> key_of_instance(const CredentialContext& context) {
     if (::strcasecmp(disabled.c_str(), "true") == 0) {
         return std::nullopt;
     }
-    const InstanceService instance = instance_service(context.role);
+    const InstanceService instance = instance_service(context.config);
     HttpOptions brief = context.options;
     brief.silence = std::min<std::chrono::milliseconds>(brief.silence, std::chrono::seconds(2));
     HttpClient http(brief);

@@ -19,7 +19,7 @@ namespace hot_backup {
 struct CredentialContext {
     HttpOptions options;
     std::string region;
-    StoreRole role = StoreRole::repository;
+    StoreConfig config = {};
 };
 
 struct IssuedKey {
@@ -55,7 +55,7 @@ struct InstanceService {
     bool is_configured = false;  // not the default
 };
 // Where EC2's metadata service is, by the environment and the profile. Sends no request.
-InstanceService instance_service(StoreRole role);
+InstanceService instance_service(const StoreConfig& config);
 
 inline constexpr const char* hop_limit_hint =
     "A container on EC2 gets the instance's role only if the hop limit of the metadata service is "

@@ -10,29 +10,29 @@ namespace {
 // How long before its end a key is renewed.
 constexpr std::chrono::minutes reserve{5};
 
-std::optional<IssuedKey> key_of_environment(StoreRole role) {
-    const auto id = own_store_setting(role, "AWS_ACCESS_KEY_ID");
-    const auto secret = own_store_setting(role, "AWS_SECRET_ACCESS_KEY");
+std::optional<IssuedKey> key_of_environment(const StoreConfig& config) {
+    const auto id = config.own_setting("AWS_ACCESS_KEY_ID");
+    const auto secret = config.own_setting("AWS_SECRET_ACCESS_KEY");
     if (!id && !secret) {
         return std::nullopt;
     }
     if (!id || !secret) {
-        throw Error(ErrorCode::usage,
-                    "incomplete access key: " +
-                        variable_for(role, id ? "AWS_SECRET_ACCESS_KEY" : "AWS_ACCESS_KEY_ID") +
-                        " is not set");
+        throw Error(ErrorCode::usage, "incomplete access key: " +
+                                          variable_for(config.role(), id ? "AWS_SECRET_ACCESS_KEY"
+                                                                         : "AWS_ACCESS_KEY_ID") +
+                                          " is not set");
     }
-    const auto token = own_store_setting(role, "AWS_SESSION_TOKEN");
+    const auto token = config.own_setting("AWS_SESSION_TOKEN");
     return IssuedKey{{id->value, secret->value, token ? token->value : ""}, {}, id->name};
 }
 
 std::optional<IssuedKey> key_of_pod(const CredentialContext& context) {
-    const auto file = store_setting(context.role, "AWS_WEB_IDENTITY_TOKEN_FILE");
-    const auto role = own_store_setting(role_with_credentials(context.role), "AWS_ROLE_ARN");
+    const auto file = context.config.setting("AWS_WEB_IDENTITY_TOKEN_FILE");
+    const auto role = aws_credentials_owner(context.config).own_setting("AWS_ROLE_ARN");
     if (!file || !role) {
         return std::nullopt;
     }
-    const auto session = store_setting(context.role, "AWS_ROLE_SESSION_NAME");
+    const auto session = context.config.setting("AWS_ROLE_SESSION_NAME");
     return assume_role_with_web_identity(
         context, {.arn = role->value, .session_name = session ? session->value : ""}, file->value);
 }
@@ -66,7 +66,7 @@ std::optional<IssuedKey> key_of_credential_source(const CredentialContext& conte
                                                   const Profile& profile) {
     const std::string source = profile["credential_source"];
     if (source == "Environment") {
-        return key_of_environment(StoreRole::repository);
+        return key_of_environment(context.config.for_role(StoreRole::repository));
     }
     if (source == "EcsContainer") {
         return key_of_container(context);
@@ -97,7 +97,7 @@ IssuedKey key_of_role(const CredentialContext& context, const Profile& profile,
     std::optional<IssuedKey> caller;
     if (const std::string name = profile["source_profile"];
         !name.empty() && name != profile.name()) {
-        const Profile source(context.role, name);
+        const Profile source(context.config, name);
         source.require();
         // As in the AWS tools, a source's own key comes before its role.
         caller = source["role_arn"].empty() || !source["aws_access_key_id"].empty()
@@ -119,14 +119,14 @@ IssuedKey key_of_role(const CredentialContext& context, const Profile& profile,
 }  // namespace
 
 IssuedKey Credentials::find_key() const {
-    const StoreRole role = role_with_credentials(context_.role);
-    if (auto key = key_of_environment(role)) {
+    const StoreConfig config = aws_credentials_owner(context_.config);
+    if (auto key = key_of_environment(config)) {
         return *key;
     }
-    const Profile profile(context_.role);
+    const Profile profile(context_.config);
     profile.require();
     // The copy destination's own role comes before a profile that it inherits.
-    const bool is_pod_first = role_that_sets(role, {"AWS_ROLE_ARN"}) == StoreRole::copy;
+    const bool is_pod_first = config.owner_of({"AWS_ROLE_ARN"}).role() == StoreRole::copy;
     if (!is_pod_first && !profile["role_arn"].empty()) {
         return key_of_role(context_, profile);
     }
@@ -147,8 +147,8 @@ IssuedKey Credentials::find_key() const {
         throw HttpFailure(message + " to replace the expired ones", true);
     }
     throw Error(ErrorCode::failed, message,
-                "Set " + variable_for(role, "AWS_ACCESS_KEY_ID") + " and " +
-                    variable_for(role, "AWS_SECRET_ACCESS_KEY") +
+                "Set " + variable_for(config.role(), "AWS_ACCESS_KEY_ID") + " and " +
+                    variable_for(config.role(), "AWS_SECRET_ACCESS_KEY") +
                     ", or write them into the profile " + profile.name() +
                     " in ~/.aws/credentials. " + hop_limit_hint);
 }

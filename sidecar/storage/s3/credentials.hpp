@@ -16,9 +16,9 @@ namespace hot_backup {
 class Credentials {
 public:
     // `pause`: between two attempts to renew a key that is still valid.
-    Credentials(HttpOptions options, std::string region, StoreRole role = StoreRole::repository,
+    Credentials(HttpOptions options, std::string region, StoreConfig config = {},
                 std::chrono::seconds pause = std::chrono::seconds(30))
-        : context_{std::move(options), std::move(region), role}, pause_(pause) {}
+        : context_{std::move(options), std::move(region), std::move(config)}, pause_(pause) {}
 
     // Throws Error when there is none; HttpFailure (may pass) when one cannot be renewed now.
     AccessKey key();

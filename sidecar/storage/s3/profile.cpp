@@ -13,13 +13,13 @@
 namespace hot_backup {
 namespace {
 
-ProfileFile locate_profile_file(StoreRole role, const char* variable, const char* name) {
+ProfileFile locate_profile_file(const StoreConfig& config, const char* variable, const char* name) {
     const auto home = environment_value("HOME");
     const std::string usual = home ? *home + "/.aws/" + name : std::string();
-    const auto named = store_setting(role, variable);
+    const auto named = config.setting(variable);
     ProfileFile file;
     file.path = named ? named->value : usual;
-    file.is_named_by_node = named && is_adopted(named->name) && file.path != usual;
+    file.is_named_by_node = named && config.is_adopted(named->name) && file.path != usual;
     return file;
 }
 
@@ -74,36 +74,40 @@ std::map<std::string, std::string> read_section(std::string_view text, std::stri
     return settings;
 }
 
-StoreRole role_with_profile(StoreRole role) {
-    return role_that_sets(role, {"AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"});
+StoreConfig profile_owner(const StoreConfig& config) {
+    return config.owner_of({"AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"});
+}
+
+bool has_own_profile(const StoreConfig& config) {
+    return profile_owner(config).role() == config.role();
 }
 
 }  // namespace
 
-Profile::Profile(StoreRole role) : name_("default") {
-    if (const auto named = own_store_setting(role_with_profile(role), "AWS_PROFILE")) {
+Profile::Profile(const StoreConfig& config) : name_("default") {
+    if (const auto named = profile_owner(config).own_setting("AWS_PROFILE")) {
         name_ = named->value;
         named_by_ = named->name;
     }
-    read(role);
+    read(config);
 }
 
-Profile::Profile(StoreRole role, std::string name)
+Profile::Profile(const StoreConfig& config, std::string name)
     : name_(std::move(name)), named_by_("source_profile") {
-    read(role);
+    read(config);
 }
 
-void Profile::read(StoreRole role) {
-    credentials_file_ = locate_profile_file(role, "AWS_SHARED_CREDENTIALS_FILE", "credentials");
-    config_file_ = locate_profile_file(role, "AWS_CONFIG_FILE", "config");
+void Profile::read(const StoreConfig& config) {
+    credentials_file_ = locate_profile_file(config, "AWS_SHARED_CREDENTIALS_FILE", "credentials");
+    config_file_ = locate_profile_file(config, "AWS_CONFIG_FILE", "config");
     credentials_ = read_section(read_profile_file(credentials_file_), name_);
-    const std::string config = read_profile_file(config_file_);
-    config_ = read_section(config, "profile " + name_);
+    const std::string text = read_profile_file(config_file_);
+    config_ = read_section(text, "profile " + name_);
     if (name_ == "default") {
-        config_.merge(read_section(config, name_));
+        config_.merge(read_section(text, name_));
     }
     if (const std::string services = (*this)["services"]; !services.empty()) {
-        config_.merge(read_section(config, "services " + services));
+        config_.merge(read_section(text, "services " + services));
     }
 }
 
@@ -127,33 +131,32 @@ const ProfileFile& Profile::file_of(const std::string& key) const {
     return credentials_.contains(key) ? credentials_file_ : config_file_;
 }
 
-std::optional<StoreSetting> aws_setting(StoreRole role,
+std::optional<StoreSetting> aws_setting(const StoreConfig& config,
                                         std::initializer_list<std::string_view> variables,
                                         std::initializer_list<const char*> keys) {
-    const StoreRole setter = role_that_sets(role, variables);
+    const StoreConfig setter = config.owner_of(variables);
     std::optional<StoreSetting> in_profile;
-    const Profile profile(role);
+    const Profile profile(config);
     for (const char* key : keys) {
         if (!in_profile && !profile[key].empty()) {
             in_profile = {key + (" of the profile " + profile.name()), profile[key]};
         }
     }
-    if (in_profile && setter != role && role_with_profile(role) == role) {
+    if (in_profile && setter.role() != config.role() && has_own_profile(config)) {
         return in_profile;
     }
     for (const std::string_view variable : variables) {
-        if (environment_value(variable_for(setter, variable).c_str())) {
-            return own_store_setting(setter, variable);
+        if (setter.sets(variable)) {
+            return setter.own_setting(variable);
         }
     }
     return in_profile;
 }
 
-StoreRole role_with_credentials(StoreRole role) {
-    return role_with_profile(role) == role
-               ? role
-               : role_that_sets(role,
-                                {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_ROLE_ARN"});
+StoreConfig aws_credentials_owner(const StoreConfig& config) {
+    return has_own_profile(config)
+               ? config
+               : config.owner_of({"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_ROLE_ARN"});
 }
 
 }  // namespace hot_backup

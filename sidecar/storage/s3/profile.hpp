@@ -21,9 +21,9 @@ struct ProfileFile {
 class Profile {
 public:
     // The one that AWS_PROFILE names for the role, or the default one.
-    explicit Profile(StoreRole role);
+    explicit Profile(const StoreConfig& config);
     // Another one in the same files.
-    Profile(StoreRole role, std::string name);
+    Profile(const StoreConfig& config, std::string name);
 
     const std::string& name() const noexcept { return name_; }
     // Throws Error (usage) if it was asked for by name and is in neither file.
@@ -38,7 +38,7 @@ public:
 private:
     using Settings = std::map<std::string, std::string>;
 
-    void read(StoreRole role);
+    void read(const StoreConfig& config);
 
     std::string name_;
     std::string named_by_;  // empty: nobody asked for it
@@ -51,11 +51,11 @@ private:
 // A setting as the AWS tools find it: the first of the variables that is set, else the first of the
 // keys in the profile. The copy destination's own variables and own profile come before what it
 // inherits.
-std::optional<StoreSetting> aws_setting(StoreRole role,
+std::optional<StoreSetting> aws_setting(const StoreConfig& config,
                                         std::initializer_list<std::string_view> variables,
                                         std::initializer_list<const char*> keys);
 
 // Whose credential variables count for the role: the copy destination inherits all or none.
-StoreRole role_with_credentials(StoreRole role);
+StoreConfig aws_credentials_owner(const StoreConfig& config);
 
 }  // namespace hot_backup

@@ -38,7 +38,7 @@ HttpUrl bucket_server(const S3Place& place, const std::string& region) {
 S3Client::S3Client(const S3Place& place)
     : place_(place),
       http_(http_options(place)),
-      credentials_(http_options(place), place.region, place.role),
+      credentials_(http_options(place), place.region, place.config),
       token_(place.dialect.token_source, http_options(place)),
       server_{bucket_server(place, place.region), place.region} {}
 

@@ -27,7 +27,7 @@ std::string access_denied_hint(const S3Place& place, const S3Request& request) {
         "Check the bucket permissions of this access key: it needs s3:" + permission + " here";
     if (permission == "PutObject" && place.sse.empty()) {
         return hint + ". If a policy requires server-side encryption, set " +
-               setting_name(place.role, "sse") + '.';
+               setting_name(place.config.role(), "sse") + '.';
     }
     if (permission == "PutObject") {
         return hint + ", with the encryption that the policy requires (" + place.sse +
@@ -47,11 +47,11 @@ std::string refusal_hint(const S3Place& place, const S3Request& request, unsigne
     const std::map<std::string, std::string> hints{
         {"AllAccessDisabled", "The storage account is disabled."},
         {"AuthorizationHeaderMalformed",
-         "Set " + variable_for(place.role, "AWS_REGION") + " to the bucket's region."},
+         "Set " + variable_for(place.config.role(), "AWS_REGION") + " to the bucket's region."},
         {"ExpiredToken", "Get a new session token."},
         {"InvalidAccessKeyId", "Check AWS_ACCESS_KEY_ID: the access key is unknown."},
         {"InvalidStorageClass", "The provider does not support the storage class in " +
-                                    setting_name(place.role, "storage_class") + '.'},
+                                    setting_name(place.config.role(), "storage_class") + '.'},
         {"InvalidToken", "AWS_SESSION_TOKEN does not belong to this access key."},
         {"NoSuchBucket", "Create the bucket, or check its name and the endpoint."},
         {"QuotaExceeded",
@@ -65,7 +65,7 @@ std::string refusal_hint(const S3Place& place, const S3Request& request, unsigne
     // AWS's begin with "KMS.", MinIO's with "kms:".
     if (code.starts_with("KMS") || code.starts_with("kms")) {
         return "Check that the KMS key exists in the bucket's region and is enabled: the one in " +
-               setting_name(place.role, "kms_key_id") + ", or else the bucket's default.";
+               setting_name(place.config.role(), "kms_key_id") + ", or else the bucket's default.";
     }
     if (status == 403) {
         return access_denied_hint(place, request);
@@ -73,7 +73,7 @@ std::string refusal_hint(const S3Place& place, const S3Request& request, unsigne
     if ((status == 400 || status == 501) &&
         request.headers.contains("x-amz-server-side-encryption")) {
         return "Check that the provider supports the encryption in " +
-               setting_name(place.role, "sse") + '.';
+               setting_name(place.config.role(), "sse") + '.';
     }
     if (status >= 500) {
         return "Check the free space and the log of the storage server.";

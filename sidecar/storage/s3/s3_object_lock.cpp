@@ -12,7 +12,7 @@ namespace {
 
 Error object_lock_error(const S3Client& client, const std::string& message) {
     return {ErrorCode::failed, message,
-            setting_name(client.place().role, "lock") +
+            setting_name(client.place().config.role(), "lock") +
                 " needs a bucket with object lock, and the permissions "
                 "PutObjectRetention and GetObjectRetention."};
 }

@@ -15,8 +15,8 @@ namespace hot_backup {
 namespace {
 
 void read_endpoint(S3Place& place) {
-    place.variant = endpoint_variant(place.role);
-    const auto setting = aws_setting(place.role, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"},
+    place.variant = endpoint_variant(place.config);
+    const auto setting = aws_setting(place.config, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"},
                                      {"s3.endpoint_url", "endpoint_url"});
     if (!setting) {
         return;
@@ -30,9 +30,10 @@ void read_endpoint(S3Place& place) {
 }
 
 void read_region(S3Place& place) {
-    const auto setting = aws_setting(place.role, {"AWS_REGION", "AWS_DEFAULT_REGION"}, {"region"});
+    const auto setting =
+        aws_setting(place.config, {"AWS_REGION", "AWS_DEFAULT_REGION"}, {"region"});
     if (!setting) {
-        Profile(place.role).require();
+        Profile(place.config).require();
         return;
     }
     place.region = setting->value;
@@ -49,7 +50,7 @@ void read_region(S3Place& place) {
 
 void read_path_style(S3Place& place) {
     const auto setting =
-        aws_setting(place.role, {"HOT_BACKUP_S3_PATH_STYLE"}, {"s3.addressing_style"});
+        aws_setting(place.config, {"HOT_BACKUP_S3_PATH_STYLE"}, {"s3.addressing_style"});
     const std::string style = setting ? setting->value : "auto";
     if (style == "auto") {
         // No certificate of AWS is good for a bucket with dots in its name as a host.
@@ -77,10 +78,10 @@ std::optional<StoreSetting> header_setting(std::optional<StoreSetting> setting) 
 }
 
 void read_server_side_encryption(S3Place& place) {
-    const StoreRole role =
-        role_that_sets(place.role, {"HOT_BACKUP_S3_SSE", "HOT_BACKUP_S3_KMS_KEY_ID"});
-    const auto sse = own_store_setting(role, "HOT_BACKUP_S3_SSE");
-    const auto key = header_setting(own_store_setting(role, "HOT_BACKUP_S3_KMS_KEY_ID"));
+    const StoreConfig config =
+        place.config.owner_of({"HOT_BACKUP_S3_SSE", "HOT_BACKUP_S3_KMS_KEY_ID"});
+    const auto sse = config.own_setting("HOT_BACKUP_S3_SSE");
+    const auto key = header_setting(config.own_setting("HOT_BACKUP_S3_KMS_KEY_ID"));
     if (sse && sse->value != "AES256" && sse->value != "aws:kms" && sse->value != "aws:kms:dsse") {
         throw Error(ErrorCode::usage, sse->name + " has the invalid value " + sse->value,
                     "Expected AES256, aws:kms or aws:kms:dsse.");
@@ -94,7 +95,7 @@ void read_server_side_encryption(S3Place& place) {
 }
 
 void read_storage_class(S3Place& place) {
-    const auto setting = header_setting(store_setting(place.role, "HOT_BACKUP_S3_STORAGE_CLASS"));
+    const auto setting = header_setting(place.config.setting("HOT_BACKUP_S3_STORAGE_CLASS"));
     if (setting && is_cold_storage(setting->value)) {
         throw Error(ErrorCode::usage,
                     setting->name + " is " + setting->value +
@@ -107,7 +108,7 @@ void read_storage_class(S3Place& place) {
 
 void read_lock(S3Place& place) {
     constexpr std::chrono::days longest{9999};
-    const auto setting = store_setting(place.role, "HOT_BACKUP_S3_LOCK");
+    const auto setting = place.config.setting("HOT_BACKUP_S3_LOCK");
     if (!setting) {
         return;
     }
@@ -121,7 +122,7 @@ void read_lock(S3Place& place) {
 }
 
 void read_as_of(S3Place& place) {
-    if (const auto setting = store_setting(place.role, "HOT_BACKUP_S3_AS_OF")) {
+    if (const auto setting = place.config.setting("HOT_BACKUP_S3_AS_OF")) {
         place.as_of = parse_timestamp(setting->value);
         if (!place.as_of) {
             throw Error(ErrorCode::usage,
@@ -142,10 +143,10 @@ std::string setting_name(StoreRole role, std::string_view setting) {
            std::string(setting) + " (" + variable_for(role, variable) + ')';
 }
 
-S3Place s3_place_from_environment(std::string_view url) {
+S3Place s3_place_from_environment(std::string_view url, const StoreConfig& base) {
     const StoreAddress address = parse_store_address(url, StoreKind::s3);
     S3Place place;
-    place.role = role_of(url);
+    place.config = base.for_location(url);
     place.bucket = address.bucket;
     place.prefix = address.prefix;
     read_endpoint(place);
@@ -155,9 +156,9 @@ S3Place s3_place_from_environment(std::string_view url) {
     read_storage_class(place);
     read_lock(place);
     read_as_of(place);
-    const auto ca_file = aws_setting(place.role, {"AWS_CA_BUNDLE"}, {"ca_bundle"});
+    const auto ca_file = aws_setting(place.config, {"AWS_CA_BUNDLE"}, {"ca_bundle"});
     place.ca_file = ca_file ? ca_file->value : "";
-    if (place.role == StoreRole::copy) {
+    if (place.config.role() == StoreRole::copy) {
         place.dialect.ca_variable = "HOT_BACKUP_COPY_AWS_CA_BUNDLE";
     }
     // So that a proxy that cannot be used is refused now, not when the first request goes out.

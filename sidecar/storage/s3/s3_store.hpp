@@ -33,7 +33,7 @@ struct S3Dialect {
 
 struct S3Place {
     S3Dialect dialect;
-    StoreRole role = StoreRole::repository;
+    StoreConfig config = {};
     std::string bucket;
     std::string prefix;    // before all keys: empty, or with a slash at its end
     std::string endpoint;  // such as https://s3.example.com:9000; empty: AWS's own for the region
@@ -65,7 +65,7 @@ struct S3Place {
 // Of an address such as s3://BUCKET/PREFIX, and of the environment and the AWS profile for the role
 // of that address (store_settings.hpp). docs/s3.md lists the variables.
 // Throws Error (usage) for what is wrong in them, or in the settings of a proxy.
-S3Place s3_place_from_environment(std::string_view url);
+S3Place s3_place_from_environment(std::string_view url, const StoreConfig& base = {});
 
 // For hints: "hot_backup.s3.sse (HOT_BACKUP_S3_SSE)", or the copy destination's.
 std::string setting_name(StoreRole role, std::string_view setting);
