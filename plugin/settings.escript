@@ -45,7 +45,9 @@ header(Settings) ->
                  || #{variable := {repository, Variable}, type := Type} <- Settings]
         ++ [{Variable, Type =:= path}
             || {Variable, Type} <- rabbit_hot_backup_setting_table:other_store_variables()],
-    ["// " ?NOTICE "\n#pragma once\n\nnamespace hot_backup::setting_table {\n\n"
+    ["// " ?NOTICE "\n#pragma once\n\nnamespace hot_backup::setting_table {\n\n",
+     [["inline constexpr const char* default_repository = \"", Default, "\";\n\n"]
+      || #{key := repository, default := Default} <- Settings],
      "// A setting's names in rabbitmq.conf, in advanced.config and in the environment.\n"
      "struct Setting { const char* in_settings; const char* in_terms; const char* variable; };\n",
      [io_lib:format("inline constexpr Setting ~s{\"hot_backup.~s\", \"~s\", \"\"};~n", [Key, Name, Key])

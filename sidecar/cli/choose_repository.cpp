@@ -3,6 +3,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/broker/node_access.hpp"
+#include "sidecar/broker/setting_table.hpp"
 #include "sidecar/broker/store_environment.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/storage/store_address.hpp"
@@ -90,7 +91,8 @@ ChosenRepository choose_configured_repository() {
                how_to_name + ".";
     }
     if (configured.path.empty()) {
-        return {default_repository, "the default", hint, unread.empty(), configured.key_file};
+        return {setting_table::default_repository, "the default", hint, unread.empty(),
+                configured.key_file};
     }
     return {configured.path, "configured in " + configured.file.string(), hint, unread.empty(),
             configured.key_file};

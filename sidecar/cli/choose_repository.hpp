@@ -13,8 +13,6 @@
 
 namespace hot_backup {
 
-inline constexpr const char* default_repository = "/var/backups/rabbitmq";
-
 struct ChosenRepository {
     std::string path;
     std::string reason;  // "as rabbit@broker-1 is configured"
