@@ -34,7 +34,7 @@ answer(post, confirm, #{body := Body, actor := Actor}) ->
         {error, Error} -> {error, Error}
     end;
 answer(post, prune, #{body := Body, actor := Actor}) ->
-    Rules = maps:from_list([{Rule, positive} || Rule <- rabbit_hot_backup_settings:rules()]),
+    Rules = maps:from_list([{Rule, positive} || Rule <- rabbit_hot_backup_setting_table:rules()]),
     case rabbit_hot_backup_mgmt_body:fields(Body, Rules#{keep_within := text, keep_tag := text,
                                                          dry_run => boolean}) of
         {ok, Fields} ->

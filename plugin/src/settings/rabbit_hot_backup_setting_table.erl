@@ -5,7 +5,7 @@
 %% After a change, run `escript plugin/settings.escript docs' to update docs/settings.md.
 -module(rabbit_hot_backup_setting_table).
 
--export([all/0, other_store_variables/0, copy_variable/1]).
+-export([all/0, rules/0, other_store_variables/0, copy_variable/1]).
 
 -type row() :: {Name :: string(), rabbit_hot_backup_setting:type(), Default :: term(), access(),
                 Description :: string()}.
@@ -153,6 +153,10 @@ all() ->
        settable => Access =:= runtime, variable => variable(Name, Access),
        section => Section, description => Description}
      || {Section, Rows} <- rows(), {Name, Type, Default, Access, Description} <- Rows].
+
+-spec rules() -> [rabbit_hot_backup_settings:rule()].
+rules() ->
+    [list_to_atom(Rule) || {"retention." ++ Rule, _, _, _, _} <- retention()].
 
 -spec for_copies([row()]) -> [row()].
 for_copies(Rows) ->

@@ -23,7 +23,7 @@
 -export([hook/1, hook_timeout/0]).
 
 %% What stays.
--export([rules/0, kept_tags/1, retention/0, written_retention/0, retention_options/1]).
+-export([kept_tags/1, retention/0, written_retention/0, retention_options/1]).
 
 %% The copies elsewhere.
 -export([copy_to/0, copy_retention/0]).
@@ -37,7 +37,7 @@
 -export_type([rule/0, retention/0, source/0]).
 
 -type rule() :: atom().
-%% One of rules/0, such as keep_daily.
+%% A retention rule of the settings table, such as keep_daily.
 
 -type retention() :: [{rule(), pos_integer() | binary()}].
 
@@ -332,8 +332,9 @@ retention() ->
 %% the days of another time zone.
 retention(Key) ->
     Parameter = rabbit_hot_backup_parameter:read(),
-    Keys = [time_zone | [{Key, Rule} || Rule <- rules()]],
-    Rules = [{Rule, Count} || Rule <- rules(), Count <- [holds({Key, Rule}, Parameter)],
+    Known = rabbit_hot_backup_setting_table:rules(),
+    Keys = [time_zone | [{Key, Rule} || Rule <- Known]],
+    Rules = [{Rule, Count} || Rule <- Known, Count <- [holds({Key, Rule}, Parameter)],
                               is_integer(Count), Count > 0],
     case Rules =:= [] orelse lists:any(fun(Each) -> is_invalid(Each, Parameter) end, Keys) of
         true -> [];
@@ -381,10 +382,6 @@ text(Count) when is_integer(Count) -> integer_to_list(Count);
 text(Zone) when is_atom(Zone) -> atom_to_list(Zone);
 text(Text) -> Text.
 
--spec rules() -> [rule()].
-rules() ->
-    [Rule || #{key := {retention, Rule}} <- rabbit_hot_backup_setting_table:all()].
-
 -spec copy_to() -> binary() | none.
 %% Where scheduled backups are copied to: a directory, or a place in a store.
 copy_to() ->
@@ -416,7 +413,7 @@ standby() ->
 
 -spec is_retention(term()) -> boolean().
 is_retention([_ | _] = Rules) ->
-    Known = rules(),
+    Known = rabbit_hot_backup_setting_table:rules(),
     lists:all(fun({Rule, _}) -> lists:member(Rule, Known);
                  (_) -> false
               end, Rules);
