@@ -259,7 +259,7 @@ catch_up(#state{plans = #{backup := {_, Plan}}} = State) ->
 catch_up(State) ->
     State.
 
--spec start(run(), rabbit_hot_backup_run:order(), #state{}) -> #state{}.
+-spec start(run(), rabbit_hot_backup_round:order(), #state{}) -> #state{}.
 start(drill, Order, #state{runs = Runs} = State) ->
     State#state{runs = Runs#{drill => rabbit_hot_backup_run:start_link(Order, #{})}};
 start(Kind, Order, #state{runs = Runs, backlog = Backlog, sharing = Sharing} = State) ->
