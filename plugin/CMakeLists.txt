@@ -35,7 +35,8 @@ file(GLOB plugin_sources CONFIGURE_DEPENDS
     ${CMAKE_CURRENT_SOURCE_DIR}/src/*.erl
     ${CMAKE_CURRENT_SOURCE_DIR}/src/*/*.erl
     ${CMAKE_CURRENT_SOURCE_DIR}/management/*.erl
-    ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.erl)
+    ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.erl
+    ${CMAKE_CURRENT_SOURCE_DIR}/offline/*.erl)
 # The loader comes first in the application's list: rabbitmqctl has to meet it before the commands.
 file(GLOB loader_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/loader/*.erl)
 set(modules)

@@ -12,7 +12,7 @@ mkdir -p "$ebin" "$behaviours"
 # One call, because erlc takes longer to start than to compile. Our own behaviour comes before the modules that implement it.
 session=$plugin/src/session/rabbit_hot_backup_session.erl
 set -- "$session"
-for source in "$plugin"/src/*.erl "$plugin"/src/*/*.erl "$plugin"/management/*.erl "$plugin"/cli/*.erl; do
+for source in "$plugin"/src/*.erl "$plugin"/src/*/*.erl "$plugin"/management/*.erl "$plugin"/cli/*.erl "$plugin"/offline/*.erl; do
     [ "$source" = "$session" ] || set -- "$@" "$source"
 done
 exec "$erlc" +debug_info +deterministic +warnings_as_errors +warn_missing_spec +warn_unused_import \

@@ -52,7 +52,7 @@ tests_of() {
         sidecar/debian/*) echo 'install[.](layout|package)' ;;
         sidecar/*) echo cli 'integration[.]backup' ;;
         plugin/src/schedule/* | plugin/src/monitoring/*) echo plugin 'schedule[.](runs|copies|settings|metrics)' ;;
-        plugin/src/offline/*) echo plugin 'sandbox[.](renaming|drill|from_directory)' ;;
+        plugin/offline/*) echo plugin 'sandbox[.](renaming|drill|from_directory)' ;;
         plugin/src/stop/* | plugin/src/metadata/* | plugin/native/*) echo plugin exactness 'integration[.](backup|cluster)$' ;;
         plugin/src/delivery/*) echo plugin 'transfer[.]messages' ;;
         plugin/src/*) echo plugin 'integration[.](backup|cluster)$' ;;

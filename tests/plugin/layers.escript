@@ -6,15 +6,15 @@
 %% But for types, no modules refer to each other in a circle. A supervisor may name what it starts.
 -mode(compile).
 
-%% From the top; docs/internals/architecture.md says what each is for. src/offline never runs in the
+%% From the top; docs/internals/architecture.md says what each is for. offline/ never runs in the
 %% operator's broker, so only the loader may refer to it.
 folders() ->
-    ["src/offline", "src", "cli", "management", "src/schedule", "src/monitoring", "src/api",
+    ["offline", "src", "cli", "management", "src/schedule", "src/monitoring", "src/api",
      "src/cluster", "src/standby", "src/jobs", "src/repository", "src/delivery", "src/metadata",
      "src/session", "src/stop", "src/program", "src/settings", "src/compat"].
 
 main([Plugin, Ebin]) ->
-    Files = filelib:wildcard("{src,cli,management}/**/*.erl", Plugin),
+    Files = filelib:wildcard("{src,cli,management,offline}/**/*.erl", Plugin),
     Unknown = [File || File <- Files, not lists:member(filename:dirname(File), folders())],
     Places = maps:from_list([{list_to_atom(filename:basename(File, ".erl")), place(File)}
                              || File <- Files -- Unknown]),
