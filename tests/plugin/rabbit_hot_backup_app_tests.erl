@@ -28,6 +28,10 @@ all_modules_are_loaded_at_the_start() ->
     {ok, Supervisor} = rabbit_hot_backup_app:start(normal, []),
     unlink(Supervisor),
     ?assertEqual([], [Module || Module <- Modules, not erlang:module_loaded(Module)]),
+    Offline = [rabbit_hot_backup_patch, rabbit_hot_backup_rename, rabbit_hot_backup_salvage,
+               rabbit_hot_backup_sandbox],
+    ?assertEqual([], lists:filter(fun erlang:module_loaded/1, Offline)),
+    ?assertEqual(ok, code:ensure_modules_loaded(Offline)),
     hot_backup_harness:stop_plugin(Supervisor).
 
 %% An owner that is killed at the stop does nothing for its checkpoints.
