@@ -6,12 +6,10 @@
 
 -callback usage() -> binary().
 -callback usage_additional() -> [{binary(), binary()}].
--callback usage_doc_guides() -> [binary()].
 -callback description() -> binary().
 -callback help_section() -> {plugin, atom()}.
 -callback scopes() -> [atom()].
 -callback switches() -> [{atom(), atom()}].
--callback aliases() -> [{atom(), atom()}].
 -callback formatter() -> module().
 -callback merge_defaults([binary()], options()) -> {[binary()], options()}.
 -callback validate([binary()], options()) -> ok | {validation_failure, term()}.
@@ -19,3 +17,6 @@
 -callback run([binary()], options()) -> term().
 %% `ok`, `{ok, Output}`, `{stream, Outputs}`, `{error, Reason}` or `{error, ExitCode, Message}`.
 -callback output(term(), options()) -> term().
+
+%% RabbitMQ also declares switches/0 optional, but its shell completion calls it unconditionally.
+-optional_callbacks([usage_additional/0, formatter/0]).

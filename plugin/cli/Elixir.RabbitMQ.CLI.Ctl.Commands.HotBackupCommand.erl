@@ -3,9 +3,8 @@
 
 -behaviour('Elixir.RabbitMQ.CLI.CommandBehaviour').
 
--export([usage/0, usage_additional/0, usage_doc_guides/0, description/0, help_section/0, scopes/0,
-         switches/0, aliases/0, formatter/0, merge_defaults/2, validate/2, banner/2, run/2,
-         output/2]).
+-export([usage/0, usage_additional/0, description/0, help_section/0, scopes/0, switches/0,
+         merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
 -spec usage() -> binary().
 usage() ->
@@ -24,10 +23,6 @@ usage_additional() ->
      {<<"--transient">>, <<"include transient messages; default: hot_backup.transient_messages">>},
      {<<"--tag <tags>">>, <<"comma-separated tags for the backup">>}].
 
--spec usage_doc_guides() -> [binary()].
-usage_doc_guides() ->
-    [].
-
 -spec description() -> binary().
 description() ->
     <<"Creates an online, point-in-time backup of the node or its cluster, including messages">>.
@@ -44,14 +39,6 @@ scopes() ->
 switches() ->
     [{wait, boolean}, {repository, string}, {new_repository, boolean}, {this_node, boolean},
      {allow_missing, string}, {full, boolean}, {transient, boolean}, {tag, string}].
-
--spec aliases() -> [{atom(), atom()}].
-aliases() ->
-    [].
-
--spec formatter() -> module().
-formatter() ->
-    'Elixir.RabbitMQ.CLI.Formatters.String'.
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 merge_defaults(Arguments, Options) ->

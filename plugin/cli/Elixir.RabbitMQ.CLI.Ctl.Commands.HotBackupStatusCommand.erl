@@ -3,9 +3,8 @@
 
 -behaviour('Elixir.RabbitMQ.CLI.CommandBehaviour').
 
--export([usage/0, usage_additional/0, usage_doc_guides/0, description/0, help_section/0, scopes/0,
-         switches/0, aliases/0, formatter/0, merge_defaults/2, validate/2, banner/2, run/2,
-         output/2]).
+-export([usage/0, usage_additional/0, description/0, help_section/0, scopes/0, switches/0,
+         merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
 -spec usage() -> binary().
 usage() ->
@@ -20,10 +19,6 @@ usage_additional() ->
      {<<"--review-succession">>, <<"list what retention would delete if it also applied to earlier timelines">>},
      {<<"--timeline <timeline>">>, <<"review only this timeline; required if it ran concurrently">>},
      {<<"--confirm-succession <token>">>, <<"apply retention to the timelines of that review">>}].
-
--spec usage_doc_guides() -> [binary()].
-usage_doc_guides() ->
-    [].
 
 -spec description() -> binary().
 description() ->
@@ -41,14 +36,6 @@ scopes() ->
 switches() ->
     [{seen, boolean}, {acknowledge_identity, boolean}, {review_succession, boolean}, {timeline, string},
      {confirm_succession, string}].
-
--spec aliases() -> [{atom(), atom()}].
-aliases() ->
-    [].
-
--spec formatter() -> module().
-formatter() ->
-    'Elixir.RabbitMQ.CLI.Formatters.String'.
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 merge_defaults(Arguments, Options) ->

@@ -3,21 +3,12 @@
 
 -behaviour('Elixir.RabbitMQ.CLI.CommandBehaviour').
 
--export([usage/0, usage_additional/0, usage_doc_guides/0, description/0, help_section/0, scopes/0,
-         switches/0, aliases/0, formatter/0, merge_defaults/2, validate/2, banner/2, run/2,
-         output/2]).
+-export([usage/0, description/0, help_section/0, scopes/0, switches/0, formatter/0,
+         merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
 -spec usage() -> binary().
 usage() ->
     <<"list_hot_backups">>.
-
--spec usage_additional() -> [{binary(), binary()}].
-usage_additional() ->
-    [].
-
--spec usage_doc_guides() -> [binary()].
-usage_doc_guides() ->
-    [].
 
 -spec description() -> binary().
 description() ->
@@ -33,10 +24,6 @@ scopes() ->
 
 -spec switches() -> [{atom(), atom()}].
 switches() ->
-    [].
-
--spec aliases() -> [{atom(), atom()}].
-aliases() ->
     [].
 
 -spec formatter() -> module().

@@ -3,9 +3,8 @@
 
 -behaviour('Elixir.RabbitMQ.CLI.CommandBehaviour').
 
--export([usage/0, usage_additional/0, usage_doc_guides/0, description/0, help_section/0, scopes/0,
-         switches/0, aliases/0, formatter/0, merge_defaults/2, validate/2, banner/2, run/2,
-         output/2]).
+-export([usage/0, usage_additional/0, description/0, help_section/0, scopes/0, switches/0,
+         merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
 -spec usage() -> binary().
 usage() ->
@@ -23,10 +22,6 @@ usage_additional() ->
      {<<"--source <node>">>, <<"use a backup of another broker">>},
      {<<"--no-wait">>, <<"return as soon as the restore has started">>}].
 
--spec usage_doc_guides() -> [binary()].
-usage_doc_guides() ->
-    [].
-
 -spec description() -> binary().
 description() ->
     <<"Restores a queue and its messages from a hot backup">>.
@@ -43,14 +38,6 @@ scopes() ->
 switches() ->
     [{wait, boolean}, {backup, string}, {at, string}, {missing, boolean}, {append, boolean},
      {as, string}, {source, string}].
-
--spec aliases() -> [{atom(), atom()}].
-aliases() ->
-    [].
-
--spec formatter() -> module().
-formatter() ->
-    'Elixir.RabbitMQ.CLI.Formatters.String'.
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 merge_defaults(Arguments, Options) ->

@@ -3,9 +3,8 @@
 
 -behaviour('Elixir.RabbitMQ.CLI.CommandBehaviour').
 
--export([usage/0, usage_additional/0, usage_doc_guides/0, description/0, help_section/0, scopes/0,
-         switches/0, aliases/0, formatter/0, merge_defaults/2, validate/2, banner/2, run/2,
-         output/2]).
+-export([usage/0, usage_additional/0, description/0, help_section/0, scopes/0, switches/0,
+         merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
 -spec usage() -> binary().
 usage() ->
@@ -15,10 +14,6 @@ usage() ->
 usage_additional() ->
     [{<<"<setting>">>, <<"its name, with or without `hot_backup.`: schedule, retention.keep_daily, ...">>},
      {<<"<value>">>, <<"as in rabbitmq.conf: \"30 2 * * *\", 7, 90min, 50MiB, true, none">>}].
-
--spec usage_doc_guides() -> [binary()].
-usage_doc_guides() ->
-    [].
 
 -spec description() -> binary().
 description() ->
@@ -35,14 +30,6 @@ scopes() ->
 -spec switches() -> [{atom(), atom()}].
 switches() ->
     [].
-
--spec aliases() -> [{atom(), atom()}].
-aliases() ->
-    [].
-
--spec formatter() -> module().
-formatter() ->
-    'Elixir.RabbitMQ.CLI.Formatters.String'.
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 merge_defaults(Arguments, Options) ->

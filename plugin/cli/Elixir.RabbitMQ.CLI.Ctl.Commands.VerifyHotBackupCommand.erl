@@ -3,9 +3,8 @@
 
 -behaviour('Elixir.RabbitMQ.CLI.CommandBehaviour').
 
--export([usage/0, usage_additional/0, usage_doc_guides/0, description/0, help_section/0, scopes/0,
-         switches/0, aliases/0, formatter/0, merge_defaults/2, validate/2, banner/2, run/2,
-         output/2]).
+-export([usage/0, usage_additional/0, description/0, help_section/0, scopes/0, switches/0,
+         merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
 -spec usage() -> binary().
 usage() ->
@@ -17,10 +16,6 @@ usage_additional() ->
      {<<"--boot">>, <<"run a test restore: boot a temporary broker from the backup and compare "
                       "its contents">>},
      {<<"--no-wait">>, <<"return as soon as the verification has started">>}].
-
--spec usage_doc_guides() -> [binary()].
-usage_doc_guides() ->
-    [].
 
 -spec description() -> binary().
 description() ->
@@ -37,14 +32,6 @@ scopes() ->
 -spec switches() -> [{atom(), atom()}].
 switches() ->
     [{wait, boolean}, {boot, boolean}].
-
--spec aliases() -> [{atom(), atom()}].
-aliases() ->
-    [].
-
--spec formatter() -> module().
-formatter() ->
-    'Elixir.RabbitMQ.CLI.Formatters.String'.
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 merge_defaults([], Options) ->

@@ -4,7 +4,7 @@
 %% Exit codes are those that rabbitmqctl uses, which are those of sysexits.h.
 -module(rabbit_hot_backup_cli).
 
--export([call/4, actor/0, start/3, wait/2]).
+-export([call/4, actor/0, start/3]).
 -export([change_setting/3, setting_output/2]).
 -export([is_json/1, json/1, failure/1, size_text/1, time_text/1]).
 

@@ -8,7 +8,7 @@
 
 -include_lib("eunit/include/eunit.hrl").
 
--import(rabbit_hot_backup_overlap, [bounds/1, there/2, width/1, prove/2]).
+-import(rabbit_hot_backup_overlap, [bounds/1, there/2, prove/2]).
 
 %% Times of the simulation are in nanoseconds, so that nothing depends on what a clock rounds off.
 -define(US, 1000).
@@ -202,3 +202,6 @@ asked(Start, Here, There, Slowest) ->
 
 between(Least, Most) ->
     Least + rand:uniform(Most - Least + 1) - 1.
+
+width({Least, Most, _}) ->
+    Most - Least.

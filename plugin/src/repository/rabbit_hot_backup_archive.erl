@@ -5,7 +5,7 @@
 %% process that opened it; when that ends the program does.
 -module(rabbit_hot_backup_archive).
 
--export([open/1, next/1, close/1]).
+-export([open/1, next/1]).
 
 -export_type([archive/0, description/0]).
 

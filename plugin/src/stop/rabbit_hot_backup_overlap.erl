@@ -16,7 +16,7 @@
 %% it.
 -module(rabbit_hot_backup_overlap).
 
--export([now_us/0, bounds/1, there/2, width/1, prove/2]).
+-export([now_us/0, bounds/1, there/2, prove/2]).
 
 -export_type([moment/0, sample/0, bounds/0, stood/0, known/0, proof/0]).
 
@@ -69,11 +69,6 @@ bounds(Samples) ->
 %% What the other's clock shows at a moment of one's own, as well as it is known.
 there(Moment, {Least, Most, _}) ->
     Moment + (Least + Most) div 2.
-
--spec width(bounds()) -> non_neg_integer().
-%% How much is not known.
-width({Least, Most, _}) ->
-    Most - Least.
 
 -spec prove([stood(), ...], known()) ->
           {proven, proof()} | {apart, [{Ended :: node(), Began :: node()}]}.
