@@ -11,10 +11,11 @@ app_test_() ->
     {setup,
      fun hot_backup_harness:start_mnesia/0,
      fun hot_backup_harness:stop_mnesia/1,
-     [fun all_modules_are_loaded_at_the_start/0,
-      fun a_checkpoint_that_outlives_its_owner_is_reaped_at_the_stop/0,
-      fun wrong_settings_are_named_at_the_start/0,
-      fun mnesia_is_not_started_for_the_plugin/0]}.
+     %% Loading all modules is CPU-bound, and can exceed EUnit's default of 5 s on a busy machine.
+     [{timeout, 120, Test} || Test <- [fun all_modules_are_loaded_at_the_start/0,
+                                       fun a_checkpoint_that_outlives_its_owner_is_reaped_at_the_stop/0,
+                                       fun wrong_settings_are_named_at_the_start/0,
+                                       fun mnesia_is_not_started_for_the_plugin/0]]}.
 
 %% An operation is known by an atom, which only a loaded module brings along.
 all_modules_are_loaded_at_the_start() ->

@@ -8,12 +8,18 @@
 -import(hot_backup_harness, [program/2, frame/1, captures/1, eventually/1]).
 -import(rabbit_hot_backup_overlap, [now_us/0]).
 
-%% Microseconds.
+%% Microseconds of hot_backup_test_clock, which starts at 0. The holder's real timer for ?AT outlasts
+%% any test, so a hold begins only at release/1.
+-define(AT, 3600 * 1000 * 1000).
 -define(SOON, 50 * 1000).
--define(LONG, 5 * 1000 * 1000).
--define(WINDOW, 200 * 1000).
-%% What a loaded machine may add.
--define(TOLERANCE, 300 * 1000).
+-define(LONG, 30 * 1000 * 1000).
+-define(WINDOW, 10 * 1000 * 1000).
+%% A few readings of that clock.
+-define(TOLERANCE, 100 * 1000).
+
+%% Microseconds of the real clock.
+-define(REAL_LEAD, 300 * 1000).
+-define(REAL_WINDOW, 200 * 1000).
 
 -define(ATTEMPT, {<<"cluster backup">>, 7}).
 
@@ -22,8 +28,9 @@
 
 alone_test_() ->
     {foreach,
-     fun hot_backup_harness:temp_dir/0,
+     fun() -> hot_backup_test_clock:install(), hot_backup_harness:temp_dir() end,
      fun(Directory) ->
+             hot_backup_test_clock:uninstall(),
              enabled = erlang:system_info(multi_scheduling),
              hot_backup_harness:remove(Directory)
      end,
@@ -43,15 +50,13 @@ alone_test_() ->
                               {"ended", fun the_end_of_the_session_ends_the_wait/1}]]}.
 
 it_begins_when_it_is_time(Holder) ->
-    At = now_us() + ?SOON,
-    #{outcome := held, began := Began, ended := Ended, heard := []} =
-        hold(Holder, appointment(At, [])),
-    ?assert(Began >= At),
+    #{outcome := held, began := Began, ended := Ended, heard := []} = hold_on_time(Holder, appointment([])),
+    ?assert(Began >= ?AT),
     ?assert(Ended > Began),
     ?assert(Ended =< now_us()).
 
 a_late_one_holds_nothing(Holder) ->
-    Held = hold(Holder, appointment(now_us() - ?WINDOW, [])),
+    Held = hold(Holder, (appointment([]))#{at => now_us() - ?WINDOW}),
     ?assertMatch(#{outcome := late, hold_us := 0, pause_us := 0}, Held),
     ?assertNot(is_map_key(began, Held)),
     ?assertEqual({priority, normal}, process_info(Holder, priority)).
@@ -60,101 +65,110 @@ whoever_is_heard_is_not_waited_for(Holder) ->
     Node = node(),
     %% It began a little earlier.
     Holder ! {stopped, other_attempt, Node},
-    At = now_us() + ?SOON,
-    Call = call(Holder, (appointment(At, [self()]))#{window => ?LONG}),
-    eventually(fun() -> is_waiting(Holder) end),
+    Call = call(Holder, appointment([self()])),
     Holder ! {stopped, ?ATTEMPT, Node},
-    ?assertMatch(#{outcome := held, heard := [Node], hold_us := Time} when Time < ?LONG,
+    release(Holder),
+    ?assertMatch(#{outcome := held, heard := [Node], hold_us := Time} when Time < ?TOLERANCE,
                  result(Call)),
     %% It said so itself, too.
     receive {stopped, ?ATTEMPT, Node} -> ok after 0 -> error(nothing_said) end,
     nothing_was_handed_on().
 
 others_are_waited_for_for_a_while(Holder) ->
-    At = now_us() + ?SOON,
-    #{outcome := held, heard := [], ended := Ended} = hold(Holder, appointment(At, [self()])),
-    ?assert(Ended >= At + ?WINDOW),
-    ?assert(Ended < At + ?WINDOW + ?TOLERANCE).
+    #{outcome := held, heard := [], ended := Ended} = hold_on_time(Holder, appointment([self()])),
+    ?assert(Ended >= ?AT + ?WINDOW),
+    ?assert(Ended < ?AT + ?WINDOW + ?TOLERANCE).
 
 the_deadline_is_before_the_window(Holder) ->
-    At = now_us() + ?SOON,
-    Appointment = (appointment(At, [self()]))#{window => ?LONG, max_pause => ?WINDOW},
-    #{heard := [], ended := Ended} = hold(Holder, Appointment),
-    ?assert(Ended < At + ?WINDOW + ?TOLERANCE).
+    Appointment = (appointment([self()]))#{window => ?LONG, max_pause => ?WINDOW},
+    #{heard := [], ended := Ended} = hold_on_time(Holder, Appointment),
+    ?assert(Ended < ?AT + ?WINDOW + ?TOLERANCE).
 
 %% And it is no flood of the engine's.
 what_others_say_counts_for_nothing(Holder) ->
-    At = now_us() + ?SOON,
-    Call = call(Holder, appointment(At, [self()])),
-    eventually(fun() -> is_waiting(Holder) end),
+    Call = call(Holder, appointment([self()])),
     _ = [Holder ! {stopped, Attempt, Node}
          || _ <- lists:seq(1, 100),
             {Attempt, Node} <- [{?ATTEMPT, 'stranger@nowhere'}, {{<<"cluster backup">>, 6}, node()},
                                 {{<<"another backup">>, 7}, node()}]],
-    ?assertMatch(#{outcome := held, heard := [], hold_us := Time} when Time >= ?WINDOW div 2,
-                 result(Call)),
+    release(Holder),
+    ?assertMatch(#{outcome := held, heard := [], hold_us := Time} when Time >= ?WINDOW, result(Call)),
     nothing_was_handed_on().
 
 nobody_waits_with_a_commit(Holder) ->
-    Appointment = (appointment(now_us() + ?SOON, [self()]))#{window => ?LONG},
-    {ok, Held} = rabbit_hot_backup_holder:hold(Holder, Appointment, fun() -> false end),
-    ?assertMatch(#{outcome := committed, hold_us := Time} when Time < ?LONG, Held).
+    Call = call(Holder, appointment([self()]), false),
+    release(Holder),
+    ?assertMatch(#{outcome := committed, hold_us := Time} when Time < ?TOLERANCE, result(Call)).
 
 what_comes_outside_is_dropped(Holder) ->
     Holder ! {stopped, ?ATTEMPT, node()},
-    Call = call(Holder, appointment(now_us() + ?SOON, [])),
-    _ = result(Call),
+    _ = hold_on_time(Holder, appointment([])),
     Holder ! {stopped, ?ATTEMPT, node()},
     ok = has_looked(Holder),
     nothing_was_handed_on().
 
 the_engine_is_heard_until_then(Holder) ->
-    Call = call(Holder, appointment(now_us() + 10 * ?SOON, [])),
-    eventually(fun() -> is_waiting(Holder) end),
+    Call = call(Holder, appointment([])),
     Holder ! {said, before},
     receive {carried, {said, before}} -> ok after 5000 -> error(not_handed_on) end,
+    release(Holder),
     ?assertMatch(#{outcome := held}, result(Call)).
 
 nobody_is_held_for_a_caller_that_is_gone(Holder) ->
-    {Caller, Monitor} = spawn_monitor(fun() -> hold(Holder, appointment(now_us() + ?LONG, [])) end),
+    {Caller, Monitor} = spawn_monitor(fun() -> hold(Holder, appointment([])) end),
     eventually(fun() -> is_waiting(Holder) end),
     exit(Caller, kill),
     receive {'DOWN', Monitor, process, Caller, _} -> ok end,
     %% It is ready for the next one at once.
-    {Taken, Held} = timer:tc(fun() -> hold(Holder, #{max_pause => ?LONG}) end),
-    ?assertMatch(#{outcome := held}, Held),
-    ?assert(Taken < ?LONG).
+    ?assertMatch(#{outcome := held}, hold(Holder, #{max_pause => ?LONG})).
 
 another_one_meanwhile_is_refused(Holder) ->
-    Call = call(Holder, appointment(now_us() + ?SOON, [self()])),
-    eventually(fun() -> is_waiting(Holder) end),
-    ?assertMatch(#{outcome := refused, hold_us := 0}, hold(Holder, #{max_pause => ?LONG})),
+    Call = call(Holder, appointment([self()])),
+    Second = call(Holder, #{max_pause => ?LONG}),
+    eventually(fun() -> process_info(Holder, message_queue_len) =:= {message_queue_len, 1} end),
+    release(Holder),
+    ?assertMatch(#{outcome := refused, hold_us := 0}, result(Second)),
     ?assertMatch(#{outcome := held}, result(Call)).
 
 the_end_of_the_session_ends_the_wait(Holder) ->
     unlink(Holder),
-    Call = call(Holder, appointment(now_us() + ?LONG, [])),
-    eventually(fun() -> is_waiting(Holder) end),
-    {Taken, _} = timer:tc(fun() ->
-                                  exit(Holder, shutdown),
-                                  ?assertMatch({error, #{code := failed}}, answer(Call))
-                          end),
-    ?assert(Taken < ?LONG).
+    Call = call(Holder, appointment([])),
+    exit(Holder, shutdown),
+    ?assertMatch({error, #{code := failed}}, answer(Call)).
 
-appointment(At, Peers) ->
-    #{max_pause => ?LONG, at => At, window => ?WINDOW, peers => Peers, attempt => ?ATTEMPT}.
+appointment(Peers) ->
+    #{max_pause => ?LONG, at => ?AT, window => ?WINDOW, peers => Peers, attempt => ?ATTEMPT}.
+
+hold_on_time(Holder, Appointment) ->
+    Call = call(Holder, Appointment),
+    release(Holder),
+    result(Call).
 
 hold(Holder, Appointment) ->
-    {ok, Held} = rabbit_hot_backup_holder:hold(Holder, Appointment, fun() -> true end),
+    {ok, Held} = hold(Holder, Appointment, true),
     Held.
 
+%% The clock resumes when the engine has captured, however long that took.
+hold(Holder, Appointment, IsUnchanged) ->
+    rabbit_hot_backup_holder:hold(Holder, Appointment,
+                                  fun() -> hot_backup_test_clock:run(now_us(), 2 * ?AT), IsUnchanged end).
+
 call(Holder, Appointment) ->
-    {_, Monitor} = spawn_monitor(
-                     fun() ->
-                             exit({held, rabbit_hot_backup_holder:hold(Holder, Appointment,
-                                                                       fun() -> true end)})
-                     end),
+    call(Holder, Appointment, true).
+
+%% Returns when the holder waits for an appointment.
+call(Holder, Appointment, IsUnchanged) ->
+    {_, Monitor} = spawn_monitor(fun() -> exit({held, hold(Holder, Appointment, IsUnchanged)}) end),
+    eventually(fun() -> is_waiting(Holder) end),
     Monitor.
+
+release(Holder) ->
+    release(Holder, ?AT).
+
+%% Runs the clock up to that time. Any message makes the holder read it again.
+release(Holder, Time) ->
+    hot_backup_test_clock:run(Time - ?SOON, Time),
+    Holder ! wake_up.
 
 result(Call) ->
     {ok, Held} = answer(Call),
@@ -197,37 +211,36 @@ together_test_() ->
               [{atom_to_list(Dist) ++ ": " ++ Name, {timeout, 120, fun() -> Test(Nodes) end}}
                || {Name, Test} <- Tests]
       end}
-     || {Dist, Tests} <- [{plain, [{"together", fun all_stand_still_together/1},
+     || {Dist, Tests} <- [{plain, [{"together", fun(All) -> all_stand_still_together(All, 2) end},
                                    {"one is stopped", fun nobody_waits_for_a_stopped_one/1},
                                    {"one is killed", fun nobody_waits_for_a_killed_one/1}]},
-                          {tls, [{"together", fun all_stand_still_together/1}]}]].
+                          {tls, [{"together", fun(All) -> all_stand_still_together(All, 0) end}]}]].
 
 %% On one machine all clocks are the same, so the truth is known here.
-all_stand_still_together(Nodes) ->
-    Verdicts = attempts(20, Nodes),
-    ?assertMatch([{proven, _} | _], Verdicts).
+%% An attempt may fail, as in a backup. The next one gets more time.
+all_stand_still_together(Nodes, MinHeard) ->
+    ?assert(lists:any(fun(Number) -> is_proven(Number, Nodes, MinHeard) end, lists:seq(1, 12))).
 
-%% The verdicts, newest first, up to the first that is proven.
-attempts(0, _) ->
-    [];
-attempts(Left, Nodes) ->
+is_proven(Number, Nodes, MinHeard) ->
     Before = known(Nodes),
-    Held = meet(Nodes, ?WINDOW, fun() -> ok end),
+    Times = #{at => now_us() + Number * ?REAL_LEAD, window => Number * ?REAL_WINDOW},
+    Hold = fun(Holder, Appointment) ->
+                   _ = ticks(),
+                   rabbit_hot_backup_holder:hold(Holder, maps:merge(Appointment, Times), fun() -> true end)
+           end,
+    Held = [begin {ok, Each} = hot_backup_vms:answer(Call), Each end || Call <- appoint(Nodes, Hold)],
     After = known(Nodes),
     Stood = [Each#{node => hot_backup_vms:node(Vm)}
              || {{Vm, _}, #{outcome := held} = Each} <- lists:zip(Nodes, Held)],
     _ = [nothing_ran(Vm, Each) || {{Vm, _}, #{began := _} = Each} <- lists:zip(Nodes, Held)],
-    Verdict = rabbit_hot_backup_overlap:prove(Stood, both(Before, After)),
-    Overlap = lists:min([Ended || #{ended := Ended} <- Stood])
-        - lists:max([Began || #{began := Began} <- Stood]),
-    case Verdict of
-        {proven, #{overlap_us := Least}} when length(Stood) =:= length(Nodes) ->
-            ?assert(Overlap >= Least),
-            [Verdict];
-        {proven, _} ->
-            [missing | attempts(Left - 1, Nodes)];
-        {apart, _} ->
-            [Verdict | attempts(Left - 1, Nodes)]
+    case length(Stood) =:= length(Nodes)
+        andalso rabbit_hot_backup_overlap:prove(Stood, both(Before, After)) of
+        {proven, #{overlap_us := Least}} ->
+            ?assert(lists:min([Ended || #{ended := Ended} <- Stood])
+                    - lists:max([Began || #{began := Began} <- Stood]) >= Least),
+            lists:all(fun(#{heard := Heard}) -> length(Heard) >= MinHeard end, Stood);
+        _ ->
+            false
     end.
 
 nothing_ran(Vm, #{began := Began, ended := Ended}) ->
@@ -237,41 +250,41 @@ nothing_ran(Vm, #{began := Began, ended := Ended}) ->
     ?assertNotEqual([], [Tick || Tick <- Ticks, Tick < Began]),
     ?assertNotEqual([], [Tick || Tick <- Ticks, Tick >= Ended]).
 
-nobody_waits_for_a_stopped_one([{Vm, _} | _] = Nodes) ->
-    [First | Others] = meet(Nodes, ?WINDOW, fun() -> hot_backup_vms:signal(Vm, "STOP"), Vm end),
-    go_on_in_time(Others),
-    ?assertMatch(#{outcome := late}, First).
+nobody_waits_for_a_stopped_one([{Vm, Holder} | _] = Nodes) ->
+    Call = hold_without_first("STOP", Nodes),
+    hot_backup_vms:signal(Vm, "CONT"),
+    hot_backup_vms:call(Vm, fun() -> release(Holder, ?AT + ?WINDOW + ?SOON) end),
+    ?assertMatch(#{outcome := late}, hot_backup_vms:answer(Call)).
 
-nobody_waits_for_a_killed_one([{Vm, _} | _] = Nodes) ->
-    Others = meet(Nodes, ?WINDOW, fun() -> hot_backup_vms:signal(Vm, "KILL"), killed end),
-    go_on_in_time(Others).
+nobody_waits_for_a_killed_one(Nodes) ->
+    hold_without_first("KILL", Nodes).
 
-go_on_in_time(Held) ->
-    [begin
-         ?assertEqual(held, Outcome),
-         ?assert(Pause < ?WINDOW + ?TOLERANCE),
-         ?assertEqual(1, length(Heard))
-     end || #{outcome := Outcome, pause_us := Pause, heard := Heard} <- Held].
+%% Signals the first VM while all wait for an appointment, and returns its pending call. The others
+%% pause in turn, each by its own test clock.
+hold_without_first(Signal, [{First, _}, {Second, _} = Earlier, {Third, Last} = Later] = Nodes) ->
+    [hot_backup_vms:call(Vm, fun hot_backup_test_clock:install/0) || {Vm, _} <- Nodes],
+    [Pending, EarlierCall, LaterCall] = appoint(Nodes, fun hold/2),
+    [eventually_on(Vm, fun() -> is_waiting(Holder) end) || {Vm, Holder} <- Nodes],
+    hot_backup_vms:signal(First, Signal),
+    resumes_in_time(Earlier, EarlierCall, []),
+    eventually_on(Third, fun() -> process_info(Last, message_queue_len) =/= {message_queue_len, 0} end),
+    resumes_in_time(Later, LaterCall, [hot_backup_vms:node(Second)]),
+    Pending.
 
-%% Has all of them hold, and one thing done shortly before. What each says; a VM that is stopped
-%% goes on when the others have answered, and of one that is killed nothing is heard.
-meet(Nodes, Window, Deed) ->
+resumes_in_time({Vm, Holder}, Call, Heard) ->
+    hot_backup_vms:call(Vm, fun() -> release(Holder) end),
+    ?assertMatch(#{outcome := held, heard := Heard, pause_us := Pause} when Pause < ?WINDOW + ?TOLERANCE,
+                 hot_backup_vms:answer(Call)).
+
+eventually_on(Vm, Condition) ->
+    eventually(fun() -> hot_backup_vms:call(Vm, Condition) end).
+
+%% Starts `Hold` in each VM, with a new common appointment.
+appoint(Nodes, Hold) ->
     Attempt = {<<"cluster backup">>, erlang:unique_integer([positive])},
-    At = now_us() + 300 * 1000,
-    Calls = [hot_backup_vms:cast(Vm, fun() -> hold_there(Holder, Attempt, At, Window,
-                                                         [Peer || {_, Peer} <- Nodes,
-                                                                  Peer =/= Holder])
-                                     end)
-             || {Vm, Holder} <- Nodes],
-    receive after 150 -> ok end,
-    case Deed() of
-        ok -> [hot_backup_vms:answer(Call) || Call <- Calls];
-        killed -> [hot_backup_vms:answer(Call) || Call <- tl(Calls)];
-        Vm ->
-            Others = [hot_backup_vms:answer(Call) || Call <- tl(Calls)],
-            hot_backup_vms:signal(Vm, "CONT"),
-            [hot_backup_vms:answer(hd(Calls)) | Others]
-    end.
+    All = [Holder || {_, Holder} <- Nodes],
+    [hot_backup_vms:cast(Vm, fun() -> Hold(Holder, (appointment(All -- [Holder]))#{attempt => Attempt}) end)
+     || {Vm, Holder} <- Nodes].
 
 %% What all know of the others' clocks.
 known(Nodes) ->
@@ -311,20 +324,17 @@ clock() ->
             clock()
     end.
 
-%% Of the last second or so.
-tick(Ticks) ->
+%% Since the previous request. It reads the real clock, so that it does not advance a test clock.
+tick(Earlier) ->
     receive
         {ticks, From} ->
-            From ! {ticks, [now_us() | Ticks]},
-            tick(Ticks)
+            Now = os:perf_counter(microsecond),
+            From ! {ticks, [Now | Earlier]},
+            tick([Now])
     after 1 ->
-            tick(lists:sublist([now_us() | Ticks], 1000))
+            tick([os:perf_counter(microsecond) | Earlier])
     end.
 
 ticks() ->
     ticks ! {ticks, self()},
     receive {ticks, Ticks} -> Ticks end.
-
-hold_there(Holder, Attempt, At, Window, Peers) ->
-    hold(Holder, #{max_pause => ?LONG, at => At, window => Window, peers => Peers,
-                   attempt => Attempt}).

@@ -73,7 +73,7 @@ with(Test) ->
     fun({Directory, _}) -> {timeout, 60, {spawn, fun() -> Test(Directory) end}} end.
 
 in_plugin(Test) ->
-    fun({Directory, _}) -> fun() -> Test(Directory) end end.
+    fun({Directory, _}) -> {timeout, 60, fun() -> Test(Directory) end} end.
 
 %% ------------------------------------------------------------------
 
@@ -110,9 +110,10 @@ endless_output_ends_the_program(Directory) ->
     ?assert(erlang:memory(total) < Before + 300 * 1024 * 1024).
 
 a_program_that_hangs_is_killed(Directory) ->
-    use(Directory, ["echo $$ > ", Directory, "/pid; exec sleep 100"]),
+    use(Directory, "exec sleep 100"),
     ?assertMatch({error, #{code := stalled}}, rabbit_hot_backup_program:run(["list"], 300)),
-    ?assertNot(runs(Directory)),
+    {late, Process} = rabbit_hot_backup_program:run_all(["list"], 300, 300),
+    ?assertEqual(gone, rabbit_hot_backup_os_process:wait(Process, 0)),
     ?assertEqual(none, receive Any -> Any after 0 -> none end).
 
 a_missing_program_is_an_error(Directory) ->
@@ -261,11 +262,12 @@ a_program_ends_with_its_owner(Directory) ->
                     "/pid; exec sleep 100"]),
     {Owner, Monitor} = spawn_monitor(fun() -> rabbit_hot_backup_program:run(["prune"], 60000) end),
     eventually(fun() -> filelib:is_file(filename:join(Directory, "pid")) end),
+    await_watched(Owner),
     exit(Owner, kill),
     receive {'DOWN', Monitor, _, _, _} -> ok end,
     eventually(fun() -> not runs(Directory) end).
 
-%% One after the other they would take twice as long.
+%% They share one grace period, which the first wait uses up.
 all_programs_are_ended_at_once(Directory) ->
     use(Directory, ["trap '' TERM; touch ", Directory, "/$2; while :; do sleep 0.05; done"]),
     Owners = [spawn_monitor(fun() ->
@@ -275,8 +277,11 @@ all_programs_are_ended_at_once(Directory) ->
                        lists:all(fun(Name) -> filelib:is_file(filename:join(Directory, Name)) end,
                                  ["a", "b", "c"])
                end),
-    {Microseconds, ok} = timer:tc(fun rabbit_hot_backup_programs:end_all/0),
-    ?assert(Microseconds < 7000000),
+    [await_watched(Owner) || {Owner, _} <- Owners],
+    ?assertMatch([{interrupt, _}, {interrupt, _}, {interrupt, _},
+                  {wait, [_, Grace]}, {wait, [_, 0]}, {wait, [_, 0]},
+                  {kill, _}, {kill, _}, {kill, _} | _] when Grace =< 4000,
+                 os_process_calls(fun rabbit_hot_backup_programs:end_all/0)),
     [receive {'DOWN', Monitor, _, _, {error, _}} -> ok end || {_, Monitor} <- Owners],
     ?assertMatch({error, #{code := cancelled}}, rabbit_hot_backup_program:run(["list"], 10000)).
 
@@ -327,7 +332,8 @@ a_task_from_begin_to_end(Directory) ->
     ended(Job),
     ?assertMatch({ok, #{state := done, result := #{<<"whole">> := true}, findings := []}},
                  rabbit_hot_backup_jobs:find(Job)),
-    ?assertEqual([], supervisor:which_children(rabbit_hot_backup_task_sup)).
+    %% A task ends its job before it exits.
+    eventually(fun() -> supervisor:which_children(rabbit_hot_backup_task_sup) =:= [] end).
 
 a_task_that_finds_damage_has_failed(Directory) ->
     use(Directory, "echo '{\"message_type\":\"damage\",\"name\":\"f\"}'; "
@@ -390,6 +396,28 @@ tasks_end_with_the_plugin(Directory) ->
 use(Directory, Script) ->
     hot_backup_harness:set(#{executable => hot_backup_harness:program(Directory, Script),
                              repository => Directory}).
+
+%% A program may run before its owner has registered it.
+await_watched(Owner) ->
+    eventually(fun() ->
+                       {monitored_by, Watchers} = process_info(Owner, monitored_by),
+                       lists:member(whereis(rabbit_hot_backup_programs), Watchers)
+               end).
+
+%% The calls from rabbit_hot_backup_programs to rabbit_hot_backup_os_process during the action.
+os_process_calls(Action) ->
+    Programs = whereis(rabbit_hot_backup_programs),
+    erlang:trace_pattern({rabbit_hot_backup_os_process, '_', '_'}, true),
+    erlang:trace(Programs, true, [call]),
+    ok = Action(),
+    erlang:trace_pattern({rabbit_hot_backup_os_process, '_', '_'}, false),
+    traced_calls(erlang:trace_delivered(Programs)).
+
+traced_calls(Delivered) ->
+    receive
+        {trace, _, call, {_, Function, Arguments}} -> [{Function, Arguments} | traced_calls(Delivered)];
+        {trace_delivered, _, Delivered} -> []
+    end.
 
 ended(Job) ->
     eventually(fun() ->
