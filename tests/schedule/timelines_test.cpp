@@ -1,5 +1,7 @@
 // Timelines on real brokers: rollbacks, staging restores, reverted disks and departed members, with
 // retention and off-site copies.
+#include "sidecar/repository/annotations.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -73,6 +75,26 @@ void copy_tree(const fs::path& from, const fs::path& to) {
         }
     }
     fs::copy(from, to, fs::copy_options::recursive | fs::copy_options::skip_symlinks);
+}
+
+// The broker has several verified backups.
+void check_health_follows_verdict(const Broker& broker) {
+    using namespace hot_backup;
+    const auto repository = Repository::open(posix_file_system(), broker.repository());
+    const auto newest = ids_in(broker.repository()).back();
+    const auto began = std::chrono::steady_clock::now();
+    record_check(repository, newest, CheckKind::booted, finished_check(began, 1, 1, "4.2.5"));
+    CHECK_THAT(health_of(broker), Contains("failed its restore drill"));
+    CHECK(broker.eval("{Backups, _} = rabbit_hot_backup_catalogue:list(),"
+                      " {ok, Next} = rabbit_hot_backup_listing:to_drill(Backups),"
+                      " maps:get(<<\"backup\">>, Next).") == erlang::binary(newest));
+
+    auto summary = repository.read_manifest(newest).summary();
+    summary.stamp = {};
+    summary.instant += 24h;
+    const Lock lock(posix_file_system(), broker.repository(), "create");
+    BackupWriter(repository, lock, summary.instant).publish(summary, summary.instant);
+    CHECK_THAT(health_of(broker), Contains("dated in the future"));
 }
 
 }  // namespace
@@ -195,6 +217,7 @@ TEST_CASE("a reverted disk starts a timeline, and a backup of its snapshot is no
     run_round(broker, repository);
     CHECK(health_of(broker) == "ok");
     CHECK(ids_in(copies).front() == second);
+    check_health_follows_verdict(broker);
 }
 
 TEST_CASE(

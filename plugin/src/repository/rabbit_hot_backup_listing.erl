@@ -2,7 +2,7 @@
 %% has is in docs/json.md.
 -module(rabbit_hot_backup_listing).
 
--export([of_node/1, managed/1, bootable/1, newest/1, newest_verified/1]).
+-export([of_node/1, managed/1, bootable/1, newest/1, newest_verified/1, to_drill/1]).
 -export([instant/1, time/2, pause_us/1]).
 -export([timeline/1]).
 
@@ -39,6 +39,11 @@ newest(Backups) -> {ok, lists:last(Backups)}.
 -spec newest_verified([backup()]) -> {ok, backup()} | none.
 newest_verified(Backups) ->
     newest([Backup || #{<<"checked">> := true} = Backup <- Backups]).
+
+-spec to_drill([backup()]) -> {ok, backup()} | none.
+%% A backup that failed its drill is tried again: a pass of an older one would hide the failure.
+to_drill(Backups) ->
+    newest([Backup || #{<<"verified">> := #{<<"outcome">> := <<"intact">>}} = Backup <- bootable(Backups)]).
 
 -spec instant(backup()) -> float().
 %% What it is a backup of, in seconds of Unix time.

@@ -101,7 +101,9 @@ perform(make_room_on_all, _) ->
 perform(find_verified, _) ->
     ok = rabbit_hot_backup_catalogue:changed(),
     rabbit_hot_backup_catalogue:view(
-      fun({Backups, _}) -> newest_verified(rabbit_hot_backup_listing:of_node(Backups)) end);
+      fun({Backups, _}) ->
+              id_of(rabbit_hot_backup_listing:newest_verified(rabbit_hot_backup_listing:of_node(Backups)))
+      end);
 perform({verify, Backup, Timeout}, _) ->
     check(verify, fun rabbit_hot_backup:start_verification/2, Backup, now_ms() + Timeout);
 perform({defer, next_round, Backups}, Schedule) ->
@@ -146,7 +148,7 @@ perform({after_hook, Backup, Manifest, Error}, _) ->
     after_hook(Backup, Manifest, "failed", rabbit_hot_backup_protocol:format_error(Error));
 perform(drill, _) ->
     case backups() of
-        {ok, Backups} -> drill(newest_verified(rabbit_hot_backup_listing:bootable(Backups)));
+        {ok, Backups} -> drill(id_of(rabbit_hot_backup_listing:to_drill(Backups)));
         {error, Error} -> {failed, drill, Error, none}
     end.
 
@@ -167,12 +169,9 @@ backups() ->
         {Backups, _} -> {ok, Backups}
     end.
 
--spec newest_verified([rabbit_hot_backup_program:object()]) -> binary() | none.
-newest_verified(Backups) ->
-    case rabbit_hot_backup_listing:newest_verified(Backups) of
-        {ok, #{<<"backup">> := Backup}} -> Backup;
-        none -> none
-    end.
+-spec id_of({ok, rabbit_hot_backup_program:object()} | none) -> binary() | none.
+id_of({ok, #{<<"backup">> := Backup}}) -> Backup;
+id_of(none) -> none.
 
 -spec is_shared_with(node(), Backup :: binary()) -> boolean().
 %% Whether that node's part is in this node's repository.
