@@ -12,7 +12,7 @@ StampProposal propose_stamp(const Repository& repository, const BackupWriter& wr
                             const NodeState& node) {
     StampProposal proposal;
     auto highest = std::max(sequence_at(time_of_backup(writer.id())),
-                            node.issued.empty() ? 0 : node.issued.front());
+                            node.issued.empty() ? node.forgotten : node.issued.front());
     for (const Succession& succession : node.data.succeeds) {
         highest = std::max(highest, succession.through);
     }

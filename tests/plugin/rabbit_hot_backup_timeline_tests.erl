@@ -29,6 +29,6 @@ a_new_member_keeps_its_instance_and_learns_the_successions_test() ->
     #{instance := Instance} = New = initial(),
     Member = stamped(7, restored(initial())),
     Peers = [succeeding([{<<"initial">>, Through, <<>>}], Member) || Through <- [5, 3]],
-    ?assertMatch(#{instance := Instance, joined := true, issued := [], first := 7,
+    ?assertMatch(#{instance := Instance, joined := true, issued := [], first := 7, forgotten := 7,
                    succeeds := [{<<"initial">>, 5, <<>>}]}, merged(New, Peers)),
     ?assertMatch(#{joined := false}, merged(Member, Peers)).

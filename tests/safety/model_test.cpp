@@ -67,4 +67,28 @@ TEST_CASE("no combination of recoveries costs a backup") {
                            Recovery::membership}));
 }
 
+TEST_CASE("a reverted member does not take its later replacement for a predecessor") {
+    Site site(Storage::disk, false);
+    auto time = repository_test::sample_time();
+    SimulatedBroker cluster("data", {"rabbit@a", "rabbit@b", "rabbit@c"});
+    const auto back_up = [&] {
+        return cluster.back_up(site.open(), time += std::chrono::hours(1));
+    };
+    back_up();
+    cluster.join("rabbit@d");
+    if (GENERATE(false, true)) {
+        back_up();
+    }
+    const NodeState reverted = cluster.members().back();
+    cluster.leave(3);
+    if (GENERATE(false, true)) {
+        cluster.join("rabbit@d");
+    }
+    const std::set later{back_up(), back_up(), back_up()};
+    for (const auto& decision :
+         plan_prune(site.open(), {.rules = {.last = 1}, .time = time, .node = reverted})) {
+        CHECK((decision.kept() || !later.contains(decision.backup.id)));
+    }
+}
+
 }  // namespace model_cases

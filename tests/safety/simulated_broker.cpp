@@ -54,7 +54,11 @@ void SimulatedBroker::succeed(const Succession& succession) {
 }
 
 void SimulatedBroker::join(const std::string& node) {
-    members_.push_back({node, data(), true, random_uuid(), true});
+    std::uint64_t last = 0;
+    for (const NodeState& member : members_) {
+        last = std::max(last, member.issued.empty() ? member.forgotten : member.issued.front());
+    }
+    members_.push_back({node, data(), true, random_uuid(), last > 0, {}, last});
 }
 
 void SimulatedBroker::leave(std::size_t member) {

@@ -2,6 +2,7 @@
 // `messages --from-directory`.
 #include "sidecar/backup/file_backup.hpp"
 #include "sidecar/contents/checked_node.hpp"
+#include "sidecar/restore/restore.hpp"
 #include "sidecar/storage/noatime_read.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/sandbox/support.hpp"
@@ -47,6 +48,9 @@ struct KilledNode {
         broker.kill9();
         node = broker.node();
         copy_remains(broker, files.path());
+        // It may have written nothing since its backup, so only this file shows which is newer.
+        const auto identity = node + std::string(hot_backup::identity_suffix);
+        fs::copy_file(broker.data_base() / identity, files / identity);
     }
 };
 
@@ -190,9 +194,10 @@ TEST_CASE("without a boot: restore --into brings the queues and keeps what the t
 
     // A scheduled drill takes the newest of these.
     CHECK(target
-              .eval(R"(Own = #{<<"node">> => atom_to_binary(node())},
-                       [Own] =:= rabbit_hot_backup_listing:bootable(
-                                   [Own, Own#{<<"bootable">> => false}]).)")
+              .eval(R"(Own = #{<<"relation">> => <<"own">>,
+                               <<"verified">> => #{<<"outcome">> => <<"intact">>}},
+                       {ok, Own} =:= rabbit_hot_backup_listing:to_drill(
+                                       [Own, Own#{<<"bootable">> => false}]).)")
               .is_atom("true"));
 }
 

@@ -52,14 +52,12 @@ stamped(Sequence, #{first := First, issued := Issued, forgotten := Forgotten} = 
 
 -spec merged(timeline(), Peers :: [timeline()]) -> timeline().
 %% The members of a cluster adopt the latest timeline, and pool what they know about it.
-merged(#{joined := Joined, issued := Issued} = Own, Peers) ->
+merged(Own, Peers) ->
     {_, Name, Latest} = lists:max([{Of =/= ?INITIAL, Of, One} || #{name := Of} = One <- [Own | Peers]]),
     Values = fun(Key) -> [map_get(Key, One) || #{name := Of} = One <- [Own | Peers], Of =:= Name] end,
-    HasBackups = lists:any(fun(#{first := First}) -> First > 0 end, Peers),
     Pooled = acknowledged(lists:append(Values(acknowledged)),
                           succeeding(lists:append(Values(succeeds)), Latest)),
-    with_own(Own#{joined := Joined orelse (Issued =:= [] andalso HasBackups)},
-             Pooled#{first := earliest(Values(first))}).
+    with_own(joining(Own, Peers), Pooled#{first := earliest(Values(first))}).
 
 -spec acknowledged([name()], timeline()) -> timeline().
 acknowledged(Names, #{acknowledged := Known} = Timeline) ->
@@ -82,6 +80,14 @@ to_json(#{name := Name, first := First, restored_at := Restored, succeeds := Suc
       succeeds => [#{timeline => Of, through => Through, node => Node} || {Of, Through, Node} <- Successions]}.
 
 %% ------------------------------------------------------------------
+
+-spec joining(timeline(), Peers :: [timeline()]) -> timeline().
+%% A member without backups continues the sequence numbers of the others.
+joining(#{issued := []} = Own, Peers) ->
+    Last = lists:max([hd(Issued ++ [Forgotten]) || #{issued := Issued, forgotten := Forgotten} <- [Own | Peers]]),
+    Own#{joined := Last > 0, forgotten := Last};
+joining(Own, _) ->
+    Own.
 
 -spec with_own(Own :: timeline(), Shared :: timeline()) -> timeline().
 with_own(Own, Shared) ->

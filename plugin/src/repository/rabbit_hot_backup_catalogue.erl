@@ -57,9 +57,9 @@
                 listing = {[], undefined} :: listing(),
                 space = unknown :: {ok, space()} | unknown,
                 encrypted = unknown :: boolean() | unknown,
+                timeline :: binary() | undefined,  % once it was asked for
                 assessment = #{} :: rabbit_hot_backup_assessment:assessment(),
                 basis :: term(),  % of the assessment
-                timeline :: binary() | undefined,  % once it was asked for
                 read :: integer() | undefined,  % when, in seconds of the monotonic clock
                 %% The object storage of which all this is believed until changed/0.
                 believed :: binary() | undefined,

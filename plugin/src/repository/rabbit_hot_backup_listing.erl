@@ -2,7 +2,7 @@
 %% has is in docs/json.md.
 -module(rabbit_hot_backup_listing).
 
--export([of_node/1, managed/1, bootable/1, newest/1, newest_verified/1, to_drill/1]).
+-export([of_node/1, managed/1, newest/1, newest_verified/1, to_drill/1]).
 -export([instant/1, time/2, pause_us/1]).
 -export([timeline/1]).
 

@@ -17,7 +17,7 @@ struct NodeState {
     std::string instance = {};  // empty: a filter
     bool joined = false;        // it entered a cluster that had backups, perhaps under an old name
     std::vector<std::uint64_t> issued = {};      // its last sequence numbers, newest first
-    std::uint64_t forgotten = 0;                 // the highest one that has left `issued`
+    std::uint64_t forgotten = 0;                 // the highest one before `issued`
     std::optional<Timestamp> restored = {};      // when a restore started its timeline
     std::string forked_from = {};                // the timeline on which it found a foreign backup
     std::vector<std::string> acknowledged = {};  // other timelines

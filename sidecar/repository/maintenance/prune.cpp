@@ -196,7 +196,8 @@ private:
         }
     }
 
-    // A node that shares its timeline with a clone manages none of it.
+    // A node that shares its timeline with a clone manages none of it. Backups that postdate a
+    // member are left to the members that made them.
     void mark_scope() {
         const auto lineages = lineages_of(origins_.readable);
         const bool is_forked =
@@ -205,7 +206,9 @@ private:
             });
         for (const BackupOrigin& origin : origins_.readable) {
             PruneDecision& decision = decision_of(origin);
-            const auto relation = relation_of(origin, lineages[origin.lineage], scope_);
+            const auto relation = !is_forked && postdates_node(origin, scope_)
+                                      ? BackupRelation::other_node
+                                      : relation_of(origin, lineages[origin.lineage], scope_);
             decision.identity = origin.identity;
             decision.timeline = origin.timeline;
             decision.in_scope = is_managed(relation) && !is_forked;

@@ -46,6 +46,20 @@ void find_head(BackupOrigin& origin, const TimelineSpans& spans) {
     origin.head_since = spans.at(origin.head).since;
 }
 
+bool is_live_on_timeline(const BackupOrigin& origin, const NodeState& node) {
+    return !node.instance.empty() && !origin.offline && origin.identity == node.data.id &&
+           origin.timeline == node.data.timeline;
+}
+
+// Among its nodes; 0 if one has no stamp.
+std::uint64_t lowest_sequence(const BackupOrigin& origin) {
+    std::uint64_t lowest = origin.sequence;
+    for (const auto& [name, stamp] : origin.nodes) {
+        lowest = std::min(lowest, stamp.sequence);
+    }
+    return lowest;
+}
+
 }  // namespace
 
 void follow_successions(std::vector<BackupOrigin>& origins, const NodeState& node) {
@@ -85,17 +99,23 @@ bool is_in_history_of(const BackupOrigin& origin, const BackupOrigin& last) {
 
 std::optional<std::uint64_t> foreign_sequence(const BackupOrigin& origin, const NodeState& node) {
     const auto own = origin.nodes.find(node.node);
-    if (node.instance.empty() || own == origin.nodes.end() || own->second.instance.empty() ||
-        origin.offline || origin.identity != node.data.id ||
-        origin.timeline != node.data.timeline) {
+    if (!is_live_on_timeline(origin, node) || own == origin.nodes.end() ||
+        own->second.instance.empty()) {
         return std::nullopt;
     }
     const BackupStamp& stamp = own->second;
-    const bool is_explained = stamp.instance == node.instance
-                                  ? stamp.sequence <= node.forgotten ||
-                                        std::ranges::count(node.issued, stamp.sequence) > 0
-                                  : node.joined;
-    return is_explained ? std::nullopt : std::optional(stamp.sequence);
+    const bool is_own =
+        stamp.instance == node.instance &&
+        (stamp.sequence <= node.forgotten || std::ranges::count(node.issued, stamp.sequence) > 0);
+    const bool is_of_predecessor =
+        stamp.instance != node.instance && node.joined &&
+        (node.issued.empty() || lowest_sequence(origin) < node.issued.back());
+    return is_own || is_of_predecessor ? std::nullopt : std::optional(stamp.sequence);
+}
+
+bool postdates_node(const BackupOrigin& origin, const NodeState& node) {
+    return is_live_on_timeline(origin, node) &&
+           lowest_sequence(origin) > (node.issued.empty() ? node.forgotten : node.issued.front());
 }
 
 bool is_later_timeline(std::string_view one, std::string_view other) {

@@ -24,6 +24,10 @@ bool is_in_history_of(const BackupOrigin& origin, const BackupOrigin& last);
 // node cannot have made: it was cloned, or its disk was reverted.
 std::optional<std::uint64_t> foreign_sequence(const BackupOrigin& origin, const NodeState& node);
 
+// Whether the backup is on the node's timeline, but newer than the last one that the node knows of.
+// It may have missed the backup, or its cluster may have been reverted since.
+bool postdates_node(const BackupOrigin& origin, const NodeState& node);
+
 // The members of a cluster adopt the later of their timelines.
 bool is_later_timeline(std::string_view one, std::string_view other);
 
