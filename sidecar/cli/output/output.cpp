@@ -273,10 +273,6 @@ std::string format_pause(std::uint64_t microseconds) {
     return text.data();
 }
 
-std::string plural(std::uint64_t count, std::string_view one, std::string_view many) {
-    return std::to_string(count).append(" ").append(count == 1 ? one : many);
-}
-
 std::string pad(std::string_view text, std::size_t width) {
     const std::size_t columns = count_code_points(text);
     std::string padded(text);

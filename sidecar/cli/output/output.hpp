@@ -7,6 +7,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/json.hpp"
+#include "sidecar/base/plural.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/output/printable.hpp"
 #include "sidecar/cli/output/verbosity.hpp"
@@ -114,8 +115,6 @@ std::string describe_stored(std::uint64_t bytes, std::uint64_t stored_bytes,
 std::string format_duration(double seconds);
 // "6.1 ms", of microseconds.
 std::string format_pause(std::uint64_t microseconds);
-// "1 queue", "2 queues".
-std::string plural(std::uint64_t count, std::string_view one, std::string_view many);
 // Pads with spaces to `width` columns, counting code points of UTF-8.
 std::string pad(std::string_view text, std::size_t width);
 

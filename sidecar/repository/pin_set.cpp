@@ -1,11 +1,10 @@
-#include "sidecar/cli/reader_pins.hpp"
+#include "sidecar/repository/pin_set.hpp"
 
 #include <utility>
 
 namespace hot_backup {
 
-void ReaderPins::add(const std::vector<Repository>& repositories,
-                     const std::vector<std::string>& ids) {
+void PinSet::add(const std::vector<Repository>& repositories, const std::vector<std::string>& ids) {
     if (ids.empty()) {
         return;
     }
@@ -14,7 +13,7 @@ void ReaderPins::add(const std::vector<Repository>& repositories,
     }
 }
 
-void ReaderPins::add_one(const std::vector<Repository>& repositories, const std::string& id) {
+void PinSet::add_one(const std::vector<Repository>& repositories, const std::string& id) {
     const Repository& repository = repositories.front();
     add(repositories, {repository.cluster_of(id).value_or(id)});
     if (!repository.has_backup(id)) {
@@ -22,7 +21,7 @@ void ReaderPins::add_one(const std::vector<Repository>& repositories, const std:
     }
 }
 
-void ReaderPins::persist(std::string_view task) {
+void PinSet::persist(std::string_view task) {
     if (std::exchange(persistent_, true)) {
         return;
     }
@@ -35,19 +34,15 @@ void ReaderPins::persist(std::string_view task) {
     }
 }
 
-void ReaderPins::complete() noexcept {
+void PinSet::complete() noexcept {
     for (BackupPin& pin : pins_) {
         pin.complete();
     }
 }
 
-void ReaderPins::report_failure(const BackupPin& pin) {
-    if (!pin.failure()) {
-        return;
-    }
-    output_.warning(*pin.failure());
-    if (report_ == Report::message) {
-        output_.message({{"message_type", "not_pinned"}, {"message", *pin.failure()}});
+void PinSet::report_failure(const BackupPin& pin) {
+    if (pin.failure()) {
+        on_failure_(*pin.failure());
     }
 }
 
