@@ -29,7 +29,7 @@ std::vector<QueueName> running_everywhere(const std::vector<ServedNode>& nodes) 
 }  // namespace
 
 ContentComparison::ContentComparison(const BackupSet& backup, const std::vector<NodeFiles>& nodes,
-                                     TransferSource source, const std::vector<ServedNode>& started,
+                                     SourceNodes source, const std::vector<ServedNode>& started,
                                      const std::string& booted_version,
                                      std::function<void()> interrupt, ComparisonProgress progress)
     : nodes_(nodes),
@@ -38,10 +38,10 @@ ContentComparison::ContentComparison(const BackupSet& backup, const std::vector<
       interrupt_(std::move(interrupt)),
       progress_(std::move(progress)),
       files_(backup, [this](std::uint64_t) { keep_alive(); }),
-      recorded_(backup),
-      served_(list_contents(running_everywhere(started), source_)) {
+      recorded_(backup) {
+    source_.await(running_everywhere(started));
     for (const auto& queue : running_everywhere(started)) {
-        if (const auto& contents = served_.at(queue);
+        if (const auto& contents = source_.contents().at(queue);
             contents.node == nullptr && contents.out_of_reach.empty()) {
             throw Error(ErrorCode::failed,
                         describe(queue) + " of the backup stopped in the sandbox broker",
@@ -52,7 +52,7 @@ ContentComparison::ContentComparison(const BackupSet& backup, const std::vector<
 
 std::vector<QueueName> ContentComparison::running_queues() const {
     std::vector<QueueName> queues;
-    for (const auto& [queue, contents] : served_) {
+    for (const auto& [queue, contents] : source_.contents()) {
         if (contents.node != nullptr) {
             queues.push_back(queue);
         }
@@ -72,7 +72,7 @@ std::optional<Shortfall> ContentComparison::shortfall(const QueueName& queue) {
         if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
             throw;
         }
-        const auto& served = served_.at(queue);
+        const auto& served = source_.contents().at(queue);
         return served.messages
                    ? find_shortfall(recorded, *served.messages + served.dead_letters, std::nullopt)
                    : std::nullopt;
@@ -81,7 +81,7 @@ std::optional<Shortfall> ContentComparison::shortfall(const QueueName& queue) {
 
 ContentVerdict ContentComparison::compare(const QueueName& queue) {
     keep_alive();
-    auto contents = served_.at(queue);
+    auto contents = source_.contents().at(queue);
     if (contents.type == "stream") {
         contents.node = &replica_to_read(contents);
     }
@@ -99,7 +99,7 @@ ContentVerdict ContentComparison::compare(const QueueName& queue) {
         if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
             throw;
         }
-        for (const auto& node : source_) {
+        for (const auto& node : source_.nodes()) {
             node.broker.wait(std::chrono::milliseconds(50));  // throws if the broker has ended
         }
         return {.obstacle = error.what()};
@@ -111,9 +111,7 @@ void ContentComparison::keep_alive() const {
         interrupt_();
     }
     progress_(consumed_bytes_);
-    for (const auto& node : source_) {
-        node.broker.keep_alive();
-    }
+    source_.keep_alive();
 }
 
 // One whose files end where the stream does now: the boot has neither cut nor refilled it.
@@ -122,7 +120,7 @@ const SourceNode& ContentComparison::replica_to_read(const Contents& stream) con
         const auto files = nodes_[number].streams.find(stream.directory);
         if (files != nodes_[number].streams.end() && files->second &&
             files->second->last == stream.last_offset) {
-            return source_[number];
+            return source_.nodes()[number];
         }
     }
     return *stream.node;
@@ -137,9 +135,9 @@ std::vector<MessageMatcher> ContentComparison::open_files(const QueueName& queue
         matchers.emplace_back([files](std::uint64_t position) { return *files->read(position); },
                               files->counts().messages, same_version_ && contents.type != "stream");
     };
-    if (source_.size() > 1 && contents.type == "stream") {
+    if (source_.nodes().size() > 1 && contents.type == "stream") {
         add(files_.open_member(queue, contents.node->broker.identity().node));
-    } else if (source_.size() > 1 && contents.type == "quorum") {
+    } else if (source_.nodes().size() > 1 && contents.type == "quorum") {
         for (const auto& node : files_.electable_members(queue)) {
             add(files_.open_member(queue, node));
         }
@@ -152,15 +150,9 @@ std::vector<MessageMatcher> ContentComparison::open_files(const QueueName& queue
 
 ContentVerdict ContentComparison::consume(const QueueName& queue, const Contents& contents,
                                           std::vector<MessageMatcher>& matchers) {
-    if (!logins_.contains(queue.vhost)) {
-        logins_.emplace(queue.vhost, admit(source_, {queue.vhost}));
-    }
-    auto address = logins_.at(queue.vhost);
-    address.port = contents.node->amqp_port;
-    QueueReader reader(address, queue, contents.type, contents.messages, [this] { keep_alive(); });
-
+    const auto reader = source_.open_on(*contents.node, queue, [this] { keep_alive(); });
     ContentVerdict verdict;
-    while (const auto message = reader.next()) {
+    while (const auto message = reader->next()) {
         consumed_bytes_ += message->size();
         bool matched = false;
         for (auto& matcher : matchers) {
@@ -173,7 +165,7 @@ ContentVerdict ContentComparison::consume(const QueueName& queue, const Contents
             keep_alive();
         }
     }
-    const bool open_end = source_.size() > 1 && contents.type == "stream";
+    const bool open_end = source_.nodes().size() > 1 && contents.type == "stream";
     if (std::ranges::all_of(
             matchers, [&](const auto& matcher) { return matcher.finish(open_end).has_value(); })) {
         verdict.mismatch = matchers.front().finish(open_end);

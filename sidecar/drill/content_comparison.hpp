@@ -11,7 +11,7 @@
 #include "sidecar/definitions/shortfall.hpp"
 #include "sidecar/drill/message_matcher.hpp"
 #include "sidecar/sandbox/queue_differences.hpp"
-#include "sidecar/transfer/source_contents.hpp"
+#include "sidecar/transfer/sandbox_source.hpp"
 
 namespace hot_backup {
 
@@ -30,7 +30,7 @@ public:
     // reported after the boot. `nodes` are in the order of `source`. `backup` and `nodes` outlive
     // it. Error: a queue that had started no longer runs.
     ContentComparison(const BackupSet& backup, const std::vector<NodeFiles>& nodes,
-                      TransferSource source, const std::vector<ServedNode>& started,
+                      SourceNodes source, const std::vector<ServedNode>& started,
                       const std::string& booted_version, std::function<void()> interrupt,
                       ComparisonProgress progress);
 
@@ -48,15 +48,13 @@ private:
                            std::vector<MessageMatcher>& matchers);
 
     const std::vector<NodeFiles>& nodes_;
-    TransferSource source_;
+    SandboxSource source_;
     bool same_version_;
     std::function<void()> interrupt_;
     ComparisonProgress progress_;
     std::uint64_t consumed_bytes_ = 0;
     BackupQueues files_;
     RecordedCounts recorded_;
-    AllContents served_;
-    std::map<std::string, AmqpAddress> logins_;  // by vhost
 };
 
 }  // namespace hot_backup

@@ -123,11 +123,10 @@ QueueChange QueueSync::apply_by_content() {
 // Returns why the queue has to be rebuilt, or nothing.
 std::string QueueSync::try_by_content() {
     lock_live_queue(standby_, subject_.name);
-    const PlannedQueue planned{
-        {subject_.name, subject_.name}, subject_.queue.type, false, false, {}, {}};
     ContentMatcher matcher(count() == 0U
                                ? std::deque<Fingerprint>()
-                               : read_fingerprints(standby_, planned, subject_.backup_version));
+                               : read_fingerprints(standby_, {subject_.name, subject_.name},
+                                                   subject_.queue.type, subject_.backup_version));
     std::vector<std::uint64_t> missing;
     for (const auto& [key, position] : order_) {
         auto match = ContentMatcher::Match::to_append;

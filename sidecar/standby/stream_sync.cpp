@@ -244,10 +244,8 @@ QueueChange sync_stream(Broker& standby, BackupQueues& backup, const QueueName& 
                        .rebuilt = find_divergence(tail, *source)};
     const auto cursor = StreamCursor::of(tail.notes);
     if (change.rebuilt.empty() && cursor.next > 0 && (options.verify || cursor.standby_next == 0)) {
-        PlannedQueue queue;
-        queue.move = {stream, stream};
-        queue.type = "stream";
-        const auto fingerprints = read_fingerprints(standby, queue, options.backup_version);
+        const auto fingerprints =
+            read_fingerprints(standby, {stream, stream}, "stream", options.backup_version);
         // Retention may have run meanwhile.
         tail = live.tail();
         change.rebuilt =

@@ -3,6 +3,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/random_uuid.hpp"
+#include "sidecar/transfer/sandbox_source.hpp"
 
 #include <algorithm>
 #include <map>
@@ -105,7 +106,8 @@ void count_in_metadata(std::vector<DelayedMessages>& delayed, Snapshot& backup,
     }
 }
 
-void copy_delayed_messages(TransferPlan& plan, const TransferSource& source) {
+void copy_delayed_messages(TransferPlan& plan, SandboxSource& sandbox) {
+    const auto& source = sandbox.nodes();
     std::vector<DelayedMessages*> wanted;
     for (auto& delayed : plan.delayed) {
         if (delayed.wanted) {

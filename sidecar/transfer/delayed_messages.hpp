@@ -13,9 +13,6 @@
 
 namespace hot_backup {
 
-// The type of these exchanges. A PlannedQueue of this type stands for one.
-inline constexpr std::string_view delaying_type = "x-delayed-message";
-
 // "exchange later in vhost /": for messages.
 inline std::string describe_exchange(const QueueName& exchange) {
     return "exchange " + exchange.name + " in vhost " + exchange.vhost;

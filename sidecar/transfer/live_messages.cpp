@@ -22,9 +22,10 @@ void lock_live_queue(Broker& target, const QueueName& queue) {
         std::chrono::minutes(3));
 }
 
-std::deque<Fingerprint> read_fingerprints(Broker& target, const PlannedQueue& queue,
+std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue,
+                                          const std::string& type,
                                           const std::string& backup_version) {
-    const auto& [from, to] = queue.move;
+    const auto& [from, to] = queue;
     std::deque<Fingerprint> all;
     std::optional<Error> failure;
     target.stream_maps("fingerprint_stream",
@@ -55,7 +56,7 @@ std::deque<Fingerprint> read_fingerprints(Broker& target, const PlannedQueue& qu
                     failure->hint());
     }
     // Before 4.0 a stream encodes a restored record anew.
-    if (queue.type == "stream" &&
+    if (type == "stream" &&
         RabbitmqVersion::of(target.identity().rabbitmq_version) < RabbitmqVersion{4, 0, 0}) {
         for (auto& fingerprint : all) {
             fingerprint.sender = 0;

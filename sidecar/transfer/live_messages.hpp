@@ -3,7 +3,7 @@
 #pragma once
 
 #include "sidecar/transfer/fingerprint.hpp"
-#include "sidecar/transfer/transfer.hpp"
+#include "sidecar/transfer/transfer_target.hpp"
 
 #include <deque>
 #include <string>
@@ -19,7 +19,8 @@ void lock_live_queue(Broker& target, const QueueName& queue);
 
 // Of all messages in the queue, ready or unacknowledged; none if it does not exist. They are
 // comparable with those of a backup of RabbitMQ `backup_version`. Error failed: names the queue.
-std::deque<Fingerprint> read_fingerprints(Broker& target, const PlannedQueue& queue,
+std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue,
+                                          const std::string& type,
                                           const std::string& backup_version);
 
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
 #include "sidecar/transfer/period_queues.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/transfer/message_choice.hpp"
 
 #include <algorithm>
 #include <set>
@@ -134,6 +135,26 @@ std::string find_definitions(const std::vector<Repository>& repositories, const 
         search.look_at(*id, true);
     }
     return search.result(period);
+}
+
+std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const Poll& poll) {
+    auto period = options_.period;
+    if (!definitions_.is_stream(queue)) {
+        period.later.clear();
+    }
+    PeriodReader::Callbacks callbacks;
+    callbacks.choose =
+        [queue, selection = PeriodSelection(options_.selection)](Snapshot& metadata) mutable {
+            auto chosen = selection.choose(metadata);
+            std::erase_if(chosen, [&](const QueueName& other) { return other != queue; });
+            return chosen;
+        };
+    if (const auto& text = options_.text; !text.empty()) {
+        callbacks.accepts = [text](const Message& message) { return has_text(message, text); };
+    }
+    callbacks.left_out = options_.left_out;
+    callbacks.before_read = [poll](std::uint64_t) { poll(); };
+    return std::make_unique<PeriodReader>(repositories_, std::move(period), std::move(callbacks));
 }
 
 }  // namespace hot_backup

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "sidecar/contents/period_reader.hpp"
+#include "sidecar/transfer/queue_source.hpp"
 #include "sidecar/transfer/selection.hpp"
 
 namespace hot_backup {
@@ -31,5 +32,30 @@ private:
 // cannot be read are passed over, and their error is thrown if no other has the queues.
 std::string find_definitions(const std::vector<Repository>& repositories, const Period& period,
                              const Selection& selection);
+
+// Provides each message of the period once, however many backups contain it.
+class PeriodSource final : public QueueSource {
+public:
+    struct Options {
+        Period period;
+        Selection selection;
+        std::string text;                            // as in MessageChoice
+        std::function<void(const Error&)> left_out;  // a backup or queue cannot be read
+    };
+
+    // `definitions`: the backup of find_definitions(). It and the repositories outlive the source.
+    PeriodSource(const std::vector<Repository>& repositories, BackupQueues& definitions,
+                 Options options)
+        : repositories_(repositories), definitions_(definitions), options_(std::move(options)) {}
+
+    Kind kind() const override { return Kind::period; }
+    std::optional<std::uint64_t> count(const QueueName&) override { return std::nullopt; }
+    std::unique_ptr<MessageSource> open(const QueueName& queue, const Poll& poll) override;
+
+private:
+    const std::vector<Repository>& repositories_;
+    BackupQueues& definitions_;
+    Options options_;
+};
 
 }  // namespace hot_backup

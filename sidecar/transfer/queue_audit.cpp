@@ -3,7 +3,6 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
-#include "sidecar/transfer/delayed_messages.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -14,6 +14,9 @@
 
 namespace hot_backup {
 
+// The type of a delayed message exchange. As a queue type, it means delivery to such an exchange.
+inline constexpr std::string_view delaying_type = "x-delayed-message";
+
 struct DeliveryCallbacks {
     // Before a batch goes out: the position behind its last message. Whoever keeps a journal writes
     // it down.

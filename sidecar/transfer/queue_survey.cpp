@@ -11,16 +11,25 @@ bool was_begun(const Journal& journal, const PlannedQueue& queue, bool from_file
     return !queue.to_declare && entry.sent > 0 && !entry.done && entry.from_files == from_files;
 }
 
-UnreadableQueue not_restored(const QueueName& queue, const Error& error) {
-    return {queue,
-            {error.code(), describe(queue) + " of the backup was not restored: " + error.what(),
-             error.hint()}};
+void require_none_from_files(const TransferPlan& plan, const Journal& journal) {
+    for (const auto& queue : plan.queues) {
+        if (was_begun(journal, queue, true)) {
+            throw Error(ErrorCode::usage,
+                        "the restore of " + describe(queue.move.to) +
+                            " was started without --boot, which may change the message order",
+                        "Resume it without --boot. Or empty the queue, remove the journal " +
+                            journal.path() + ", and start again.");
+        }
+    }
 }
 
 }  // namespace
 
 QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const Journal* journal,
                           bool boot) {
+    if (boot && journal != nullptr) {
+        require_none_from_files(plan, *journal);
+    }
     QueueSurvey survey;
     for (const auto& queue : plan.queues) {
         const auto& name = queue.move.from;
@@ -39,36 +48,29 @@ QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const J
             if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
                 throw;
             }
-            survey.unreadable.push_back(not_restored(name, error));
+            survey.unreadable.emplace(name, error);
         }
     }
     return survey;
 }
 
-std::vector<UnreadableQueue> unreadable_without_boot(const TransferPlan& plan, const Error& error) {
-    std::vector<UnreadableQueue> unreadable;
+std::vector<QueueName> QueueSurvey::sandbox_queues(const TransferPlan& plan) const {
+    std::vector<QueueName> queues;
     for (const auto& queue : plan.queues) {
-        if (!queue.from_files) {
-            unreadable.push_back(not_restored(queue.move.from, error));
+        if (!readable.contains(queue.move.from)) {
+            queues.push_back(queue.move.from);
         }
     }
-    return unreadable;
-}
-
-void require_none_from_files(const TransferPlan& plan, const Journal& journal) {
-    for (const auto& queue : plan.queues) {
-        if (was_begun(journal, queue, true)) {
-            throw Error(ErrorCode::usage,
-                        "the restore of " + describe(queue.move.to) +
-                            " was started without --boot, which may change the message order",
-                        "Resume it without --boot. Or empty the queue, remove the journal " +
-                            journal.path() + ", and start again.");
+    for (const auto& delayed : plan.delayed) {
+        if (!delayed.copy.name.empty()) {
+            queues.push_back(delayed.copy);
         }
     }
+    return queues;
 }
 
-bool needs_boot(const TransferPlan& plan) {
-    return !std::ranges::all_of(plan.queues, &PlannedQueue::from_files) ||
+bool QueueSurvey::needs_boot(const TransferPlan& plan) const {
+    return !sandbox_queues(plan).empty() ||
            std::ranges::any_of(plan.delayed, [](const DelayedMessages& delayed) {
                return delayed.wanted && delayed.messages != 0;
            });

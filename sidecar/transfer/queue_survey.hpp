@@ -13,21 +13,17 @@ namespace hot_backup {
 struct QueueSurvey {
     std::map<QueueName, QueueCounts> readable;  // from their files
     std::map<QueueName, std::string> to_boot;   // with the reason
-    std::vector<UnreadableQueue> unreadable;
+    std::map<QueueName, Error> unreadable;
+
+    // The queues to read from a sandbox, including its copies of delayed messages.
+    std::vector<QueueName> sandbox_queues(const TransferPlan& plan) const;
+    bool needs_boot(const TransferPlan& plan) const;
 };
 
 // `journal`, if there is one, keeps a queue that was begun from a booted broker with that.
 // `boot`: only unfinished and lost queues are surveyed, since a broker cannot tell them apart.
+// Error usage: `boot` is set, but the journal has a queue that was begun from its files.
 QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const Journal* journal,
                           bool boot);
-
-// The queues of the plan that needed the sandbox, which failed with `error`.
-std::vector<UnreadableQueue> unreadable_without_boot(const TransferPlan& plan, const Error& error);
-
-// Error usage: the journal has a queue that was begun from its files.
-void require_none_from_files(const TransferPlan& plan, const Journal& journal);
-
-// Whether a broker has to be booted for a queue of the plan, or for delayed messages.
-bool needs_boot(const TransferPlan& plan);
 
 }  // namespace hot_backup

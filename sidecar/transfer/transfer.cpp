@@ -8,42 +8,17 @@
 #include "sidecar/transfer/delayed_messages.hpp"
 #include "sidecar/transfer/live_messages.hpp"
 #include "sidecar/transfer/queue_keeper.hpp"
-#include "sidecar/transfer/queue_reader.hpp"
-#include "sidecar/transfer/source_contents.hpp"
 #include "sidecar/transfer/stream_delivery.hpp"
 
 #include <algorithm>
 #include <deque>
-#include <map>
 #include <memory>
-#include <set>
 
 namespace hot_backup {
 namespace {
 
 // How many messages are skipped between two looks at the target and at interrupts.
 constexpr std::uint64_t poll_every = 1000;
-
-std::set<std::string> vhosts_to_read(const TransferPlan& plan) {
-    std::set<std::string> vhosts;
-    for (const auto& queue : plan.queues) {
-        if (!queue.from_files) {
-            vhosts.insert(queue.move.from.vhost);
-        }
-    }
-    for (const auto& delayed : plan.delayed) {
-        if (delayed.wanted) {
-            vhosts.insert(delayed.copy.vhost);
-        }
-    }
-    return vhosts;
-}
-
-void keep_alive(const TransferSource& source) {
-    for (const auto& node : source) {
-        node.broker.keep_alive();
-    }
-}
 
 class Summer {
 public:
@@ -66,25 +41,24 @@ private:
 
 class Transfer {
 public:
-    Transfer(const TransferPlan& plan, const TransferSource& source, TransferTarget& target,
-             Journal& journal, const TransferOptions& options, const TransferCallbacks& callbacks)
-        : source_(source),
-          contents_(list_contents(plan, source)),
-          address_(admit(source, vhosts_to_read(plan))),
-          files_(options.files),
-          open_(options.open),
+    Transfer(const TransferPlan& plan, const TransferSources& sources, TransferTarget& target,
+             Journal& journal, const TransferOptions& options, TransferListener& listener,
+             const std::function<void(const QueueOutcome&)>& finished)
+        : sources_(sources),
           target_(target),
           journal_(journal),
           keeper_(target, plan),
           limiter_(options.rate_limit),
           options_(options),
           choice_(options.messages),
-          callbacks_(callbacks) {}
+          listener_(listener),
+          finished_(finished) {}
 
     void run(const PlannedQueue& queue) {
         const auto& to = queue.move.to;
         entry_ = {};
-        if (const auto count = count_of(queue)) {
+        auto& source = sources_.of(queue.move.from);
+        if (const auto count = source.count(queue.move.from)) {
             check_numbers(queue.move.from, *count);
         }
         kind_ = queue.type == delaying_type ? Destination::exchange : Destination::queue;
@@ -111,7 +85,7 @@ public:
             delivery->end();
         } else {
             try {
-                move_messages(queue, *delivery);
+                move_messages(queue, source, *delivery);
             } catch (const Error&) {
                 note_extent(to, *delivery);
                 throw;
@@ -126,15 +100,15 @@ public:
             outcome_.audit.shortfall + refused_earlier == entry_.refused.size()) {
             outcome_.audit = {outcome_.audit.counted};
         }
-        callbacks_.finished(outcome_);
+        finished_(outcome_);
         if (outcome_.audit.lost > 0) {
             // The next run must not take the queue for complete.
             journal_.forget(to, kind_);
             throw_if_lost(to, outcome_.audit, "restore the queue again with --missing");
         }
         throw_if_refused(to);
-        if (!queue.from_files && choice_.numbers.empty()) {
-            throw_if_dead_letters_stay(queue.move.from, contents_.at(queue.move.from).dead_letters);
+        if (choice_.numbers.empty()) {
+            source.require_complete(queue.move.from);
         }
     }
 
@@ -160,7 +134,7 @@ private:
             entry_.transfer, queue, std::max(entry_.confirmed, entry_.settled),
             DeliveryCallbacks{[this, &to](std::uint64_t end) { note_sending(to, end); },
                               [this](std::uint64_t position) { note_confirmed(position); },
-                              callbacks_.blocked,
+                              [this](const auto& alarms) { listener_.blocked(alarms); },
                               [this](std::uint64_t key, std::uint64_t offset) {
                                   entry_.stream.marks[key] = offset;
                               },
@@ -171,31 +145,6 @@ private:
         return !identity.empty() && !entry_.identity.empty() && identity != entry_.identity;
     }
 
-    // None: it is not known before the messages are read.
-    std::optional<std::uint64_t> count_of(const PlannedQueue& queue) {
-        if (!queue.from_files) {
-            return contents_.at(queue.move.from).messages;
-        }
-        return open_ ? std::nullopt
-                     : std::optional(files_->open(queue.move.from)->counts().messages);
-    }
-
-    std::unique_ptr<MessageSource> open_source(const PlannedQueue& queue) {
-        if (queue.from_files) {
-            return open_ ? open_(queue) : files_->open(queue.move.from);
-        }
-        const auto& contents = contents_.at(queue.move.from);
-        if (contents.node == nullptr) {
-            throw Error(ErrorCode::failed,
-                        describe(queue.move.from) + " of the backup stopped in the sandbox broker",
-                        "Run the same command again.");
-        }
-        address_.port = contents.node->amqp_port;
-        return std::make_unique<QueueReader>(address_, queue.move.from,
-                                             kind_ == Destination::queue ? queue.type : "classic",
-                                             contents.messages, [this] { poll(); });
-    }
-
     // None: the messages go one by one.
     std::unique_ptr<StreamDelivery> begin_stream(const PlannedQueue& queue,
                                                  QueueDelivery& delivery) {
@@ -204,27 +153,28 @@ private:
             return nullptr;
         }
         Broker& broker = *target_.plugin();
-        if (queue.from_files &&
-            StreamDelivery::is_possible(broker, *to_plugin, options_.backup_version)) {
-            return std::make_unique<StreamDelivery>(broker, queue.move.to, *to_plugin, *files_,
-                                                    queue.move.from, entry_);
+        if (entry_.from_files &&
+            StreamDelivery::is_possible(broker, *to_plugin, sources_.rabbitmq_version)) {
+            return std::make_unique<StreamDelivery>(broker, queue.move.to, *to_plugin,
+                                                    sources_.files, queue.move.from, entry_);
         }
-        outcome_.stream = StreamDelivery::without_chunks(queue.from_files);
+        outcome_.stream = StreamDelivery::without_chunks(entry_.from_files);
         return nullptr;
     }
 
-    void move_messages(const PlannedQueue& queue, QueueDelivery& delivery) {
+    void move_messages(const PlannedQueue& queue, QueueSource& source, QueueDelivery& delivery) {
         const auto& to = queue.move.to;
         note_doubt(to, delivery);
-        entry_.from_files = queue.from_files;
-        const auto source = open_source(queue);
-        ChosenMessages chosen(*source, choice_, [this] { poll(); });
+        entry_.from_files = source.kind() != QueueSource::Kind::sandbox;
+        const auto reader = source.open(queue.move.from, [this] { poll(); });
+        ChosenMessages chosen(*reader, choice_, [this] { poll(); });
         MessageSource* messages = &chosen;
         std::optional<MissingMessages> missing;
         if (options_.missing) {
-            messages = &missing.emplace(
-                chosen, read_fingerprints(*target_.plugin(), queue, options_.backup_version),
-                [this] { poll(); });
+            messages = &missing.emplace(chosen,
+                                        read_fingerprints(*target_.plugin(), queue.move, queue.type,
+                                                          sources_.rabbitmq_version),
+                                        [this] { poll(); });
         }
         const auto stream = begin_stream(queue, delivery);
         here_ = before_ = chunk_start_ = {};
@@ -248,10 +198,11 @@ private:
             keeper_.keep();
             ++messages_;
             bytes_ += size;
-            callbacks_.progress(queue, messages_, bytes_);
+            listener_.progress(queue, messages_, bytes_);
         }
         if (stream) {
-            outcome_.stream = stream->finish(here_.position, open_ != nullptr);
+            outcome_.stream =
+                stream->finish(here_.position, source.kind() == QueueSource::Kind::period);
         }
         delivery.finish();
         outcome_.converted = delivery.converted();
@@ -398,23 +349,20 @@ private:
     }
 
     void poll() {
-        keep_alive(source_);
+        sources_.keep_alive();
         target_.poll();
         keeper_.keep();
     }
 
-    const TransferSource& source_;
-    AllContents contents_;
-    AmqpAddress address_;
-    BackupQueues* files_;
-    const decltype(TransferOptions::open)& open_;
+    const TransferSources& sources_;
     TransferTarget& target_;
     Journal& journal_;
     QueueKeeper keeper_;
     RateLimiter limiter_;
     const TransferOptions& options_;
     const MessageChoice& choice_;
-    const TransferCallbacks& callbacks_;
+    TransferListener& listener_;
+    const std::function<void(const QueueOutcome&)>& finished_;
     Summer summer_;
     Destination kind_ = Destination::queue;
     QueueJournal entry_;
@@ -453,30 +401,14 @@ std::vector<PlannedQueue> delayed_queues(const TransferPlan& plan, Failures& fai
 
 }  // namespace
 
-std::vector<UnreadableQueue> find_unreadable(const TransferPlan& plan,
-                                             const TransferSource& source) {
-    const auto contents = list_contents(plan, source);
-    std::vector<UnreadableQueue> unreadable;
-    for (const auto& queue : plan.queues) {
-        if (const auto obstacle =
-                queue.from_files ? std::nullopt : find_obstacle(contents.at(queue.move.from))) {
-            unreadable.push_back({queue.move.from,
-                                  {ErrorCode::failed,
-                                   describe(queue.move.from) +
-                                       " of the backup was not restored: " + obstacle->what(),
-                                   obstacle->hint()}});
-        }
-    }
-    return unreadable;
-}
-
-Failures transfer_messages(const TransferPlan& plan, const TransferSource& source,
+Failures transfer_messages(const TransferPlan& plan, const TransferSources& sources,
                            TransferTarget& target, Journal& journal, const TransferOptions& options,
-                           const TransferCallbacks& callbacks) {
+                           TransferListener& listener,
+                           const std::function<void(const QueueOutcome&)>& finished) {
     Failures failures;
-    Transfer transfer(plan, source, target, journal, options, callbacks);
+    Transfer transfer(plan, sources, target, journal, options, listener, finished);
     // The source's connections are kept alive while the target is waited for.
-    target.on_wait([&] { keep_alive(source); });
+    target.on_wait(sources.keep_alive);
     auto queues = plan.queues;
     std::ranges::move(delayed_queues(plan, failures), std::back_inserter(queues));
     try {

@@ -1,12 +1,4 @@
-// Queues of a backup into a live broker: `restore ID --into NODE`.
-//
-//     plan_transfer()      what the broker lacks, what differs, which queues
-//     survey_queues()      which can be read from the backup's files (queue_survey.hpp)
-//     find_unreadable()    of the others, those that a booted broker cannot give either
-//     declare_missing()    vhosts, policies, exchanges, queues and bindings that are not there
-//     copy_delayed_messages()
-//     transfer_messages()  each queue's messages
-//     throw_if_incomplete()
+// Transfer: the plan of a queue restore, and the steps that restore_job.hpp runs.
 //
 // What goes wrong with one queue concerns no other: it is kept, and told at the end.
 //
@@ -20,8 +12,6 @@
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
-#include "sidecar/contents/backup_queues.hpp"
-#include "sidecar/storage/file_system.hpp"
 #include "sidecar/transfer/hash_rings.hpp"
 #include "sidecar/transfer/journal.hpp"
 #include "sidecar/transfer/message_choice.hpp"
@@ -29,6 +19,7 @@
 #include "sidecar/transfer/missing_messages.hpp"
 #include "sidecar/transfer/queue_audit.hpp"
 #include "sidecar/transfer/queue_notice.hpp"
+#include "sidecar/transfer/queue_source.hpp"
 #include "sidecar/transfer/selection.hpp"
 #include "sidecar/transfer/stream_outcome.hpp"
 #include "sidecar/transfer/transfer_target.hpp"
@@ -43,6 +34,8 @@
 #include <vector>
 
 namespace hot_backup {
+
+class SandboxSource;
 
 // What is to come into the target.
 struct TransferRequest {
@@ -65,7 +58,6 @@ struct PlannedQueue {
     bool may_be_quorum = false;
     std::optional<Occupancy> there;                    // of the target's queue, where there is one
     std::optional<std::chrono::milliseconds> expires;  // when nobody uses the target's queue
-    bool from_files = false;  // it is read by the queue readers, not from a booted broker
 };
 
 // What waits in an exchange of a type that delays messages.
@@ -113,45 +105,28 @@ using Failures = std::vector<Error>;
 // refuses is `refused` in the plan afterwards, and its queues are not in it any more.
 Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal);
 
-// A broker booted from the backup.
-struct SourceNode {
-    Broker& broker;
-    std::uint16_t amqp_port = 0;
-    Path streams;  // the directory that has those of its streams
-};
-
-// All that were: none, one, or those of a cluster. They are thrown away afterwards: a user is added
-// to them, their messages are taken off their queues.
-using TransferSource = std::vector<SourceNode>;
-
-// Queues of the plan, by their names in the backup, that cannot be read there: they cannot run for
-// want of nodes, or have messages that cannot be brought (compressed_batches.hpp).
-struct UnreadableQueue {
-    QueueName queue;
-    Error reason;
-};
-std::vector<UnreadableQueue> find_unreadable(const TransferPlan& plan,
-                                             const TransferSource& source);
-
 // Finds out what waits in the source's exchanges, as far as it is wanted, and makes it readable.
-void copy_delayed_messages(TransferPlan& plan, const TransferSource& source);
+void copy_delayed_messages(TransferPlan& plan, SandboxSource& sandbox);
+
+struct TransferSources {
+    // Selects the source of a queue, by its name in the backup.
+    std::function<QueueSource&(const QueueName&)> of;
+    BackupQueues& files;  // for the stored offsets and sequences of streams
+    std::string rabbitmq_version;
+    std::function<void()> keep_alive;  // called often
+};
 
 struct TransferOptions {
-    std::uint64_t rate_limit = 0;   // bytes of messages a second; 0: none
-    MessageChoice messages = {};    // of the one queue
-    BackupQueues* files = nullptr;  // for the queues that are read from them
+    std::uint64_t rate_limit = 0;  // bytes of messages a second; 0: none
+    MessageChoice messages = {};   // of the one queue
     // Only messages that the target's queue lacks. The journal then has to be a new one.
     bool missing = false;
-    std::string backup_version = {};  // of RabbitMQ; needed with `missing` and streams
-    // If it is set, it gives the messages of these queues in the place of `files`, which is then
-    // only one of the backups that they come from.
-    std::function<std::unique_ptr<MessageSource>(const PlannedQueue&)> open = {};
 };
 
 // What happened to one queue, in this run and in earlier ones of the same journal.
 struct QueueOutcome {
     QueueMove move;
-    std::string type;            // delaying_type (delayed_messages.hpp): this is an exchange
+    std::string type;            // delaying_type: this is an exchange
     std::uint64_t messages = 0;  // that the backup has, or that were chosen: all are delivered
     std::uint64_t earlier = 0;   // of them: delivered by earlier runs
     // Positions [doubtful_begin, doubtful_end) may be in the queue twice: they were under way when
@@ -168,21 +143,24 @@ struct QueueOutcome {
     std::optional<StreamOutcome> stream = {};  // none if an earlier run has finished it
 };
 
-struct TransferCallbacks {
-    // `messages` and `bytes` of this run so far, over all queues.
-    std::function<void(const PlannedQueue& queue, std::uint64_t messages, std::uint64_t bytes)>
-        progress;
-    // The target blocks its publishers ("memory", "disk"); none: it takes messages again.
-    std::function<void(const std::vector<std::string>& alarms)> blocked;
-    std::function<void(const QueueOutcome&)> finished;
+class TransferListener {
+public:
+    virtual ~TransferListener() = default;
+
+    // The totals of this run so far, over all queues.
+    virtual void progress(const PlannedQueue&, std::uint64_t /*messages*/,
+                          std::uint64_t /*bytes*/) {}
+    // The target blocks its publishers ("memory", "disk"). Empty: the alarms have cleared.
+    virtual void blocked(const std::vector<std::string>& /*alarms*/) {}
 };
 
 // Queue by queue. After an Error, also an interrupt, and with failures, it can be called again with
 // the same journal and a source booted anew from the same backup, and goes on. A queue that was
 // declared for this and has got nothing is removed again.
-Failures transfer_messages(const TransferPlan& plan, const TransferSource& source,
+Failures transfer_messages(const TransferPlan& plan, const TransferSources& sources,
                            TransferTarget& target, Journal& journal, const TransferOptions& options,
-                           const TransferCallbacks& callbacks);
+                           TransferListener& listener,
+                           const std::function<void(const QueueOutcome&)>& finished);
 
 // Error failed: names the first of them.
 void throw_if_incomplete(const Failures& failures);

@@ -172,8 +172,8 @@ TEST_CASE("delayed messages wait for the time that is left; nothing comes twice 
     const auto journal = directory.path() / "journal";
     fill_exchange("later", "orders");
     const auto before = waiting(source_broker(), "later");
-    hot_backup::TransferCallbacks callbacks;
-    callbacks.progress = [](const auto&, std::uint64_t messages, auto) {
+    Callbacks callbacks;
+    callbacks.progress = [](std::uint64_t messages) {
         if (messages == many / 2) {
             throw CutOff{};
         }

@@ -2,7 +2,7 @@
 // same backup. HOT_BACKUP_SEED selects other traffic.
 #include "sidecar/contents/backup_directory.hpp"
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
-#include "sidecar/transfer/source_contents.hpp"
+#include "sidecar/transfer/sandbox_source.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/rabbitmq.hpp"
@@ -229,7 +229,7 @@ void check_login_on_lagging_node(const Cluster& cluster) {
     follower.eval(
         "[begin sys:suspend(Store), timer:apply_after(2000, sys, resume, [Store]) end"
         " || Store <- [whereis(rabbitmq_metadata)], is_pid(Store)], ok.");
-    const auto login = hot_backup::admit({{first, 0, {}}, {lagging, 0, {}}}, {"/"});
+    const auto login = hot_backup::admit({{first, 0, {}}, {lagging, 0, {}}}, "/");
     CHECK_NOTHROW(AmqpClient(follower.amqp_port(), "/", login.user, login.password));
 }
 

@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <fstream>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,9 +35,9 @@ constexpr std::size_t some = 10'000;
 struct CutOff {};
 
 // Throws once so many messages are on their way.
-hot_backup::TransferCallbacks cut_off_after(std::uint64_t messages) {
-    hot_backup::TransferCallbacks callbacks;
-    callbacks.progress = [messages](const auto&, std::uint64_t done, auto) {
+Callbacks cut_off_after(std::uint64_t messages) {
+    Callbacks callbacks;
+    callbacks.progress = [messages](std::uint64_t done) {
         if (done == messages) {
             throw CutOff{};
         }
@@ -69,19 +70,40 @@ void forget_deliveries() {
         "supervisor:which_children(rabbit_hot_backup_delivery_sup)], ok.");
 }
 
+TEST_CASE("a restore from a sandbox resumes from a sandbox, without duplicates") {
+    const harness::TempDir directory;
+    const auto journal = directory.path() / "journal";
+    const auto types = harness::queue_types();
+    for (const auto& type : types) {
+        fill(source_broker(), "/", "booted." + type, type, some);
+    }
+    // Each attempt is interrupted in the next queue.
+    for (std::size_t n = 0; n < types.size(); ++n) {
+        const Wishes wishes{.journal = journal, .callbacks = cut_off_after(9000), .boot = true};
+        CHECK_THROWS_AS(transfer({"//booted.*"}, wishes), CutOff);
+    }
+    const auto done = transfer({"//booted.*"}, {.journal = journal});
+    CHECK(done.booted);
+    REQUIRE(done.outcomes.size() == types.size());
+    for (const auto& outcome : done.outcomes) {
+        CHECK(outcome.earlier > 0);
+        CHECK(outcome.doubtful_begin == outcome.doubtful_end);
+        CHECK((bodies(outcome.type, outcome.move.to.name, some) == all_bodies(some)));
+    }
+}
+
 TEST_CASE("a transfer that was cut off goes on where it was, and nothing comes twice") {
     for (const auto& type : harness::queue_types()) {
         CAPTURE(type);
         const harness::TempDir directory;
         const auto queue = "cut." + type;
         const auto journal = directory.path() / "journal";
+        fill(source_broker(), "/", queue, type, many);
         for (const std::uint64_t messages : {1500U, 7U, 9001U}) {
-            fill(source_broker(), "/", queue, type, many);
             CHECK_THROWS_AS(transfer({"//" + queue},
                                      {.journal = journal, .callbacks = cut_off_after(messages)}),
                             CutOff);
         }
-        fill(source_broker(), "/", queue, type, many);
         const auto done = transfer({"//" + queue}, {.journal = journal});
         CHECK(done.resumed);
         REQUIRE(done.outcomes.size() == 1);
@@ -99,11 +121,9 @@ TEST_CASE("where the target has forgotten, what may have come twice is said") {
     CHECK_THROWS_AS(
         transfer({"//forgotten"}, {.journal = journal, .callbacks = cut_off_after(9000)}), CutOff);
     forget_deliveries();
-    fill(source_broker(), "/", "forgotten", "classic", many);
     // The run that finds the doubt does not come to say so.
     CHECK_THROWS_AS(transfer({"//forgotten"}, {.journal = journal, .callbacks = cut_off_after(7)}),
                     CutOff);
-    fill(source_broker(), "/", "forgotten", "classic", many);
     const auto outcome = transfer({"//forgotten"}, {.journal = journal}).outcomes.at(0);
     CHECK(outcome.doubtful_begin == outcome.earlier);
     CHECK(outcome.doubtful_end > outcome.doubtful_begin);
@@ -131,6 +151,11 @@ TEST_CASE("a source that has different messages than in the first attempt is not
         client.send("", "other", body(n + 1));
     }
     wait_for_confirms(client, many);
+    // A backup never changes, so the journal is redirected to another one.
+    std::string text;
+    std::getline(std::ifstream(journal), text, '\0');
+    const std::string id = hot_backup::Json::parse(text.substr(0, text.find('\n'))).at("backup");
+    std::ofstream(journal) << text.replace(text.find(id), id.size(), back_up_source());
     CHECK_THROWS_WITH(transfer({"//other"}, {.journal = journal}),
                       Catch::Contains("has different messages than in the first attempt"));
 }
@@ -152,10 +177,10 @@ TEST_CASE("a source that is too busy to take a connection is tried again") {
 
 TEST_CASE("a memory alarm of the target is waited for") {
     fill(source_broker(), "/", "alarmed", "classic", many);
-    hot_backup::TransferCallbacks callbacks;
+    Callbacks callbacks;
     std::vector<std::vector<std::string>> alarms;
     bool set = false;
-    callbacks.progress = [&](const auto&, std::uint64_t done, auto) {
+    callbacks.progress = [&](std::uint64_t done) {
         if (done > 3000 && !set) {
             set = true;
             target_broker().eval("vm_memory_monitor:set_vm_memory_high_watermark(0.000001).");
@@ -182,8 +207,8 @@ TEST_CASE("a target queue that is deleted meanwhile is one clear error") {
         const auto queue = "deleted." + type;
         const auto journal = directory.path() / "journal";
         fill(source_broker(), "/", queue, type, many);
-        hot_backup::TransferCallbacks callbacks;
-        callbacks.progress = [&](const auto&, std::uint64_t done, auto) {
+        Callbacks callbacks;
+        callbacks.progress = [&](std::uint64_t done) {
             if (done == 5000) {
                 AmqpClient(target_broker().amqp_port()).delete_queue(queue);
             }
@@ -191,7 +216,6 @@ TEST_CASE("a target queue that is deleted meanwhile is one clear error") {
         CHECK_THROWS_WITH(transfer({"//" + queue}, {.journal = journal, .callbacks = callbacks}),
                           Catch::Contains(queue));
         // It is declared again, and gets all.
-        fill(source_broker(), "/", queue, type, many);
         const auto done = transfer({"//" + queue}, {.journal = journal});
         CHECK(done.outcomes.at(0).earlier == 0);
         CHECK((bodies(type, queue, many) == all_bodies()));
@@ -209,7 +233,6 @@ TEST_CASE("a target queue that its application deletes and declares anew gets al
             transfer({"//" + queue}, {.journal = journal, .callbacks = cut_off_after(9000)}),
             CutOff);
         fill(target_broker(), "/", queue, type, 0);
-        fill(source_broker(), "/", queue, type, some);
         const auto outcome = transfer({"//" + queue}, {.journal = journal}).outcomes.at(0);
         CHECK(outcome.earlier == 0);
         CHECK(outcome.doubtful_begin == outcome.doubtful_end);
@@ -232,7 +255,6 @@ TEST_CASE("a restore that is cut off right after it declared a queue anew knows 
         CHECK_THROWS_AS(
             transfer({"//" + queue}, {.journal = journal, .declared = [] { throw CutOff{}; }}),
             CutOff);
-        fill(source_broker(), "/", queue, type, some);
         const auto outcome = transfer({"//" + queue}, {.journal = journal}).outcomes.at(0);
         CHECK(outcome.earlier == 0);
         CHECK(outcome.doubtful_begin == outcome.doubtful_end);
@@ -243,12 +265,9 @@ TEST_CASE("a restore that is cut off right after it declared a queue anew knows 
 TEST_CASE("so does one that had all, and one whose delivery the target has forgotten") {
     const harness::TempDir directory;
     const auto journal = directory.path() / "journal";
-    const auto fill_source = [] {
-        for (const auto* queue : {"whole.a", "whole.b"}) {
-            fill(source_broker(), "/", queue, "quorum", some);
-        }
-    };
-    fill_source();
+    for (const auto* queue : {"whole.a", "whole.b"}) {
+        fill(source_broker(), "/", queue, "quorum", some);
+    }
     CHECK_THROWS_AS(
         transfer({"//whole.*"}, {.journal = journal, .callbacks = cut_off_after(some + 9000)}),
         CutOff);
@@ -256,7 +275,6 @@ TEST_CASE("so does one that had all, and one whose delivery the target has forgo
     for (const auto* queue : {"whole.a", "whole.b"}) {
         fill(target_broker(), "/", queue, "quorum", 0);
     }
-    fill_source();
     for (const auto& outcome : transfer({"//whole.*"}, {.journal = journal}).outcomes) {
         CHECK(outcome.earlier == 0);
         CHECK((bodies("quorum", outcome.move.to.name, some) == all_bodies(some)));
@@ -281,7 +299,6 @@ TEST_CASE("a queue that rejects is one clear error, and nothing is lost or doubl
         CHECK_THROWS_WITH(transfer({"//" + queue}, {.journal = journal}),
                           Catch::Contains("rejected a message"));
         harness::clear_policy(target_broker(), limit);
-        fill(source_broker(), "/", queue, type, many);
         const auto done = transfer({"//" + queue}, {.journal = journal});
         CHECK(done.outcomes.at(0).earlier > 0);
         auto found = bodies(type, queue, many);

@@ -21,10 +21,11 @@ using harness::AmqpClient;
 using State = hot_backup::DefinitionFinding::State;
 
 TEST_CASE("messages arrive as a consumer of the source would have seen them") {
+    const bool boot = GENERATE(false, true);
     for (const auto& type : harness::queue_types()) {
-        CAPTURE(type);
-        const std::string queue = "faithful." + type;
-        const std::string exchange = "faithful." + type + ".exchange";
+        CAPTURE(type, boot);
+        const std::string queue = "faithful." + type + (boot ? ".booted" : "");
+        const std::string exchange = queue + ".exchange";
         AmqpClient client(source_broker().amqp_port());
         client.declare_exchange(exchange, "topic");
         client.declare_queue(queue, of_type(type));
@@ -35,12 +36,19 @@ TEST_CASE("messages arrive as a consumer of the source would have seen them") {
         }
         const auto sent = send_every_kind(client, exchange, type);
         const auto stream = type == "stream" ? std::optional(sent) : std::nullopt;
-        const auto before = consume_all(source_broker(), "/", queue + ".copy", stream);
+        auto before = consume_all(source_broker(), "/", queue + ".copy", stream);
         REQUIRE(before.size() == sent);
+        if (boot && type == "classic") {
+            std::erase_if(before,
+                          [](const auto& one) { return one.routing_key == "orders.transient"; });
+        }
 
-        const auto done = transfer({"//" + queue});
+        const auto done = transfer({"//" + queue}, {.boot = boot});
+        const bool needs_boot =
+            type == "quorum" && harness::tested_version() < hot_backup::RabbitmqVersion{3, 10, 0};
+        CHECK(done.booted == (boot || needs_boot));
         REQUIRE(done.outcomes.size() == 1);
-        CHECK(done.outcomes[0].messages == sent);
+        CHECK(done.outcomes[0].messages == before.size());
         CHECK(done.outcomes[0].earlier == 0);
         check_same(before, consume_all(target_broker(), "/", queue, stream));
     }
@@ -73,15 +81,31 @@ TEST_CASE("only the named queue gets messages, behind what waits there") {
     }
 }
 
+TEST_CASE("the policy decides what a non-empty queue receives") {
+    using enum hot_backup::NonEmptyPolicy;
+    const auto length = [] { return count(target_broker(), "/", "backlog"); };
+    fill(source_broker(), "/", "backlog", "classic", 10);
+    transfer({"backlog"}, {.messages = {{{1, 4}}, ""}, .non_empty = refuse});
+    CHECK_THROWS_WITH(transfer({"backlog"}, {.non_empty = refuse}),
+                      "queue backlog in vhost / has 4 messages already");
+    CHECK_THROWS_WITH(transfer({"backlog"}, {.non_empty = ask}), "cancelled: nothing was restored");
+    CHECK(length() == 4);
+    transfer({"backlog"}, {.non_empty = only_missing});
+    CHECK(length() == 10);
+    transfer({"backlog"}, {.non_empty = ask, .confirms_append = true});
+    CHECK(length() == 20);
+    transfer({"backlog"}, {.non_empty = append});
+    CHECK(length() == 30);
+}
+
 TEST_CASE("chosen messages come alone, by their places and by a text") {
     constexpr std::size_t all = 50;
     for (const auto& type : harness::queue_types()) {
         CAPTURE(type);
         const auto queue = "chosen." + type;
-        // Each is there to be read once.
+        fill(source_broker(), "/", queue, type, all);
         const auto bring = [&](const hot_backup::MessageChoice& choice) {
             AmqpClient(target_broker().amqp_port()).delete_queue(queue);
-            fill(source_broker(), "/", queue, type, all);
             return transfer({"//" + queue}, {.messages = choice}).outcomes.at(0).messages;
         };
         const auto bodies = [&](std::size_t count) {
@@ -174,7 +198,8 @@ void write_batch(const std::string& queue, const std::vector<std::string>& bodie
                          queue + "\">>)), Entries = <<" + entries +
                          ">>, osiris:write(amqqueue:get_pid(Q), undefined, 1, {batch, " +
                          std::to_string(bodies.size()) + ", " + std::to_string(compression) +
-                         ", byte_size(Entries), Entries}).");
+                         ", byte_size(Entries), Entries}), "
+                         "receive _Written -> ok after 30000 -> error(timeout) end.");
 }
 
 TEST_CASE("batches of a stream arrive as messages, and compressed ones are no silent loss") {
@@ -184,20 +209,22 @@ TEST_CASE("batches of a stream arrive as messages, and compressed ones are no si
     const std::string queue = "batches";
     fill(source_broker(), "/", queue, "stream", 10);
     write_batch(queue, {"a", "b", "c"}, 0);
-    const auto done = transfer({"//" + queue});
-    CHECK(done.outcomes.at(0).messages == 13);
-    const auto messages = consume_all(target_broker(), "/", queue, 13);
-    CHECK(messages.at(9).body == body(9));
-    CHECK(messages.at(10).body == "a");
-    CHECK(messages.at(12).body == "c");
+    for (const bool boot : {false, true}) {
+        CAPTURE(boot);
+        const auto done = transfer({"//" + queue}, {.boot = boot});
+        CHECK(done.outcomes.at(0).messages == 13);
+        const auto messages = consume_all(target_broker(), "/", queue, 13);
+        CHECK(messages.at(9).body == body(9));
+        CHECK(messages.at(10).body == "a");
+        CHECK(messages.at(12).body == "c");
+        AmqpClient(target_broker().amqp_port()).delete_queue(queue);
+    }
 
-    // The mark of the transfer is at 13.
     write_batch(queue, {"d", "e"}, 1);
     fill(source_broker(), "/", "batches.other", "classic", 10);
-    AmqpClient(target_broker().amqp_port()).delete_queue(queue);
-    CHECK_THROWS_WITH(transfer({"//batches*"}),
+    CHECK_THROWS_WITH(transfer({"//batches*"}, {.boot = true}),
                       "queue batches in vhost / of the backup was not restored: 2 of its messages, "
-                      "from offset 14 on, are in compressed batches");
+                      "from offset 13 on, are in compressed batches");
     CHECK(make_plan({"//" + queue}).queues.at(0).to_declare);
     CHECK(count(target_broker(), "/", "batches.other") == 10);
 }
@@ -239,8 +266,8 @@ TEST_CASE("what the target refuses concerns that queue alone") {
 
 TEST_CASE("a queue that was declared and got nothing is removed again") {
     fill(source_broker(), "/", "withdrawn", "classic", 10);
-    hot_backup::TransferCallbacks callbacks;
-    callbacks.progress = [](const auto&, auto, auto) {
+    Callbacks callbacks;
+    callbacks.progress = [](auto) {
         throw hot_backup::Error(hot_backup::ErrorCode::failed, "no luck with this queue");
     };
     CHECK_THROWS_WITH(transfer({"//withdrawn"}, {.callbacks = callbacks}),
@@ -277,6 +304,7 @@ TEST_CASE("queues keep their types and arguments whatever the target's defaults 
     target_broker().eval(
         "rabbit_binding:remove({binding, rabbit_misc:r(<<\"/\">>, exchange, <<\"typing\">>), "
         "<<\"#\">>, rabbit_misc:r(<<\"/\">>, queue, <<\"typed.plain\">>), []}, <<\"guest\">>).");
+    source.purge_queue("typed.plain");
     transfer({"//typed.plain"});
     set("default_queue_type", "rabbit_classic_queue");
     set("target_cluster_size_hint", "1");
@@ -331,10 +359,8 @@ TEST_CASE("a queue does not expire while others get their messages") {
     fill(source_broker(), "/", "kept.b", "classic", 10);
     AmqpClient(target_broker().amqp_port())
         .declare_queue("kept.b", {.arguments = {{"x-expires", {std::int32_t{1500}}}}});
-    hot_backup::TransferCallbacks callbacks;
-    callbacks.progress = [](const auto&, auto, auto) {
-        std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    };
+    Callbacks callbacks;
+    callbacks.progress = [](auto) { std::this_thread::sleep_for(std::chrono::milliseconds(1)); };
     const auto done = transfer({"//kept.*"}, {.callbacks = callbacks});
     REQUIRE(done.plan.lifetimes.size() == 1);
     CHECK(done.plan.lifetimes[0].queues == std::vector<hot_backup::QueueName>{{"/", "kept.b"}});

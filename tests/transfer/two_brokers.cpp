@@ -1,11 +1,16 @@
 #include "tests/transfer/two_brokers.hpp"
 
 #include "erlang_port/node_channel.hpp"
-#include "sidecar/broker/broker_snapshot.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/transfer/plugin_target.hpp"
+#include "sidecar/transfer/restore_job.hpp"
+#include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
+#include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 
+#include <fstream>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -33,30 +38,37 @@ std::unique_ptr<erlang::Channel> channel_to(const harness::Broker& broker) {
         erlang::NodeOptions{.node = broker.node(), .cookie = broker.cookie()});
 }
 
-hot_backup::TransferPlan make_plan(hot_backup::TransferTarget& target,
-                                   const hot_backup::TransferRequest& request) {
-    auto source = attach(source_broker());
-    hot_backup::BrokerSnapshot stored(source);
-    hot_backup::Snapshot snapshot(stored, hot_backup::SnapshotIndex::scan(stored));
-    return plan_transfer(snapshot, source.identity().rabbitmq_version, target, request);
+std::filesystem::path source_repository() {
+    static const harness::TempDir directory;
+    return directory.path() / "repository";
 }
 
-hot_backup::TransferRequest request_for(const std::vector<std::string>& queues,
-                                        const std::optional<std::string>& as) {
-    return {.selection = {.queues = queues, .vhosts = {}}, .as = as};
+std::string backup_for(const Wishes& wishes) {
+    std::string header;
+    return std::getline(std::ifstream(wishes.journal), header)
+               ? nlohmann::json::parse(header).at("backup").get<std::string>()
+               : back_up_source(!wishes.boot);
 }
 
-hot_backup::TransferCallbacks complete(hot_backup::TransferCallbacks callbacks,
-                                       std::vector<hot_backup::QueueOutcome>& outcomes) {
-    if (!callbacks.progress) {
-        callbacks.progress = [](const auto&, auto, auto) {};
+struct Recorder final : hot_backup::RestoreListener {
+    explicit Recorder(const Wishes& given) : wishes(given) {}
+
+    void resuming(const std::string&) override { result.resumed = true; }
+    bool confirm_append(const hot_backup::Poll&) override { return wishes.confirms_append; }
+    void declared(const hot_backup::TransferPlan&, std::uint64_t) override { wishes.declared(); }
+    void progress(const hot_backup::PlannedQueue&, std::uint64_t messages, std::uint64_t) override {
+        wishes.callbacks.progress(messages);
     }
-    if (!callbacks.blocked) {
-        callbacks.blocked = [](const auto&) {};
+    void blocked(const std::vector<std::string>& alarms) override {
+        wishes.callbacks.blocked(alarms);
     }
-    callbacks.finished = [&](const auto& outcome) { outcomes.push_back(outcome); };
-    return callbacks;
-}
+    void delivered(const hot_backup::QueueOutcome& outcome) override {
+        result.outcomes.push_back(outcome);
+    }
+
+    const Wishes& wishes;
+    Transferred result;
+};
 
 }  // namespace
 
@@ -64,48 +76,57 @@ hot_backup::Broker attach(const harness::Broker& broker, std::function<void()> i
     return hot_backup::Broker(channel_to(broker), std::move(interrupt));
 }
 
-hot_backup::TransferPlan make_plan(const std::vector<std::string>& queues,
-                                   const std::optional<std::string>& as) {
-    hot_backup::PluginTarget target(channel_to(target_broker()), {});
-    return make_plan(target, request_for(queues, as));
+std::string back_up_source(bool with_transient) {
+    const auto created = harness::create_backup(
+        source_broker(), source_repository(),
+        with_transient ? std::vector<std::string>{"--transient"} : std::vector<std::string>{});
+    if (created.exit_code != 0) {
+        throw std::runtime_error(created.output + created.error_output);
+    }
+    return hot_backup::open_repository(source_repository()).resolve("latest");
+}
+
+hot_backup::TransferPlan make_plan(const std::vector<std::string>& queues) {
+    return transfer(queues, {.dry_run = true}).plan;
 }
 
 Transferred transfer(const std::vector<std::string>& queues, const Wishes& wishes) {
-    Transferred result;
-    hot_backup::PluginTarget target(channel_to(target_broker()), wishes.interrupt);
-    auto source = attach(source_broker());
-    const hot_backup::TransferSource sources{
-        {source, source_broker().amqp_port(), source_broker().data_directory() / "stream"}};
-    auto request = request_for(queues, wishes.as);
-    request.to_vhost = wishes.to_vhost;
-    request.definitions = wishes.definitions;
-    request.delayed = wishes.delayed;
-    request.delayed_only = wishes.delayed_only;
-    result.plan = make_plan(target, request);
-    hot_backup::Failures failures;
-    for (const auto& [queue, reason] : find_unreadable(result.plan, sources)) {
-        request.except.insert(queue);
-        failures.push_back(reason);
-    }
-    result.plan = make_plan(target, request);
-    const harness::TempDir directory;
-    hot_backup::Journal journal(
-        wishes.journal.empty() ? directory.path() / "journal" : wishes.journal,
-        {"backup", "source", target.identity().node, wishes.as.value_or("")});
-    result.resumed = journal.resumed();
-    const auto add = [&](const hot_backup::Failures& more) {
-        failures.insert(failures.end(), more.begin(), more.end());
+    using namespace hot_backup;
+    const harness::TempDir scratch;
+    const auto id = backup_for(wishes);
+    Recorder recorder(wishes);
+    RestoreEnvironment environment;
+    environment.repositories.push_back(open_repository(source_repository()));
+    environment.connect = [] {
+        return std::make_unique<PluginTarget>(channel_to(target_broker()), nullptr);
     };
-    add(declare_missing(result.plan, target, &journal));
-    if (wishes.declared) {
-        wishes.declared();
-    }
-    copy_delayed_messages(result.plan, sources);
-    add(transfer_messages(result.plan, sources, target, journal, {0, wishes.messages},
-                          complete(wishes.callbacks, result.outcomes)));
-    throw_if_incomplete(failures);
-    journal.remove();
-    return result;
+    environment.choose_backup = [&] { return read_origin(environment.repositories.front(), id); };
+    environment.boot = [&](const BackupSet& backup, const Poll& poll) {
+        recorder.result.booted = true;
+        const SandboxOptions options{
+            find_rabbitmq(harness::rabbitmq_home(), backup.rabbitmq_version),
+            harness::built_path("plugins"),
+            harness::built_path("sidecar/librabbitmq_hot_backup_sandbox.so"), scratch.path()};
+        return std::make_unique<BootedBackup>(backup, options,
+                                              BootCallbacks{[](auto&&...) {}, poll});
+    };
+    const RestoreRequest request{
+        .scope = {.selection = {queues, {}},
+                  .as = wishes.as,
+                  .to_vhost = wishes.to_vhost,
+                  .definitions = wishes.definitions,
+                  .delayed = wishes.delayed,
+                  .delayed_only = wishes.delayed_only},
+        .messages = wishes.messages,
+        .non_empty = wishes.non_empty,
+        .dry_run = wishes.dry_run,
+        .boot = wishes.boot,
+        .scratch = scratch.path(),
+        .journal = wishes.journal.empty() ? std::nullopt : std::optional(wishes.journal.string())};
+    auto result = restore_queues(request, environment, recorder);
+    throw_if_incomplete(result.failures);
+    recorder.result.plan = std::move(result.plan);
+    return recorder.result;
 }
 
 std::vector<harness::Delivery> consume_all(const harness::Broker& broker, const std::string& vhost,

@@ -1,8 +1,7 @@
-// A source and a target: two throw-away brokers, the first of which stands for one that was booted
-// from a backup.
+// Two disposable brokers: the source is backed up, and the restore job delivers to the target.
 #pragma once
 
-#include "sidecar/transfer/transfer.hpp"
+#include "sidecar/transfer/restore_request.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/broker.hpp"
 
@@ -20,30 +19,42 @@ harness::Broker& target_broker();
 // A session with the plugin.
 hot_backup::Broker attach(const harness::Broker& broker, std::function<void()> interrupt = {});
 
+struct Callbacks {
+    std::function<void(std::uint64_t messages)> progress = [](std::uint64_t) {};
+    std::function<void(const std::vector<std::string>& alarms)> blocked =
+        [](const std::vector<std::string>&) {};
+};
+
 // What a test wants to say of a transfer besides the queues.
 struct Wishes {
     std::optional<std::string> as = {};
     std::optional<std::string> to_vhost = {};
     hot_backup::DefinitionWishes definitions = {};
     std::filesystem::path journal = {};  // none: a new one
-    hot_backup::TransferCallbacks callbacks = {};
-    std::function<void()> interrupt = {};
-    std::function<void()> declared = {};  // called between the declarations and the messages
+    Callbacks callbacks = {};
+    std::function<void()> declared = [] {};  // called between the declarations and the messages
     bool delayed = false;
     bool delayed_only = false;
     hot_backup::MessageChoice messages = {};
+    hot_backup::NonEmptyPolicy non_empty = hot_backup::NonEmptyPolicy::append;
+    bool confirms_append = false;
+    bool boot = false;  // the backup then omits transient messages, which a sandbox discards
+    bool dry_run = false;
 };
 
 struct Transferred {
     hot_backup::TransferPlan plan;
     std::vector<hot_backup::QueueOutcome> outcomes;
     bool resumed = false;
+    bool booted = false;
 };
 
-hot_backup::TransferPlan make_plan(const std::vector<std::string>& queues,
-                                   const std::optional<std::string>& as = {});
-// Plans, declares and transfers `queues` (VHOST/NAME or patterns) from the source to the target.
-// Throws at the end when something is missing.
+// Returns the ID of the new backup.
+std::string back_up_source(bool with_transient = true);
+// The plan of a dry run.
+hot_backup::TransferPlan make_plan(const std::vector<std::string>& queues);
+// Restores `queues` (VHOST/NAME or patterns) into the target, from the backup that the journal
+// names or else from a new one. Throws at the end if the restore is incomplete.
 Transferred transfer(const std::vector<std::string>& queues, const Wishes& wishes = {});
 
 // Takes all messages of a queue off it, with acknowledgement; from the beginning of a stream, and
@@ -57,8 +68,7 @@ std::size_t count(const harness::Broker& broker, const std::string& vhost,
 
 // The body of the n-th message of fill().
 std::string body(std::size_t n);
-// Declares the queue, anew if there is one, and publishes so many messages to it: the same each
-// time, so that a source can be "booted again".
+// Declares the queue, anew if there is one, and publishes so many messages to it.
 void fill(const harness::Broker& broker, const std::string& vhost, const std::string& queue,
           const std::string& type, std::size_t messages);
 

@@ -3,12 +3,11 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/line_reader.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/transfer/message_spool.hpp"
 #include "sidecar/transfer/queue_pages.hpp"
-#include "sidecar/transfer/source_contents.hpp"
+#include "sidecar/transfer/sandbox_source.hpp"
 
 namespace hot_backup {
 namespace {
@@ -65,7 +64,10 @@ public:
             if (opened.from_files) {
                 return page_of(*opened.from_files, question);
             }
-            booted().keep_log_of([&] { add_spool(queue, opened.boot_reason); });
+            // A session that is kept would have to answer the node's ticks all the while.
+            with_sandbox_source(booted(), throw_if_interrupted, [&](SandboxSource& source) {
+                add_spool(source, queue, opened.boot_reason);
+            });
         }
         auto& spool = spools_.at(queue);
         OrderedJson json;
@@ -86,29 +88,25 @@ private:
     // The sandbox stays for further questions: its queues can be consumed only once.
     BootedBackup& booted() {
         if (!booted_) {
-            auto callbacks = boot_callbacks(backup_, output_);
-            callbacks.interrupt = throw_if_interrupted;
-            booted_.emplace(backup_, sandbox_options(arguments_, backup_), callbacks);
+            booted_ = boot_backup(backup_, arguments_, output_, throw_if_interrupted);
         }
         return *booted_;
     }
 
-    void add_spool(const QueueName& queue, const std::string& boot_reason) {
-        // A session that is kept would have to answer the node's ticks all the while.
-        SandboxBrokers brokers(booted_->sandbox(), throw_if_interrupted);
-        auto opened = open_queue(source_of(*booted_, brokers), queue, throw_if_interrupted);
+    void add_spool(SandboxSource& source, const QueueName& queue, const std::string& boot_reason) {
+        source.await_readable(queue);
+        auto reader = source.open(queue, throw_if_interrupted);
         const auto file = booted_->directory() / ("read." + std::to_string(spools_.size()));
-        spools_.emplace(queue,
-                        Spool{{std::move(opened.reader), posix_file_system().open_or_create(file)},
-                              boot_reason,
-                              opened.dead_letters});
+        spools_.emplace(queue, Spool{{std::move(reader), posix_file_system().open_or_create(file)},
+                                     boot_reason,
+                                     source.contents().at(queue).dead_letters});
     }
 
     const BackupSet& backup_;
     const Arguments& arguments_;
     Output& output_;
     BackupQueues& files_;
-    std::optional<BootedBackup> booted_;
+    std::unique_ptr<BootedBackup> booted_;
     std::map<QueueName, Spool> spools_;
 };
 

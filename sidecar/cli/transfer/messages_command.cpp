@@ -6,30 +6,12 @@
 #include "sidecar/cli/transfer/message_printer.hpp"
 #include "sidecar/cli/transfer/message_server.hpp"
 #include "sidecar/cli/transfer/messages_from_directory.hpp"
-#include "sidecar/cli/transfer/queue_gaps.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
-#include "sidecar/transfer/source_contents.hpp"
+#include "sidecar/transfer/queue_gaps.hpp"
+#include "sidecar/transfer/sandbox_source.hpp"
 
 namespace hot_backup {
-namespace {
-
-// Boots the backup, and lets `use` consume the queue. That returns whether it wanted more.
-void read_booted(const BackupSet& backup, const QueueName& queue, const Arguments& arguments,
-                 Output& output, const std::function<bool(MessageSource&)>& use) {
-    auto callbacks = boot_callbacks(backup, output);
-    callbacks.interrupt = throw_if_interrupted;
-    BootedBackup booted(backup, sandbox_options(arguments, backup), callbacks);
-    booted.keep_log_of([&] {
-        SandboxBrokers brokers(booted.sandbox(), callbacks.interrupt);
-        const auto opened = open_queue(source_of(booted, brokers), queue, callbacks.interrupt);
-        if (use(*opened.reader)) {
-            throw_if_dead_letters_stay(queue, opened.dead_letters);
-        }
-    });
-}
-
-}  // namespace
 
 ExitCode messages_command(const Arguments& arguments, Output& output) {
     if (!arguments.directory.directory.empty()) {
@@ -55,19 +37,26 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
     const auto queue = find_queue(files, arguments.messages.queue, arguments.messages.vhost);
     const MessagePrinter printer(arguments.messages, output);
     std::uint64_t printed = 0;
-    const auto print = [&](MessageSource& source) {
-        printed = printer.print(source, queue, "the backup");
-        return printed != arguments.messages.count;
+    const auto print = [&](QueueSource& source) {
+        printed = printer.print(*source.open(queue, throw_if_interrupted), queue, "the backup");
+        if (printed != arguments.messages.count) {
+            source.require_complete(queue);
+        }
     };
     const auto from_files = open_from_files(files, queue, arguments.boot, output).from_files;
-    QueueGaps gaps(backup, output);
+    QueueGaps gaps(backup, [&](const std::string& text) { output.warning(printable(text)); });
     gaps.warn_of_omissions(queue);
     if (from_files) {
         gaps.check_files(queue, from_files->counts());
-        print(*from_files);
+        FileSource source(files);
+        print(source);
     } else {
         gaps.check_booted(queue, std::nullopt);
-        read_booted(backup, queue, arguments, output, print);
+        const auto booted = boot_backup(backup, arguments, output, throw_if_interrupted);
+        with_sandbox_source(*booted, throw_if_interrupted, [&](SandboxSource& source) {
+            source.await_readable(queue);
+            print(source);
+        });
     }
     output.summary({{"backup", id},
                     {"vhost", queue.vhost},

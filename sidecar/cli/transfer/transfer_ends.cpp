@@ -3,6 +3,7 @@
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/node_access.hpp"
+#include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/transfer/amqp/amqp_target.hpp"
 #include "sidecar/transfer/plugin_target.hpp"
@@ -19,6 +20,13 @@ std::unique_ptr<TransferTarget> connect_to_target(const Arguments& arguments,
     return std::make_unique<PluginTarget>(
         std::make_unique<erlang::NodeChannel>(node_access(arguments.credentials, node)),
         throw_if_interrupted);
+}
+
+std::unique_ptr<BootedBackup> boot_backup(const BackupSet& backup, const Arguments& arguments,
+                                          Output& output, const Poll& poll) {
+    auto callbacks = boot_callbacks(backup, output);
+    callbacks.interrupt = poll;
+    return std::make_unique<BootedBackup>(backup, sandbox_options(arguments, backup), callbacks);
 }
 
 QueueName find_queue(BackupQueues& files, const std::string& name,

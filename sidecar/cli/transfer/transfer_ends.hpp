@@ -4,7 +4,8 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/transfer/source_contents.hpp"
+#include "sidecar/transfer/sandbox_source.hpp"
+#include "sidecar/transfer/transfer.hpp"
 
 #include <string>
 
@@ -13,6 +14,10 @@ namespace hot_backup {
 // A session with a running node. Errors as of NodeChannel and Broker.
 std::unique_ptr<TransferTarget> connect_to_target(const Arguments& arguments,
                                                   const std::string& node);
+
+// Prints the progress. Errors as of sandbox_options() and BootedBackup.
+std::unique_ptr<BootedBackup> boot_backup(const BackupSet& backup, const Arguments& arguments,
+                                          Output& output, const Poll& poll);
 
 // The one queue that VHOST/NAME means. Errors as of choose_queue().
 QueueName find_queue(BackupQueues& files, const std::string& name,

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/transfer/transfer.hpp"
+#include "sidecar/transfer/restore_job.hpp"
 
 #include <cstdint>
 #include <map>
@@ -14,11 +14,6 @@ namespace hot_backup {
 // Definitions that are missing or differ, queues that are left out, and what is to be known of
 // others.
 void print_plan(const TransferPlan& plan, Output& output);
-
-struct ExpectedCount {
-    std::uint64_t messages = 0;
-    bool estimated = true;  // from the broker's statistics
-};
 
 // What will be delivered to each queue, and what is there already.
 void print_expected_messages(const TransferPlan& plan,

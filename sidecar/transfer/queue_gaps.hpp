@@ -1,16 +1,17 @@
 // Queue gaps: reports the messages that a queue held, but that its backup cannot give.
 #pragma once
 
-#include "sidecar/cli/output/output.hpp"
 #include "sidecar/contents/recorded_counts.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
+
+#include <functional>
 
 namespace hot_backup {
 
 class QueueGaps {
 public:
     // Corrupt statistics cause a warning: they must not prevent a restore.
-    QueueGaps(const BackupSet& backup, Output& output);
+    QueueGaps(const BackupSet& backup, std::function<void(const std::string&)> warn);
 
     // What was already known when the backup was created.
     void warn_of_omissions(const QueueName& queue) const;
@@ -25,7 +26,7 @@ private:
     void check_count(const QueueName& queue, std::uint64_t messages,
                      std::optional<std::uint64_t> transient);
 
-    Output& output_;
+    std::function<void(const std::string&)> warn_;
     RecordedCounts recorded_;
     std::vector<Error> losses_;
 };

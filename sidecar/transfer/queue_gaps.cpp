@@ -1,33 +1,33 @@
-#include "sidecar/cli/transfer/queue_gaps.hpp"
+#include "sidecar/transfer/queue_gaps.hpp"
 
 #include "sidecar/backup/coverage_notices.hpp"
+#include "sidecar/base/plural.hpp"
 #include "sidecar/definitions/shortfall.hpp"
 
 namespace hot_backup {
 
-QueueGaps::QueueGaps(const BackupSet& backup, Output& output) : output_(output) {
+QueueGaps::QueueGaps(const BackupSet& backup, std::function<void(const std::string&)> warn)
+    : warn_(std::move(warn)) {
     try {
         recorded_ = RecordedCounts(backup);
     } catch (const Error& error) {
         if (error.code() != ErrorCode::damaged) {
             throw;
         }
-        output_.warning("cannot compare the queues with their recorded counts: " +
-                        printable(error.what()));
+        warn_("cannot compare the queues with their recorded counts: " + std::string(error.what()));
     }
 }
 
 void QueueGaps::warn_of_omissions(const QueueName& queue) const {
     const auto& recorded = recorded_.of(queue);
     if (const auto omitted = recorded.transient_omitted) {
-        output_.warning("the backup omits " +
-                        plural(*omitted, "transient message", "transient messages") + " of " +
-                        printable(describe(queue)) + ". " + transient_hint);
+        warn_("the backup omits " + plural(*omitted, "transient message", "transient messages") +
+              " of " + describe(queue) + ". " + transient_hint);
     }
     if (recorded.unflushed) {
-        output_.warning(printable(describe(queue)) +
-                        " did not respond to the flush: the backup may lack messages that were "
-                        "published without confirms, and contain acknowledged ones");
+        warn_(describe(queue) +
+              " did not respond to the flush: the backup may lack messages that were "
+              "published without confirms, and contain acknowledged ones");
     }
 }
 

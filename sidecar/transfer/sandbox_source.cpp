@@ -1,9 +1,10 @@
-#include "sidecar/transfer/source_contents.hpp"
+#include "sidecar/transfer/sandbox_source.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/rabbitmq/compressed_batches.hpp"
 #include "sidecar/rabbitmq/queue/queue_members.hpp"
+#include "sidecar/transfer/live_definitions.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -23,7 +24,7 @@ constexpr auto inventory_time = 10s;
 // Looks at the queues of a source once.
 class SourceInventory {
 public:
-    explicit SourceInventory(const TransferSource& source) : source_(source) {
+    explicit SourceInventory(const SourceNodes& source) : source_(source) {
         for (const auto& node : source) {
             names_.push_back(node.broker.identity().node);
         }
@@ -73,31 +74,15 @@ private:
         return found == source_.end() ? nullptr : &*found;
     }
 
-    const TransferSource& source_;
+    const SourceNodes& source_;
     std::vector<std::string> names_;  // of its nodes
     AllContents contents_;
 };
 
-// By their names in the source.
-std::vector<QueueName> queues_to_read(const TransferPlan& plan) {
-    std::vector<QueueName> queues;
-    for (const auto& queue : plan.queues) {
-        if (!queue.from_files) {
-            queues.push_back(queue.move.from);
-        }
-    }
-    for (const auto& delayed : plan.delayed) {
-        if (!delayed.copy.name.empty()) {
-            queues.push_back(delayed.copy);
-        }
-    }
-    return queues;
-}
-
 }  // namespace
 
-TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers) {
-    TransferSource source;
+SourceNodes source_of(BootedBackup& booted, SandboxBrokers& brokers) {
+    SourceNodes source;
     for (auto* broker : brokers.all()) {
         const auto number = source.size();
         source.push_back({*broker, booted.sandbox().amqp_port(number),
@@ -106,24 +91,20 @@ TransferSource source_of(BootedBackup& booted, SandboxBrokers& brokers) {
     return source;
 }
 
-AllContents list_contents(const TransferPlan& plan, const TransferSource& source) {
-    return source.empty() ? AllContents() : list_contents(queues_to_read(plan), source);
-}
-
-AllContents list_contents(const std::vector<QueueName>& queues, const TransferSource& source) {
+void SandboxSource::await(const std::vector<QueueName>& queues) {
     const auto deadline = Clock::now() + serving_time;
     for (;;) {
         const bool last = Clock::now() >= deadline;
-        auto contents = SourceInventory(source).take();
+        contents_ = SourceInventory(nodes_).take();
         bool all_serve = true;
         for (const auto& queue : queues) {
-            const auto& found = contents[queue];
+            const auto& found = contents_[queue];
             all_serve &= !found.out_of_reach.empty() || (found.node != nullptr && found.complete);
         }
         if (all_serve || last) {
-            return contents;
+            return;
         }
-        source.front().broker.wait(500ms);
+        nodes_.at(0).broker.wait(500ms);
     }
 }
 
@@ -148,8 +129,8 @@ std::optional<Error> find_obstacle(const Contents& contents) {
                  "RabbitMQ delivers these only over the stream protocol. Omit --boot."};
 }
 
-void throw_if_dead_letters_stay(const QueueName& queue, std::uint64_t dead_letters) {
-    if (dead_letters > 0) {
+void SandboxSource::require_complete(const QueueName& queue) {
+    if (const auto dead_letters = contents_.at(queue).dead_letters; dead_letters > 0) {
         throw Error(ErrorCode::failed,
                     describe(queue) + " of the backup also has dead letters (" +
                         std::to_string(dead_letters) +
@@ -158,7 +139,7 @@ void throw_if_dead_letters_stay(const QueueName& queue, std::uint64_t dead_lette
     }
 }
 
-AmqpAddress admit(const TransferSource& source, const std::set<std::string>& vhosts) {
+AmqpAddress admit(const SourceNodes& source, const std::string& vhost) {
     const AmqpAddress address{0, "rabbitmq-hot-backup-" + random_uuid(), random_uuid()};
     const auto user = erlang::binary(address.user);
     std::vector<erlang::Term> declarations{
@@ -166,39 +147,64 @@ AmqpAddress admit(const TransferSource& source, const std::set<std::string>& vho
                        erlang::map({{"password", erlang::binary(address.password)},
                                     {"tags", erlang::binary("administrator")}})})};
     const auto all = erlang::binary(".*");
-    for (const auto& vhost : vhosts) {
-        declarations.push_back(erlang::tuple(
-            {erlang::atom("permission"), erlang::binary(vhost), user, all, all, all}));
-    }
+    declarations.push_back(
+        erlang::tuple({erlang::atom("permission"), erlang::binary(vhost), user, all, all, all}));
     // A node checks logins against its own replica of the metadata, which may lag. A change returns
     // when the node that made it has applied it and all earlier ones, so each further node repeats
-    // the last permission.
+    // the permission.
     for (const auto& node : source) {
         for (const auto& refused : declare(node.broker, declarations)) {
             throw Error(ErrorCode::failed, "cannot log in to the sandbox broker: " + refused.reason,
                         "See its log.");
-        }
-        if (vhosts.empty()) {
-            break;
         }
         declarations.erase(declarations.begin(), declarations.end() - 1);
     }
     return address;
 }
 
-BootedQueue open_queue(const TransferSource& source, const QueueName& queue,
-                       const std::function<void()>& while_waiting) {
-    const auto contents = list_contents({queue}, source).at(queue);
-    if (const auto obstacle = find_obstacle(contents)) {
+void SandboxSource::await_readable(const QueueName& queue) {
+    await({queue});
+    if (const auto obstacle = find_obstacle(contents_.at(queue))) {
         throw Error(ErrorCode::failed,
                     describe(queue) + " of the backup cannot be read: " + obstacle->what(),
                     obstacle->hint());
     }
-    auto address = admit(source, {queue.vhost});
-    address.port = contents.node->amqp_port;
-    return {std::make_unique<QueueReader>(address, queue, contents.type, contents.messages,
-                                          while_waiting),
-            contents.dead_letters};
+}
+
+void SandboxSource::keep_alive() const {
+    for (const auto& node : nodes_) {
+        node.broker.keep_alive();
+    }
+}
+
+std::unique_ptr<MessageSource> SandboxSource::open(const QueueName& queue, const Poll& poll) {
+    const auto* node = contents_.at(queue).node;
+    if (node == nullptr) {
+        throw Error(ErrorCode::failed,
+                    describe(queue) + " of the backup stopped in the sandbox broker",
+                    "Run the same command again.");
+    }
+    return open_on(*node, queue, poll);
+}
+
+std::unique_ptr<MessageSource> SandboxSource::open_on(const SourceNode& node,
+                                                      const QueueName& queue, const Poll& poll) {
+    if (!logins_.contains(queue.vhost)) {
+        logins_.emplace(queue.vhost, admit(nodes_, queue.vhost));
+    }
+    auto address = logins_.at(queue.vhost);
+    address.port = node.amqp_port;
+    const auto& contents = contents_.at(queue);
+    return std::make_unique<QueueReader>(address, queue, contents.type, contents.messages, poll);
+}
+
+void with_sandbox_source(BootedBackup& booted, const Poll& poll,
+                         const std::function<void(SandboxSource&)>& use) {
+    booted.keep_log_of([&] {
+        SandboxBrokers brokers(booted.sandbox(), poll);
+        SandboxSource source(source_of(booted, brokers));
+        use(source);
+    });
 }
 
 }  // namespace hot_backup
