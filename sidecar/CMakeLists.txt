@@ -51,7 +51,12 @@ add_layer(broker broker)
 add_layer(restore restore)
 add_layer(backup backup)
 add_layer(sandbox sandbox)
-add_layer(transfer transfer transfer/amqp)
+add_layer(transfer transfer/messages transfer/definitions transfer/target transfer/amqp
+    transfer/source transfer/restore)
+# Except for amqp/, these folders include the same headers, so they are compiled as one unit.
+get_target_property(transfer_sources hot_backup_transfer SOURCES)
+list(FILTER transfer_sources EXCLUDE REGEX "/amqp/[^/]*$")
+set_source_files_properties(${transfer_sources} PROPERTIES UNITY_GROUP transfer)
 add_layer(standby standby)
 add_layer(drill drill)
 

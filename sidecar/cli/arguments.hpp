@@ -9,7 +9,7 @@
 #include "sidecar/repository/format/node_state.hpp"
 #include "sidecar/repository/maintenance/retention_rules.hpp"
 #include "sidecar/transfer/amqp/amqp_endpoint.hpp"
-#include "sidecar/transfer/message_choice.hpp"
+#include "sidecar/transfer/messages/message_choice.hpp"
 
 #include <chrono>
 #include <cstdint>

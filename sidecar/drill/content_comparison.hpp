@@ -11,7 +11,7 @@
 #include "sidecar/definitions/shortfall.hpp"
 #include "sidecar/drill/message_matcher.hpp"
 #include "sidecar/sandbox/queue_differences.hpp"
-#include "sidecar/transfer/sandbox_source.hpp"
+#include "sidecar/transfer/source/sandbox_source.hpp"
 
 namespace hot_backup {
 

@@ -4,7 +4,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/definitions/amqp_table.hpp"
 #include "sidecar/definitions/definitions.hpp"
-#include "sidecar/transfer/declaration.hpp"
+#include "sidecar/transfer/definitions/declaration.hpp"
 
 #include <algorithm>
 #include <utility>

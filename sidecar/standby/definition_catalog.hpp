@@ -2,7 +2,7 @@
 // internal exchanges too, and keeps names as the bytes that they are.
 #pragma once
 
-#include "sidecar/transfer/hash_rings.hpp"
+#include "sidecar/transfer/target/hash_rings.hpp"
 
 #include <map>
 #include <string>

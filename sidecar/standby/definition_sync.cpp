@@ -4,7 +4,7 @@
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/broker/fields.hpp"
-#include "sidecar/transfer/delayed_messages.hpp"
+#include "sidecar/transfer/restore/delayed_messages.hpp"
 
 #include <algorithm>
 #include <chrono>

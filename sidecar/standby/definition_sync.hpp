@@ -3,7 +3,7 @@
 
 #include "sidecar/standby/definition_plan.hpp"
 #include "sidecar/standby/standby_state.hpp"
-#include "sidecar/transfer/plugin_target.hpp"
+#include "sidecar/transfer/target/plugin_target.hpp"
 
 #include <map>
 

@@ -5,7 +5,7 @@
 // of their arrival. The order in which the primary would have redelivered them does not count.
 #pragma once
 
-#include "sidecar/transfer/fingerprint.hpp"
+#include "sidecar/transfer/messages/fingerprint.hpp"
 
 #include <deque>
 #include <map>

@@ -3,8 +3,8 @@
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/standby/standby_operations.hpp"
-#include "sidecar/transfer/delivery.hpp"
-#include "sidecar/transfer/live_messages.hpp"
+#include "sidecar/transfer/target/delivery.hpp"
+#include "sidecar/transfer/target/live_messages.hpp"
 
 #include <algorithm>
 

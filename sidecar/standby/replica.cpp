@@ -4,7 +4,7 @@
 #include "sidecar/repository/pins.hpp"
 #include "sidecar/standby/standby_operations.hpp"
 #include "sidecar/standby/stream_sync.hpp"
-#include "sidecar/transfer/retained_messages.hpp"
+#include "sidecar/transfer/restore/retained_messages.hpp"
 
 #include <numeric>
 

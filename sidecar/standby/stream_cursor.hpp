@@ -6,8 +6,8 @@
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
-#include "sidecar/transfer/fingerprint.hpp"
-#include "sidecar/transfer/live_stream.hpp"
+#include "sidecar/transfer/messages/fingerprint.hpp"
+#include "sidecar/transfer/target/live_stream.hpp"
 
 #include <deque>
 

@@ -6,8 +6,8 @@
 
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/standby/stream_cursor.hpp"
-#include "sidecar/transfer/live_messages.hpp"
-#include "sidecar/transfer/stream_delivery.hpp"
+#include "sidecar/transfer/restore/stream_delivery.hpp"
+#include "sidecar/transfer/target/live_messages.hpp"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 #include "sidecar/standby/wanted_definitions.hpp"
 
 #include "sidecar/base/text.hpp"
-#include "sidecar/transfer/adaptation.hpp"
-#include "sidecar/transfer/version_changes.hpp"
+#include "sidecar/transfer/definitions/adaptation.hpp"
+#include "sidecar/transfer/definitions/version_changes.hpp"
 
 #include <algorithm>
 #include <map>

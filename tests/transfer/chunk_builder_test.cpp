@@ -1,5 +1,5 @@
 #include "sidecar/rabbitmq/queue/stream_chunk.hpp"
-#include "sidecar/transfer/stream_delivery.hpp"
+#include "sidecar/transfer/restore/stream_delivery.hpp"
 #include "tests/rabbitmq/queue_file_builders.hpp"
 
 #include <catch2/catch.hpp>

@@ -2,7 +2,7 @@
 // same backup. HOT_BACKUP_SEED selects other traffic.
 #include "sidecar/contents/backup_directory.hpp"
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
-#include "sidecar/transfer/sandbox_source.hpp"
+#include "sidecar/transfer/source/sandbox_source.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/rabbitmq.hpp"

@@ -1,8 +1,8 @@
 // Transfers that are cut off or held up, and go on.
 #include "sidecar/base/error.hpp"
 #include "sidecar/broker/fields.hpp"
-#include "sidecar/transfer/delivery.hpp"
-#include "sidecar/transfer/queue_reader.hpp"
+#include "sidecar/transfer/source/queue_reader.hpp"
+#include "sidecar/transfer/target/delivery.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"

@@ -1,4 +1,4 @@
-#include "sidecar/transfer/journal.hpp"
+#include "sidecar/transfer/restore/journal.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "tests/harness/temp_dir.hpp"

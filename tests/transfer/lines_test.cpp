@@ -4,7 +4,7 @@
 #include "sidecar/contents/message_counts.hpp"
 #include "sidecar/rabbitmq/message/field_bytes.hpp"
 #include "sidecar/repository/open.hpp"
-#include "sidecar/transfer/message_json.hpp"
+#include "sidecar/transfer/messages/message_json.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"

@@ -1,4 +1,4 @@
-#include "sidecar/transfer/message_choice.hpp"
+#include "sidecar/transfer/messages/message_choice.hpp"
 
 #include <catch2/catch.hpp>
 

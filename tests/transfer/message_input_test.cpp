@@ -1,7 +1,7 @@
 // The formats that `import` reads.
-#include "sidecar/transfer/message_input.hpp"
+#include "sidecar/transfer/messages/message_input.hpp"
 
-#include "sidecar/transfer/properties_json.hpp"
+#include "sidecar/transfer/messages/properties_json.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/transfer/split_json.hpp"
 

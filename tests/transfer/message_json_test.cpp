@@ -1,5 +1,5 @@
 // Messages as lines of JSON, and exactly back.
-#include "sidecar/transfer/message_json.hpp"
+#include "sidecar/transfer/messages/message_json.hpp"
 
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"

@@ -1,7 +1,7 @@
-#include "sidecar/transfer/missing_definitions.hpp"
-#include "sidecar/transfer/lifetimes.hpp"
-#include "sidecar/transfer/plugin_state.hpp"
-#include "sidecar/transfer/version_changes.hpp"
+#include "sidecar/transfer/definitions/missing_definitions.hpp"
+#include "sidecar/transfer/definitions/lifetimes.hpp"
+#include "sidecar/transfer/definitions/plugin_state.hpp"
+#include "sidecar/transfer/definitions/version_changes.hpp"
 
 #include "sidecar/base/error.hpp"
 

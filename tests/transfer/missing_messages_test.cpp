@@ -1,4 +1,4 @@
-#include "sidecar/transfer/missing_messages.hpp"
+#include "sidecar/transfer/messages/missing_messages.hpp"
 
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"

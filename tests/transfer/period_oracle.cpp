@@ -1,7 +1,7 @@
 #include "tests/transfer/period_oracle.hpp"
 
 #include "sidecar/rabbitmq/message/message_identity.hpp"
-#include "sidecar/transfer/period_queues.hpp"
+#include "sidecar/transfer/source/period_queues.hpp"
 
 #include <catch2/catch.hpp>
 

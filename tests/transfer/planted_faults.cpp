@@ -4,7 +4,7 @@
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
 #include "sidecar/rabbitmq/queue/fifo_dispatch.hpp"
-#include "sidecar/transfer/queue_pages.hpp"
+#include "sidecar/transfer/messages/queue_pages.hpp"
 #include "tests/harness/rabbitmq.hpp"
 
 #include <algorithm>

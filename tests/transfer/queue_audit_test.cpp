@@ -1,5 +1,5 @@
 // What the counts before and after a delivery prove.
-#include "sidecar/transfer/queue_audit.hpp"
+#include "sidecar/transfer/target/queue_audit.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
-#include "sidecar/transfer/queue_pages.hpp"
-#include "sidecar/transfer/message_spool.hpp"
+#include "sidecar/transfer/messages/queue_pages.hpp"
+#include "sidecar/transfer/messages/message_spool.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>

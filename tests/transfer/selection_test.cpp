@@ -1,4 +1,4 @@
-#include "sidecar/transfer/selection.hpp"
+#include "sidecar/transfer/source/selection.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "tests/definitions/snapshot_builder.hpp"

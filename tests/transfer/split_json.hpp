@@ -2,8 +2,8 @@
 #pragma once
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/transfer/json_splitter.hpp"
-#include "sidecar/transfer/message_json.hpp"
+#include "sidecar/transfer/messages/json_splitter.hpp"
+#include "sidecar/transfer/messages/message_json.hpp"
 
 #include <algorithm>
 #include <string>

@@ -2,8 +2,8 @@
 
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/repository/open.hpp"
-#include "sidecar/transfer/plugin_target.hpp"
-#include "sidecar/transfer/restore_job.hpp"
+#include "sidecar/transfer/restore/restore_job.hpp"
+#include "sidecar/transfer/target/plugin_target.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/rabbitmq.hpp"

@@ -1,7 +1,7 @@
 // Two disposable brokers: the source is backed up, and the restore job delivers to the target.
 #pragma once
 
-#include "sidecar/transfer/restore_request.hpp"
+#include "sidecar/transfer/restore/restore_request.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/broker.hpp"
 

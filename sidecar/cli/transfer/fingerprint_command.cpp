@@ -3,7 +3,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/contents/live_queue.hpp"
-#include "sidecar/transfer/fingerprint.hpp"
+#include "sidecar/transfer/messages/fingerprint.hpp"
 
 #include <iostream>
 

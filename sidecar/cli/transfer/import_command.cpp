@@ -4,10 +4,10 @@
 #include "sidecar/cli/transfer/polled_input.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
-#include "sidecar/transfer/amqp/amqp_limitations.hpp"
 #include "sidecar/transfer/amqp/amqp_target.hpp"
-#include "sidecar/transfer/message_input.hpp"
-#include "sidecar/transfer/properties_json.hpp"
+#include "sidecar/transfer/messages/message_input.hpp"
+#include "sidecar/transfer/messages/properties_json.hpp"
+#include "sidecar/transfer/restore/amqp_limitations.hpp"
 
 #include <deque>
 #include <filesystem>

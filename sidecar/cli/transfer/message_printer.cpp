@@ -1,8 +1,8 @@
 #include "sidecar/cli/transfer/message_printer.hpp"
 
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/transfer/message_choice.hpp"
-#include "sidecar/transfer/message_json.hpp"
+#include "sidecar/transfer/messages/message_choice.hpp"
+#include "sidecar/transfer/messages/message_json.hpp"
 
 #include <iostream>
 #include <limits>

@@ -5,7 +5,7 @@
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
-#include "sidecar/transfer/body_directory.hpp"
+#include "sidecar/transfer/messages/body_directory.hpp"
 
 namespace hot_backup {
 

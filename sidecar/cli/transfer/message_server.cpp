@@ -5,9 +5,9 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/transfer/line_reader.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
-#include "sidecar/transfer/message_spool.hpp"
-#include "sidecar/transfer/queue_pages.hpp"
-#include "sidecar/transfer/sandbox_source.hpp"
+#include "sidecar/transfer/messages/message_spool.hpp"
+#include "sidecar/transfer/messages/queue_pages.hpp"
+#include "sidecar/transfer/source/sandbox_source.hpp"
 
 namespace hot_backup {
 namespace {

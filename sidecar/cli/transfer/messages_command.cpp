@@ -8,8 +8,8 @@
 #include "sidecar/cli/transfer/messages_from_directory.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
-#include "sidecar/transfer/queue_gaps.hpp"
-#include "sidecar/transfer/sandbox_source.hpp"
+#include "sidecar/transfer/source/queue_gaps.hpp"
+#include "sidecar/transfer/source/sandbox_source.hpp"
 
 namespace hot_backup {
 

@@ -8,7 +8,7 @@
 #include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/contents/queue_damage.hpp"
 #include "sidecar/restore/node_directory.hpp"
-#include "sidecar/transfer/selection.hpp"
+#include "sidecar/transfer/source/selection.hpp"
 
 #include <set>
 

@@ -9,7 +9,7 @@
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/contents/foreign_storage.hpp"
-#include "sidecar/transfer/restore_job.hpp"
+#include "sidecar/transfer/restore/restore_job.hpp"
 
 #include <algorithm>
 

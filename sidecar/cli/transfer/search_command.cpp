@@ -3,7 +3,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/reader_pins.hpp"
-#include "sidecar/transfer/message_search.hpp"
+#include "sidecar/transfer/source/message_search.hpp"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/transfer/amqp/amqp_target.hpp"
-#include "sidecar/transfer/plugin_target.hpp"
+#include "sidecar/transfer/target/plugin_target.hpp"
 
 #include <memory>
 

@@ -4,8 +4,8 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/transfer/sandbox_source.hpp"
-#include "sidecar/transfer/transfer.hpp"
+#include "sidecar/transfer/restore/transfer.hpp"
+#include "sidecar/transfer/source/sandbox_source.hpp"
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #include "sidecar/cli/transfer/transfer_output.hpp"
 
-#include "sidecar/transfer/delayed_messages.hpp"
+#include "sidecar/transfer/restore/delayed_messages.hpp"
 
 #include <algorithm>
 #include <string>

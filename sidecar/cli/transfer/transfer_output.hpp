@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/transfer/restore_job.hpp"
+#include "sidecar/transfer/restore/restore_job.hpp"
 
 #include <cstdint>
 #include <map>

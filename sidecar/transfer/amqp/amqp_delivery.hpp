@@ -8,7 +8,7 @@
 
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/transfer/amqp/amqp_connection.hpp"
-#include "sidecar/transfer/queue_delivery.hpp"
+#include "sidecar/transfer/target/queue_delivery.hpp"
 
 #include <deque>
 #include <map>

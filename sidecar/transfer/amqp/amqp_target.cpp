@@ -5,7 +5,7 @@
 #include "sidecar/rabbitmq/message/field_bytes.hpp"
 #include "sidecar/transfer/amqp/amqp_declaration.hpp"
 #include "sidecar/transfer/amqp/amqp_delivery.hpp"
-#include "sidecar/transfer/declaration.hpp"
+#include "sidecar/transfer/definitions/declaration.hpp"
 
 #include <set>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/transfer/amqp/amqp_endpoint.hpp"
-#include "sidecar/transfer/transfer_target.hpp"
+#include "sidecar/transfer/target/transfer_target.hpp"
 
 #include <functional>
 #include <memory>

@@ -1,0 +1,186 @@
+#include "sidecar/transfer/definitions/declaration.hpp"
+
+#include "sidecar/base/text.hpp"
+#include "sidecar/definitions/records.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace hot_backup {
+namespace {
+
+using erlang::atom;
+using erlang::binary;
+using erlang::Term;
+using erlang::tuple;
+
+// Places in `{queue, VHost, Name, Type, AutoDelete, Arguments}`.
+constexpr std::size_t vhost_at = 1;
+constexpr std::size_t name_at = 2;
+constexpr std::size_t type_at = 3;
+constexpr std::size_t auto_delete_at = 4;
+constexpr std::size_t arguments_at = 5;
+// And in `{parameter, VHost, Component, Name, Value}`.
+constexpr std::size_t value_at = 4;
+
+Term boolean(bool value) {
+    return atom(value ? "true" : "false");
+}
+
+// An empty map is what some releases have for no arguments.
+Term table(const Term& arguments) {
+    return arguments.as<erlang::List>() != nullptr ? arguments : erlang::list({});
+}
+
+Term vhost(const Term& record) {
+    const auto vhost = vhost_of(record);
+    erlang::Map metadata;
+    if (const auto* known =
+            vhost.metadata != nullptr ? vhost.metadata->as<erlang::Map>() : nullptr) {
+        metadata = *known;
+    }
+    // Some releases write down that there is none.
+    std::erase_if(metadata.pairs, [](const auto& pair) {
+        return pair.first.is_atom("default_queue_type") &&
+               (pair.second.is_atom("undefined") || pair.second == binary("undefined"));
+    });
+    return tuple({atom("vhost"), binary(vhost.name), std::move(metadata)});
+}
+
+Term user(const Term& record) {
+    const auto user = user_of(record);
+    std::string tags;
+    for (const auto tag : user.tags) {
+        tags.append(tags.empty() ? "" : ",").append(tag);
+    }
+    auto properties = erlang::map({{"password_hash", binary(to_base64(user.password_hash))},
+                                   {"hashing_algorithm", binary(user.hashing_algorithm)},
+                                   {"tags", binary(tags)}});
+    if (user.limits != nullptr && user.limits->as<erlang::Map>() != nullptr) {
+        std::get<erlang::Map>(properties.value()).pairs.emplace_back(atom("limits"), *user.limits);
+    }
+    return tuple({atom("user"), binary(user.name), std::move(properties)});
+}
+
+Term permission(const Term& record) {
+    const auto permission = permission_of(record);
+    return tuple({atom("permission"), binary(permission.vhost), binary(permission.user),
+                  binary(permission.configure), binary(permission.write), binary(permission.read)});
+}
+
+Term topic_permission(const Term& record) {
+    const auto permission = topic_permission_of(record);
+    return tuple({atom("topic_permission"), binary(permission.vhost), binary(permission.user),
+                  binary(permission.exchange), binary(permission.write), binary(permission.read)});
+}
+
+Term parameter(const Term& record) {
+    const auto parameter = parameter_of(record);
+    return tuple({atom("parameter"), binary(parameter.vhost), binary(parameter.component),
+                  binary(parameter.name), *parameter.value});
+}
+
+Term global_parameter(const Term& record) {
+    const auto parameter = global_parameter_of(record);
+    return tuple({atom("global_parameter"), binary(parameter.name), *parameter.value});
+}
+
+Term queue(const Term& record) {
+    const auto queue = queue_of(record);
+    return tuple({atom("queue"), binary(queue.resource.vhost), binary(queue.resource.name),
+                  binary(queue.type), boolean(queue.auto_delete), table(*queue.arguments)});
+}
+
+Term exchange(const Term& record) {
+    const auto exchange = exchange_of(record);
+    return tuple({atom("exchange"), binary(exchange.resource.vhost), binary(exchange.resource.name),
+                  binary(exchange.type), boolean(exchange.auto_delete), boolean(exchange.internal),
+                  table(*exchange.arguments)});
+}
+
+Term binding(const Term& record) {
+    const auto binding = binding_of(record);
+    return tuple({atom("binding"), binary(binding.source.vhost), binary(binding.source.name),
+                  atom(binding.destination.kind), binary(binding.destination.name),
+                  binary(binding.routing_key), table(*binding.arguments)});
+}
+
+Term& element(Term& declaration, std::size_t number) {
+    return std::get<erlang::Tuple>(declaration.value()).elements.at(number);
+}
+
+// Removes the refused keys from a map, or from a list of tuples that begin with their key.
+void take_out(Term& list, const std::function<bool(const std::string& key)>& refused) {
+    if (auto* map = std::get_if<erlang::Map>(&list.value())) {
+        std::erase_if(map->pairs, [&](const std::pair<Term, Term>& pair) {
+            const auto* key = pair.first.as<erlang::Binary>();
+            return key != nullptr && refused(key->bytes);
+        });
+    }
+    if (!std::holds_alternative<erlang::List>(list.value())) {
+        return;
+    }
+    std::erase_if(std::get<erlang::List>(list.value()).elements, [&](const Term& row) {
+        const auto* key =
+            row.element(0) != nullptr ? row.element(0)->as<erlang::Binary>() : nullptr;
+        return key != nullptr && refused(key->bytes);
+    });
+}
+
+}  // namespace
+
+Term declaration_of(std::string_view section, const Term& record) {
+    static const std::vector<std::pair<std::string_view, Term (*)(const Term&)>> makers{
+        {"users", user},
+        {"vhosts", vhost},
+        {"permissions", permission},
+        {"topic_permissions", topic_permission},
+        {"parameters", parameter},
+        {"global_parameters", global_parameter},
+        {"policies", parameter},
+        {"queues", queue},
+        {"exchanges", exchange},
+        {"bindings", binding}};
+    const auto found = std::ranges::find(makers, section, &decltype(makers)::value_type::first);
+    return found->second(record);
+}
+
+void move_declaration(Term& declaration, std::string_view to_vhost) {
+    element(declaration, vhost_at) = binary(to_vhost);
+}
+
+void rename_queue(Term& declaration, std::string_view name) {
+    element(declaration, name_at) = binary(name);
+}
+
+void leave_out(Term& declaration, const std::function<bool(const std::string& key)>& refused) {
+    if (element(declaration, 0).is_atom("queue")) {
+        take_out(element(declaration, arguments_at), refused);
+        return;
+    }
+    // A policy is a property list or a map, and so is what it defines.
+    auto& policy = element(declaration, value_at).value();
+    if (auto* map = std::get_if<erlang::Map>(&policy)) {
+        for (auto& [key, value] : map->pairs) {
+            if (key == binary("definition")) {
+                take_out(value, refused);
+            }
+        }
+        return;
+    }
+    for (auto& property : std::get<erlang::List>(policy).elements) {
+        if (element(property, 0) == binary("definition")) {
+            take_out(element(property, 1), refused);
+        }
+    }
+}
+
+void make_quorum(Term& declaration) {
+    element(declaration, type_at) = binary("quorum");
+    element(declaration, auto_delete_at) = boolean(false);
+    take_out(element(declaration, arguments_at),
+             [](const std::string& key) { return key == "x-queue-type"; });
+}
+
+}  // namespace hot_backup

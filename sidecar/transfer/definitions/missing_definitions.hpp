@@ -1,0 +1,86 @@
+// Missing definitions: computes what a live broker lacks to host selected queues of a backup.
+//
+// Missing definitions are to be declared; existing ones are left alone, even if they differ. A
+// queue needs: its vhost, with its limits if it is new; the exchanges it is bound to, directly or
+// indirectly, with those bindings; the dead-letter exchanges that its arguments or policies name,
+// and the alternate exchanges of all these (their definitions only); the policies that apply to it.
+// More is declared on request (DefinitionWishes). A policy that would also change an existing queue
+// or exchange is withheld.
+#pragma once
+
+#include "sidecar/transfer/definitions/definition_set.hpp"
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+struct DefinitionFinding {
+    // `refused`: the broker did not take it.
+    enum class State { missing, same, differs, withheld, refused };
+    State state = State::missing;
+    // "vhost", "policy", "exchange", "queue", "binding", "limits", and those of
+    // DefinitionSet::others.
+    std::string kind;
+    std::string vhost;
+    std::string name;
+    std::string detail;  // of what differs or is withheld, and of what is declared in part only
+
+    bool operator==(const DefinitionFinding&) const = default;
+};
+
+// What is to be declared, and the finding that says so.
+struct MissingDefinition {
+    std::size_t finding = 0;
+    erlang::Term declaration;
+};
+
+struct DefinitionDifference {
+    std::vector<DefinitionFinding> findings;
+    // In the order in which it can be declared.
+    std::vector<MissingDefinition> missing;
+};
+
+// What the broker's RabbitMQ takes. It refuses a policy that says anything else, and a queue with
+// such an argument: both are declared without that, a policy of which nothing is left is withheld.
+// So are exchanges of other types, with what is bound to them.
+struct DefinitionRules {
+    std::string rabbitmq;  // its name, for messages
+    std::set<std::string> policy_keys;
+    std::set<std::string> refused_arguments;
+    std::set<std::string> exchange_types;
+    std::set<std::string> quorum_arguments;  // that a quorum queue may have
+    bool only_amqp = false;                  // it can neither declare policies nor list bindings
+};
+
+// What is wanted besides what the queues need.
+struct DefinitionWishes {
+    bool quorum = false;  // a classic queue that is missing becomes a quorum queue
+    bool users = false;
+    bool permissions = false;
+    bool parameters = false;
+    bool everything = false;  // also policies and exchanges that no queue needs
+};
+
+// Whether a queue of the backup may be a quorum queue in the broker although it was none: it was
+// mirrored, or this is wanted.
+bool may_be_quorum(const QueueDefinition& queue, const DefinitionWishes& wishes);
+
+// A queue of the backup, and what it is called in the broker. One with another name is declared
+// without bindings: a copy beside the original, which gets nothing but what is restored.
+struct QueueMove {
+    QueueName from;
+    QueueName to;
+};
+
+// Error usage: a queue exists with another type than in the backup; it names all of these. One that
+// was mirrored may have become a quorum queue. The policies of the backup are matched
+// (match_policies()).
+DefinitionDifference compare_definitions(const DefinitionSet& backup, const DefinitionSet& target,
+                                         const std::vector<QueueMove>& queues,
+                                         const DefinitionRules& rules,
+                                         const DefinitionWishes& wishes = {});
+
+}  // namespace hot_backup

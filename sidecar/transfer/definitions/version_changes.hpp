@@ -1,0 +1,19 @@
+// What becomes of queues of a backup in a broker of a later RabbitMQ that has not got all that they
+// had: to be said before it happens.
+#pragma once
+
+#include "sidecar/transfer/definitions/definition_set.hpp"
+#include "sidecar/transfer/definitions/queue_notice.hpp"
+
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// `queues`: those of the backup that are to be declared.
+std::vector<QueueNotice> find_version_changes(const DefinitionSet& backup,
+                                              const std::vector<QueueName>& queues,
+                                              const std::string& backup_version,
+                                              const std::string& target_version);
+
+}  // namespace hot_backup

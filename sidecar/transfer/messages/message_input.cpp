@@ -1,0 +1,123 @@
+#include "sidecar/transfer/messages/message_input.hpp"
+
+#include "sidecar/transfer/messages/message_json.hpp"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace hot_backup {
+namespace {
+
+// The largest body has half of it, before it is encoded.
+constexpr std::size_t longest_json_message = std::size_t{1} << 30U;
+
+class JsonInput final : public MessageInput {
+public:
+    JsonInput(JsonSplitter::Source source, std::optional<BodyDirectory> bodies)
+        : splitter_(std::move(source), longest_json_message), bodies_(std::move(bodies)) {}
+
+    bool advance() override {
+        object_ = splitter_.next().value_or("");
+        return !object_.empty();
+    }
+
+    std::optional<Message> read(const std::string& queue, std::uint64_t* edited) override {
+        return read_message(object_, queue, bodies_ ? &*bodies_ : nullptr, edited);
+    }
+
+    std::string place(std::uint64_t number) const override {
+        const auto line = "line " + std::to_string(splitter_.line());
+        return splitter_.is_own_line() ? line
+                                       : "message " + std::to_string(number) + " (" + line + ")";
+    }
+
+private:
+    JsonSplitter splitter_;
+    std::optional<BodyDirectory> bodies_;
+    std::string object_;
+};
+
+constexpr std::string_view dump_prefix = "msg-";
+constexpr const char* dump_suffix = "-headers+properties.json";
+
+class DumpDirectory final : public MessageInput {
+public:
+    explicit DumpDirectory(const Path& directory) : directory_(directory), files_(directory) {
+        std::vector<std::string> described;
+        for (auto& name : posix_file_system().list(directory)) {
+            if (!name.starts_with(dump_prefix)) {
+                continue;
+            }
+            const auto end =
+                std::min(name.find_first_not_of("0123456789", dump_prefix.size()), name.size());
+            if (end == dump_prefix.size() ||
+                (end < name.size() && name.substr(end) != dump_suffix)) {
+                fail("has an unexpected file " + name, "Move it out of the directory.");
+            }
+            (end == name.size() ? bodies_ : described).push_back(name.substr(0, end));
+        }
+        if (bodies_.empty() && described.empty()) {
+            fail("has no files of rabbitmq-dump-queue, such as msg-0000",
+                 "To import a JSON file, name the file itself.");
+        }
+        std::ranges::sort(bodies_, numerically);
+        std::ranges::sort(described, numerically);
+        has_metadata_ = !described.empty();
+        if (has_metadata_ && bodies_ != described) {
+            const auto [body, other] = std::ranges::mismatch(bodies_, described);
+            const bool lacks_metadata =
+                other == described.end() || (body != bodies_.end() && numerically(*body, *other));
+            fail("has no file " + (lacks_metadata ? *body + dump_suffix : *other),
+                 "The dump is incomplete. Dump the queue again, or remove that message's other "
+                 "file.");
+        }
+    }
+
+    bool advance() override {
+        if (next_ == bodies_.size()) {
+            return false;
+        }
+        name_ = bodies_[next_++];
+        return true;
+    }
+
+    std::optional<Message> read(const std::string& queue, std::uint64_t* /*edited*/) override {
+        return read_dumped_message(
+            files_.read(name_),
+            has_metadata_ ? std::optional(files_.read(name_ + dump_suffix)) : std::nullopt, queue);
+    }
+
+    std::string place(std::uint64_t /*number*/) const override { return name_; }
+
+private:
+    // msg-10000 follows msg-9999.
+    static bool numerically(const std::string& left, const std::string& right) {
+        return left.size() != right.size() ? left.size() < right.size() : left < right;
+    }
+
+    [[noreturn]] void fail(const std::string& what, const char* hint) const {
+        throw Error(ErrorCode::failed, "directory " + directory_.string() + " " + what, hint);
+    }
+
+    Path directory_;
+    BodyDirectory files_;
+    std::vector<std::string> bodies_;
+    bool has_metadata_ = false;
+    std::size_t next_ = 0;
+    std::string name_;
+};
+
+}  // namespace
+
+std::unique_ptr<MessageInput> open_json_input(JsonSplitter::Source source,
+                                              std::optional<BodyDirectory> bodies) {
+    return std::make_unique<JsonInput>(std::move(source), std::move(bodies));
+}
+
+std::unique_ptr<MessageInput> open_dump_directory(const Path& directory) {
+    return std::make_unique<DumpDirectory>(directory);
+}
+
+}  // namespace hot_backup

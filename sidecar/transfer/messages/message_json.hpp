@@ -1,0 +1,29 @@
+// A message as the JSON object that `messages` prints and `import` reads: docs/messages.md.
+#pragma once
+
+#include "sidecar/base/json.hpp"
+#include "sidecar/rabbitmq/message/message.hpp"
+#include "sidecar/transfer/messages/body_directory.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace hot_backup {
+
+// `number`: its place in the queue, from 1 on. `bodies`: where its body goes, under that number;
+// none: it is in the object. Errors as of BodyDirectory, and when it has no such properties.
+OrderedJson message_json(std::uint64_t number, const Message& message, const BodyDirectory* bodies);
+
+// Reads one JSON object, in our format or the management API's. The defaults are the default
+// exchange, `queue` as the routing key, and, without "properties", persistence. Returns nothing for
+// the other lines of `messages --json`. An edited message loses its stored form, and is counted in
+// `edited`. Error failed: the message is invalid or truncated, or the object reports an error.
+std::optional<Message> read_message(const std::string& text, const std::string& queue,
+                                    const BodyDirectory* bodies, std::uint64_t* edited = nullptr);
+
+// The same for a message of rabbitmq-dump-queue. `metadata`: the text of its JSON file, if any.
+Message read_dumped_message(std::string body, const std::optional<std::string>& metadata,
+                            const std::string& queue);
+
+}  // namespace hot_backup

@@ -1,0 +1,270 @@
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/definitions/records.hpp"
+#include "sidecar/transfer/definitions/lifetimes.hpp"
+#include "sidecar/transfer/definitions/version_changes.hpp"
+#include "sidecar/transfer/restore/delayed_messages.hpp"
+#include "sidecar/transfer/restore/transfer.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace hot_backup {
+namespace {
+
+// What the names that the request gives ask of the choice.
+void check_names(const std::vector<QueueName>& queues, const std::set<std::string>& vhosts,
+                 const TransferRequest& request) {
+    if (request.as && queues.size() != 1) {
+        throw Error(ErrorCode::usage,
+                    "only one queue can be renamed, but " + std::to_string(queues.size()) +
+                        " were selected",
+                    "Select a single queue, or keep the original names.");
+    }
+    if (request.to_vhost && vhosts.size() != 1) {
+        throw Error(ErrorCode::usage,
+                    "only one vhost can be restored into another, but queues of " +
+                        std::to_string(vhosts.size()) + " were selected",
+                    "Restore one vhost at a time. To keep the vhost names, omit --to-vhost and the "
+                    "vhost of an AMQP URL.");
+    }
+}
+
+std::set<std::string> vhosts_of(Snapshot& backup) {
+    std::set<std::string> vhosts;
+    backup.for_each(Category::vhosts,
+                    [&](const erlang::Term& record) { vhosts.emplace(vhost_of(record).name); });
+    return vhosts;
+}
+
+bool is_known_type(const std::string& type) {
+    return type == "classic" || type == "quorum" || type == "stream";
+}
+
+void look_at_existing(TransferPlan& plan, TransferTarget& target) {
+    std::vector<QueueName> names;
+    for (const auto& queue : plan.queues) {
+        if (!queue.to_declare) {
+            names.push_back(queue.move.to);
+        }
+    }
+    const auto found = target.look_at_queues(names);
+    auto next = found.begin();
+    for (auto& queue : plan.queues) {
+        if (!queue.to_declare) {
+            queue.there = *next++;
+        }
+    }
+}
+
+// Whether the restore would have looked at the record, had it been able to interpret it.
+bool is_concerned(const SkippedRecord& record, const std::vector<QueueName>& queues,
+                  const std::set<std::string>& vhosts, const DefinitionWishes& wishes) {
+    if (!record.queue.empty()) {
+        return std::ranges::binary_search(queues, QueueName{record.vhost, record.queue});
+    }
+    const bool in_scope = record.vhost.empty() || vhosts.contains(record.vhost);
+    switch (record.category) {
+        case Category::vhosts:
+            return wishes.everything || vhosts.contains(record.name);
+        case Category::users:
+            return wishes.users;
+        case Category::permissions:
+        case Category::topic_permissions:
+            return wishes.permissions && in_scope;
+        case Category::parameters:
+        case Category::global_parameters:
+            return wishes.parameters && in_scope;
+        default:
+            return in_scope;
+    }
+}
+
+void plan_delayed(TransferPlan& plan, Snapshot& backup, const std::string& rabbitmq_version,
+                  const std::set<std::string>& vhosts, const TransferRequest& request) {
+    const bool all = request.delayed || request.delayed_only || request.selection.all ||
+                     request.definitions.everything;
+    for (auto& delayed : plan.delayed) {
+        auto& vhost = delayed.exchange.from.vhost;
+        if (request.to_vhost) {
+            vhost = *vhosts.begin();
+        }
+        delayed.wanted =
+            all || std::ranges::find(plan.whole_vhosts, vhost) != plan.whole_vhosts.end();
+    }
+    count_in_metadata(plan.delayed, backup, rabbitmq_version);
+}
+
+void plan_plugin_state(TransferPlan& plan, Snapshot& backup, const DefinitionSet& ours,
+                       const DefinitionSet& theirs, const std::set<std::string>& vhosts,
+                       const TransferRequest& request) {
+    plan.rings = plan_hash_rings(plan.difference, backup, ours,
+                                 request.to_vhost ? std::optional(*vhosts.begin()) : std::nullopt);
+    std::set<std::string> whole;
+    for (const auto& vhost : vhosts) {
+        if (request.selection.all ||
+            std::ranges::find(plan.whole_vhosts, vhost) != plan.whole_vhosts.end()) {
+            const auto to = request.to_vhost.value_or(vhost);
+            whole.insert(to);
+            plan.mqtt_vhosts[vhost] = to;
+        }
+    }
+    for (const auto& queue : plan.queues) {
+        if (queue.move.from.name.starts_with("mqtt-subscription-")) {
+            plan.mqtt_vhosts[queue.move.from.vhost] = queue.move.to.vhost;
+        }
+    }
+    plan.state_left_behind =
+        find_state_left_behind(plan.difference, ours, theirs, request.definitions, whole);
+}
+
+}  // namespace
+
+TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version,
+                           TransferTarget& target, const TransferRequest& request) {
+    TransferPlan plan;
+    auto chosen = choose_queues(backup, request.selection);
+    plan.left_out = std::move(chosen.left_out);
+    plan.whole_vhosts = std::move(chosen.whole_vhosts);
+    const auto& wishes = request.definitions;
+    auto vhosts = wishes.everything ? vhosts_of(backup) : std::set<std::string>();
+    for (const auto& queue : chosen.queues) {
+        vhosts.insert(queue.vhost);
+    }
+    check_names(chosen.queues, vhosts, request);
+
+    const bool others = wishes.users || wishes.permissions || wishes.parameters;
+    auto ours = read_definitions(backup, rabbitmq_version, {vhosts, others, request.to_vhost});
+    match_policies(ours);
+    std::vector<QueueMove> candidates;
+    for (const auto& name : chosen.queues) {
+        const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
+        if (ours.queues.contains(moved)) {
+            candidates.push_back({moved, {moved.vhost, request.as.value_or(name.name)}});
+        }
+    }
+    auto theirs = target.read_definitions(
+        {request.to_vhost ? std::set{*request.to_vhost} : vhosts, others}, ours, candidates);
+    match_policies(theirs);
+
+    // By their names in `ours`, and in the target.
+    std::vector<QueueMove> moves;
+    std::vector<RestoredQueue> all;
+    std::vector<QueueName> to_declare;
+    for (const auto& name : chosen.queues) {
+        const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
+        if (!ours.queues.contains(moved)) {
+            plan.uninterpretable.emplace_back(
+                ErrorCode::failed,
+                describe(name) + " is not restored: its definition cannot be interpreted",
+                "`messages` prints its messages, and `restore --target-dir` restores it with its "
+                "node.");
+            continue;
+        }
+        const auto& queue = ours.queues.at(moved);
+        const QueueName to{moved.vhost, request.as.value_or(name.name)};
+        if (request.except.contains(name)) {
+            continue;
+        }
+        if (!is_known_type(queue.type)) {
+            plan.left_out.push_back({name, "queues of type " + queue.type + " are not supported"});
+            continue;
+        }
+        moves.push_back({moved, to});
+        const auto found = theirs.queues.find(to);
+        const bool missing = found == theirs.queues.end();
+        all.push_back({to, missing ? &queue : &found->second});
+        plan.queues.push_back({{name, to},
+                               queue.type,
+                               missing,
+                               may_be_quorum(queue, wishes),
+                               {},
+                               expiry_of(*all.back().definition)});
+        if (missing) {
+            to_declare.push_back(moved);
+        }
+    }
+    const auto rules = target.definition_rules();
+    plan.difference = compare_definitions(ours, theirs, moves, rules, wishes);
+    for (const auto& record : backup.skipped()) {
+        if (is_concerned(record, chosen.queues, vhosts, wishes)) {
+            plan.difference.findings.push_back(
+                {DefinitionFinding::State::withheld, std::string(singular_of(record.category)),
+                 replace_invalid_utf8(record.vhost), replace_invalid_utf8(record.name),
+                 "it cannot be interpreted: " + replace_invalid_utf8(record.reason)});
+        }
+    }
+    plan.delayed = find_delaying_exchanges(plan.difference, ours, theirs, rules);
+    plan_delayed(plan, backup, rabbitmq_version, vhosts, request);
+    plan_plugin_state(plan, backup, ours, theirs, vhosts, request);
+    look_at_existing(plan, target);
+    plan.changes = find_version_changes(ours, to_declare, rabbitmq_version,
+                                        target.identity().rabbitmq_version);
+    plan.lifetimes = find_lifetimes(all);
+    if (request.delayed_only) {
+        plan.queues.clear();
+    }
+    return plan;
+}
+
+Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal) {
+    for (const auto& queue : plan.queues) {
+        if (journal != nullptr && queue.to_declare && journal->find(queue.move.to).sent > 0) {
+            journal->forget(queue.move.to);
+        }
+    }
+    for (const auto& delayed : plan.delayed) {
+        const auto& to = delayed.exchange.to;
+        if (journal != nullptr && delayed.to_declare &&
+            journal->find(to, Destination::exchange).sent > 0) {
+            journal->forget(to, Destination::exchange);
+        }
+    }
+    auto& [findings, missing] = plan.difference;
+    std::vector<erlang::Term> declarations;
+    for (const auto& definition : missing) {
+        declarations.push_back(definition.declaration);
+    }
+    Failures failures;
+    for (const auto& [number, reason] : target.declare(declarations)) {
+        auto& finding = findings[missing[number].finding];
+        finding.state = DefinitionFinding::State::refused;
+        finding.detail = reason;
+        failures.emplace_back(ErrorCode::failed,
+                              finding.kind + " " + finding.name +
+                                  (finding.kind == "vhost" ? "" : " in vhost " + finding.vhost) +
+                                  " was refused by " + target.identity().node + ": " + reason,
+                              "Declare it manually and restore again.");
+        if (finding.kind == "queue") {
+            const QueueName name{finding.vhost, finding.name};
+            std::erase_if(plan.queues, [&](const auto& queue) { return queue.move.to == name; });
+        }
+        for (auto& delayed : plan.delayed) {
+            if (finding.kind == "exchange" &&
+                delayed.exchange.to == QueueName{finding.vhost, finding.name}) {
+                delayed.obstacle = "their exchange was refused";
+            }
+        }
+    }
+    return failures;
+}
+
+void throw_if_incomplete(const Failures& failures) {
+    if (failures.empty()) {
+        return;
+    }
+    constexpr std::size_t named = 3;
+    std::string message;
+    for (std::size_t n = 0; n < std::min(named, failures.size()); ++n) {
+        message += (n == 0 ? "" : "; ") + std::string(failures[n].what());
+    }
+    if (failures.size() > named) {
+        message += "; and " + std::to_string(failures.size() - named) + " more";
+    }
+    const bool damaged =
+        std::ranges::find(failures, ErrorCode::damaged, &Error::code) != failures.end();
+    throw Error(damaged ? ErrorCode::damaged : ErrorCode::failed, message,
+                failures.front().hint() + " All other queues are complete.");
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,487 @@
+#include "sidecar/transfer/restore/restore_job.hpp"
+
+#include "sidecar/base/plural.hpp"
+#include "sidecar/repository/pin_set.hpp"
+#include "sidecar/repository/stored_statistics.hpp"
+#include "sidecar/transfer/restore/amqp_limitations.hpp"
+#include "sidecar/transfer/restore/retained_messages.hpp"
+#include "sidecar/transfer/source/period_queues.hpp"
+#include "sidecar/transfer/source/queue_gaps.hpp"
+#include "sidecar/transfer/source/sandbox_source.hpp"
+#include "sidecar/transfer/target/live_messages.hpp"
+
+#include <algorithm>
+#include <filesystem>
+
+namespace hot_backup {
+namespace {
+
+// The target may change during a prompt, a long survey or a boot.
+constexpr std::chrono::seconds plan_lifetime{1};
+
+std::map<QueueName, ExpectedCount> estimate_from_statistics(const BackupSet& backup) {
+    std::map<QueueName, ExpectedCount> messages;
+    for (const auto& node : backup.nodes) {
+        read_statistics(*node.repository, node.backup, [&](const QueueStatistics& queue) {
+            auto& count = messages[{queue.vhost, queue.name}].messages;
+            // Each replica of a stream has its own count.
+            count =
+                std::max(count, queue.last_offset
+                                    ? *queue.last_offset - queue.first_offset.value_or(0) + 1
+                                    : queue.ready.value_or(0) + queue.unacknowledged.value_or(0));
+        });
+    }
+    return messages;
+}
+
+std::uint64_t count_remaining(MessageSource& messages) {
+    std::uint64_t count = 0;
+    while (messages.next()) {
+        ++count;
+    }
+    return count;
+}
+
+class RestoreJob {
+public:
+    // Backups are chosen before connecting, because the target drops an idle connection.
+    RestoreJob(const RestoreRequest& request, const RestoreEnvironment& environment,
+               RestoreListener& listener)
+        : request_(request),
+          environment_(environment),
+          repositories_(environment.repositories),
+          listener_(listener),
+          scope_(request.full_scope()),
+          pins_(restore_pin_command, [this](const auto& reason) { listener_.not_pinned(reason); }),
+          period_(choose_period()),
+          result_{choose_backup()},
+          backup_(find_backup_set(repositories_, result_.origin.id)),
+          target_(environment.connect()),
+          files_(backup_, [this](std::uint64_t) { poll_(); }),
+          source_(make_source()),
+          gaps_(backup_, [this](const auto& text) { listener_.warning(text); }) {}
+
+    RestoreResult run() {
+        listener_.started(result_.origin, backup_, period_, target_->identity());
+        make_plan();
+        validate_request();
+        listener_.planned(plan_);
+        fail(plan_.uninterpretable);
+        if (request_.dry_run) {
+            survey();
+            listener_.predicted(plan_, predict());
+            restore_retained();
+        } else if (request_.definitions_only) {
+            restore_definitions();
+        } else {
+            restore_with_journal();
+        }
+        listener_.finished(plan_);
+        if (result_.failures.empty()) {
+            pins_.complete();
+        }
+        // These keep neither the journal nor the pins: another attempt could not fix them.
+        fail(gaps_.losses());
+        result_.plan = std::move(plan_);
+        return std::move(result_);
+    }
+
+private:
+    bool only_missing() const { return request_.non_empty == NonEmptyPolicy::only_missing; }
+
+    // A resumed restore reads the same backups, even if the period has gained new ones.
+    std::optional<Period> choose_period() {
+        if (!request_.period) {
+            return std::nullopt;
+        }
+        std::optional<Period> period;
+        const auto location = locate_journal(request_, repositories_.front(), {},
+                                             environment_.connect()->identity().cluster);
+        if (!request_.dry_run && !only_missing() && std::filesystem::exists(location.path)) {
+            period = Journal(location.path, location.identity).period();
+        }
+        if (!period) {
+            period = environment_.choose_period();
+        }
+        if (!request_.dry_run) {
+            pins_.add(repositories_, period->all_backups());
+        }
+        return period;
+    }
+
+    BackupOrigin choose_backup() {
+        if (period_) {
+            return read_origin(repositories_.front(),
+                               find_definitions(repositories_, *period_, scope_.selection));
+        }
+        auto origin = environment_.choose_backup();
+        if (!request_.dry_run) {
+            pins_.add_one(repositories_, origin.id);
+        }
+        return origin;
+    }
+
+    std::unique_ptr<QueueSource> make_source() {
+        if (!period_) {
+            return std::make_unique<FileSource>(files_);
+        }
+        const auto left_out = [this](const Error& error) {
+            if (journal_ && journal_->left_out().empty()) {
+                journal_->write_left_out(error.what());
+            }
+            if (period_errors_.insert(error.what()).second) {
+                fail({error});
+            }
+        };
+        return std::make_unique<PeriodSource>(
+            repositories_, files_,
+            PeriodSource::Options{*period_, scope_.selection, request_.messages.text, left_out});
+    }
+
+    void make_plan() {
+        auto snapshot = files_.metadata();
+        plan_ = plan_transfer(snapshot, backup_.rabbitmq_version, *target_, scope_);
+        if (target_->plugin() == nullptr) {
+            limit_to_amqp(plan_);
+        }
+        planned_at_ = std::chrono::steady_clock::now();
+        // The target's delayed messages cannot be compared with the backup's.
+        for (auto& delayed : plan_.delayed) {
+            delayed.wanted = delayed.wanted && !only_missing();
+        }
+    }
+
+    void validate_request() const {
+        if (only_missing()) {
+            require_live_messages(*target_);
+        }
+        if (!request_.messages.is_all() &&
+            (plan_.queues.size() != 1 || !plan_.whole_vhosts.empty())) {
+            throw Error(ErrorCode::usage,
+                        "--message and --grep apply to one queue, but " +
+                            std::to_string(plan_.queues.size()) + " were selected",
+                        "Name one with --queue.");
+        }
+    }
+
+    void survey() {
+        for (const auto& queue : plan_.queues) {
+            gaps_.warn_of_omissions(queue.move.from);
+        }
+        if (period_) {
+            // A period has no fallback, and no counts until it is read.
+            for (const auto& queue : plan_.queues) {
+                survey_.readable.try_emplace(queue.move.from);
+            }
+            return;
+        }
+        survey_ = survey_queues(plan_, files_, journal_.get(), request_.boot);
+        for (const auto& [queue, counts] : survey_.readable) {
+            gaps_.check_files(queue, counts);
+        }
+        listener_.surveyed(survey_);
+        exclude_unreadable();
+    }
+
+    // An unreadable queue is not declared either.
+    void exclude_unreadable() {
+        const auto unreadable = std::exchange(survey_.unreadable, {});
+        for (const auto& [queue, reason] : unreadable) {
+            scope_.except.insert(queue);
+            fail({Error(reason.code(),
+                        describe(queue) + " of the backup was not restored: " + reason.what(),
+                        reason.hint())});
+        }
+        if (!unreadable.empty()) {
+            make_plan();
+        }
+    }
+
+    // A dry run never boots, so it only estimates the queues that need a sandbox.
+    std::map<QueueName, ExpectedCount> predict() {
+        auto expected = estimate_from_statistics(backup_);
+        for (const auto& queue : plan_.queues) {
+            if (survey_.readable.contains(queue.move.from)) {
+                expected[queue.move.from] = {count_to_deliver(queue), false};
+            } else if (only_missing()) {
+                listener_.warning(
+                    "which messages " + describe(queue.move.to) +
+                    " lacks is known only after a boot: the count includes all messages");
+            }
+        }
+        return expected;
+    }
+
+    std::uint64_t count_to_deliver(const PlannedQueue& queue) {
+        const auto& name = queue.move.from;
+        if (!only_missing()) {
+            return period_ ? count_remaining(*source_->open(name, poll_))
+                           : survey_.readable.at(name).messages;
+        }
+        const auto reader = source_->open(name, poll_);
+        ChosenMessages chosen(*reader, request_.messages, poll_);
+        MissingMessages missing(
+            chosen,
+            read_fingerprints(*target_->plugin(), queue.move, queue.type, backup_.rabbitmq_version),
+            poll_);
+        const auto count = count_remaining(missing);
+        result_.present += missing.present().messages;
+        listener_.already_present(queue.move.to, missing.present());
+        return count;
+    }
+
+    JournalLocation journal_location() const {
+        return locate_journal(request_, repositories_.front(), backup_,
+                              target_->identity().cluster);
+    }
+
+    // The journal of an interrupted restore must learn which queues are recreated.
+    void restore_definitions() {
+        if (const auto location = journal_location(); std::filesystem::exists(location.path)) {
+            journal_ = std::make_unique<Journal>(location.path, location.identity);
+        }
+        declare();
+        restore_retained();
+    }
+
+    void restore_with_journal() {
+        remove_abandoned_scratch(request_.scratch);
+        if (only_missing()) {
+            // The live queue shows the progress of earlier attempts, so no file is needed.
+            journal_ = std::make_unique<Journal>();
+            restore_messages();
+            return;
+        }
+        const auto location = journal_location();
+        journal_ = std::make_unique<Journal>(location.path, location.identity);
+        if (journal_->resumed()) {
+            listener_.resuming(location.path);
+        }
+        try {
+            restore_messages();
+        } catch (...) {
+            if (!journal_->has_entries()) {
+                journal_->remove();
+            }
+            throw;
+        }
+        // After failures, the journal lets the next attempt skip the completed queues.
+        if (result_.failures.empty() || !journal_->has_entries()) {
+            journal_->remove();
+        }
+    }
+
+    void restore_messages() {
+        apply_non_empty_policy();
+        pins_.persist(journal_location().name);
+        survey();
+        if (period_) {
+            record_period();
+        }
+        if (const auto booted = survey_.needs_boot(plan_) ? try_boot() : nullptr) {
+            with_sandbox_source(*booted, poll_, [this](SandboxSource& sandbox) {
+                survey_sandbox(sandbox);
+                deliver(sandbox);
+            });
+        } else {
+            SandboxSource no_sandbox;
+            deliver(no_sandbox);
+        }
+        restore_retained();
+    }
+
+    void apply_non_empty_policy() {
+        auto queues = plan_.queues;
+        std::erase_if(queues, [&](const PlannedQueue& queue) {
+            return !queue.there || queue.there->messages == 0 ||
+                   journal_->find(queue.move.to).sent > 0;
+        });
+        if (queues.empty() || only_missing()) {
+            return;
+        }
+        if (request_.non_empty == NonEmptyPolicy::refuse) {
+            const auto others = queues.size() - 1;
+            throw Error(
+                ErrorCode::failed,
+                describe_backlog(queues.front()) +
+                    (others == 0 ? "" : ", and so have " + plural(others, "other", "others")),
+                "Nothing was restored. Use --missing to restore only missing messages. Without "
+                "--if-empty (rabbitmqctl: with --append) all messages are appended.");
+        }
+        for (const auto& queue : queues) {
+            listener_.appending_to(queue);
+        }
+        if (request_.non_empty == NonEmptyPolicy::ask && !listener_.confirm_append(poll_)) {
+            throw Error(
+                ErrorCode::failed, "cancelled: nothing was restored",
+                "Use --missing to avoid duplicates, or --as to restore under another name.");
+        }
+    }
+
+    void record_period() {
+        if (!journal_->period()) {
+            journal_->write_period(*period_);
+        }
+        // A completed queue is not read again, so it still lacks the backups that were skipped.
+        const auto is_done = [&](const PlannedQueue& queue) {
+            return !queue.to_declare && journal_->find(queue.move.to).done;
+        };
+        if (!journal_->left_out().empty() && std::ranges::any_of(plan_.queues, is_done)) {
+            fail({Error(ErrorCode::failed, "in an earlier run, " + journal_->left_out(),
+                        "When it can be read again, remove the journal " + journal_->path() +
+                            " and add --missing.")});
+        }
+    }
+
+    // Null: the boot failed, but other queues can be restored without it.
+    std::unique_ptr<BootedBackup> try_boot() {
+        try {
+            return environment_.boot(backup_, poll_);
+        } catch (const Error& error) {
+            if (survey_.readable.empty() || request_.boot ||
+                (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged)) {
+                throw;
+            }
+            boot_failure_ = error.what();
+            for (const auto& queue : survey_.sandbox_queues(plan_)) {
+                survey_.unreadable.emplace(queue, error);
+            }
+        }
+        exclude_unreadable();
+        return nullptr;
+    }
+
+    void survey_sandbox(SandboxSource& sandbox) {
+        const auto queues = survey_.sandbox_queues(plan_);
+        sandbox.await(queues);
+        for (const auto& queue : queues) {
+            if (const auto obstacle = find_obstacle(sandbox.contents().at(queue))) {
+                survey_.unreadable.emplace(queue, *obstacle);
+            }
+        }
+        exclude_unreadable();
+    }
+
+    void declare() {
+        fail(declare_missing(plan_, *target_, journal_.get()));
+        result_.declared = static_cast<std::uint64_t>(
+            std::ranges::count(plan_.difference.findings, DefinitionFinding::State::missing,
+                               &DefinitionFinding::state));
+        listener_.declared(plan_, result_.declared);
+        listener_.plugin_state(restore_hash_rings(plan_.rings, *target_));
+    }
+
+    void deliver(SandboxSource& sandbox) {
+        if (std::chrono::steady_clock::now() - planned_at_ > plan_lifetime) {
+            make_plan();
+        }
+        if (request_.non_empty == NonEmptyPolicy::refuse) {
+            apply_non_empty_policy();
+        }
+        declare();
+        copy_delayed_messages(plan_, sandbox);
+        for (auto& delayed : plan_.delayed) {
+            if (delayed.obstacle.empty()) {
+                delayed.obstacle = boot_failure_;
+            }
+        }
+        sandbox.await(survey_.sandbox_queues(plan_));
+        const auto select = [&](const QueueName& queue) -> QueueSource& {
+            return survey_.readable.contains(queue) ? *source_ : sandbox;
+        };
+        const TransferSources sources{select, files_, backup_.rabbitmq_version,
+                                      [&] { sandbox.keep_alive(); }};
+        fail(transfer_messages(plan_, sources, *target_, *journal_,
+                               {request_.rate_limit, request_.messages, only_missing()}, listener_,
+                               [this](const QueueOutcome& outcome) { record(outcome); }));
+    }
+
+    void restore_retained() {
+        auto action = request_.dry_run ? RetainedAction::announce : RetainedAction::restore;
+        if (!scope_.definitions.everything || request_.definitions_only || scope_.delayed_only) {
+            action = RetainedAction::leave_behind;
+        }
+        Failures failures;
+        listener_.plugin_state(
+            transfer_retained_messages(plan_, files_, *target_, action, failures));
+        fail(failures);
+    }
+
+    void record(const QueueOutcome& outcome) {
+        if (outcome.type == delaying_type) {
+            result_.delayed += outcome.messages;
+        } else {
+            const auto present = outcome.present.value_or(PresentCounts{}).messages;
+            result_.messages += outcome.messages;
+            result_.earlier += outcome.earlier;
+            result_.present += present;
+            result_.doubtful += outcome.doubtful_end - outcome.doubtful_begin;
+            if (!survey_.readable.contains(outcome.move.from)) {
+                gaps_.check_booted(
+                    outcome.move.from,
+                    outcome.chosen ? std::nullopt : std::optional(outcome.messages + present));
+            }
+        }
+        listener_.delivered(outcome);
+        if (target_->plugin() == nullptr && outcome.earlier > 0 && outcome.type != "stream") {
+            warn_if_emptied(outcome);
+        }
+    }
+
+    // Over AMQP, only its length shows that a queue was purged or declared anew between two runs.
+    void warn_if_emptied(const QueueOutcome& outcome) {
+        for (const auto& queue : plan_.queues) {
+            if (queue.move.to == outcome.move.to && queue.there &&
+                queue.there->messages < outcome.earlier) {
+                listener_.warning(describe(queue.move.to) + " had only " +
+                                  std::to_string(queue.there->messages) + " of the " +
+                                  std::to_string(outcome.earlier) +
+                                  " messages of an earlier run left. If no consumer took the "
+                                  "others, restore them with --message");
+            }
+        }
+    }
+
+    void fail(const Failures& failures) {
+        listener_.failed(failures);
+        result_.failures.insert(result_.failures.end(), failures.begin(), failures.end());
+    }
+
+    const RestoreRequest& request_;
+    const RestoreEnvironment& environment_;
+    const std::vector<Repository>& repositories_;
+    RestoreListener& listener_;
+    TransferRequest scope_;
+    PinSet pins_;
+    std::optional<Period> period_;
+    RestoreResult result_;
+    BackupSet backup_;
+    std::unique_ptr<TransferTarget> target_;
+    Poll poll_ = [this] { target_->poll(); };
+    BackupQueues files_;
+    std::unique_ptr<QueueSource> source_;  // for the readable queues of the survey
+    QueueGaps gaps_;
+    QueueSurvey survey_;
+    TransferPlan plan_;
+    std::chrono::steady_clock::time_point planned_at_;
+    std::unique_ptr<Journal> journal_;
+    std::set<std::string> period_errors_;  // already reported
+    std::string boot_failure_;
+};
+
+}  // namespace
+
+RestoreResult restore_queues(const RestoreRequest& request, const RestoreEnvironment& environment,
+                             RestoreListener& listener) {
+    return RestoreJob(request, environment, listener).run();
+}
+
+std::string describe_backlog(const PlannedQueue& queue) {
+    const auto consumers = queue.there->consumers;
+    return describe(queue.move.to) + " has " +
+           plural(queue.there->messages, "message", "messages") +
+           (consumers == 0 ? "" : " and " + plural(consumers, "consumer", "consumers")) +
+           " already";
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,50 @@
+// Restore request: describes a queue restore, and identifies the journal that resumes it.
+#pragma once
+
+#include "sidecar/transfer/restore/transfer.hpp"
+
+namespace hot_backup {
+
+// How to treat a target queue that contains messages, other than those of an earlier attempt.
+enum class NonEmptyPolicy {
+    append,        // may create duplicates
+    ask,           // append if RestoreListener::confirm_append() agrees
+    refuse,        // fail before anything is changed
+    only_missing,  // append the messages that the queue lacks
+};
+
+// As typed, because "2 hours ago" is a different time in each attempt.
+struct RequestedPeriod {
+    std::string text;
+    std::string source;
+};
+
+struct RestoreRequest {
+    // Its `definitions.everything` implies all queues, users, permissions and parameters.
+    TransferRequest scope;
+    MessageChoice messages = {};
+    std::optional<RequestedPeriod> period = {};  // none: a single backup
+    NonEmptyPolicy non_empty = NonEmptyPolicy::append;
+    bool dry_run = false;
+    bool definitions_only = false;
+    bool boot = false;             // use a sandbox even where the queue readers would work
+    std::uint64_t rate_limit = 0;  // message bytes per second; 0: unlimited
+    Path scratch = {};             // the parent of sandboxes and journals
+    std::optional<std::string> journal = {};  // overrides the journal's path
+
+    // `scope` with everything that it implies.
+    TransferRequest full_scope() const;
+};
+
+struct JournalLocation {
+    // Equal for all attempts at a restore, through any node of the target cluster.
+    std::string name;
+    std::string path;
+    RestoreIdentity identity;
+};
+
+// `backup` is ignored for a period, whose journal must be found before a backup is chosen.
+JournalLocation locate_journal(const RestoreRequest& request, const Repository& repository,
+                               const BackupSet& backup, const std::string& cluster);
+
+}  // namespace hot_backup

@@ -1,0 +1,198 @@
+#include "sidecar/transfer/restore/stream_delivery.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace hot_backup {
+namespace {
+
+std::int64_t shift_of(const StreamMarks::value_type& mark) {
+    return static_cast<std::int64_t>(mark.second - mark.first);
+}
+
+std::string with_sign(std::int64_t number) {
+    return (number > 0 ? "+" : "") + std::to_string(number);
+}
+
+std::string names_of(const std::map<std::string, std::uint64_t>& entries) {
+    std::string names;
+    for (const auto& entry : entries) {
+        names += (names.empty() ? "" : ", ") + entry.first;
+    }
+    return names;
+}
+
+}  // namespace
+
+std::uint64_t translate_offset(std::uint64_t offset, const StreamMarks& marks, bool same_gaps) {
+    if (marks.empty()) {
+        return offset;
+    }
+    const auto after = marks.upper_bound(offset);
+    if (after == marks.begin()) {
+        return std::max<std::uint64_t>(after->second, 1) - 1;
+    }
+    const auto& [old_offset, new_offset] = *std::prev(after);
+    return new_offset + (same_gaps ? offset - old_offset : 0);
+}
+
+bool StreamDelivery::is_possible(const Broker& target, const Delivery& delivery,
+                                 const std::string& backup_version) {
+    auto series = RabbitmqVersion::of(backup_version).value_or(RabbitmqVersion{});
+    series.patch = 0;
+    return delivery.accepts("chunk") &&
+           (delivery.accepts("record") ||
+            RabbitmqVersion::of(target.identity().rabbitmq_version) >= series);
+}
+
+StreamOutcome StreamDelivery::without_chunks(bool from_files) {
+    return {.warnings = {std::string(from_files ? "the target's RabbitMQ or plugin is too old for "
+                                                  "its chunks"
+                                                : "it was read from a booted broker") +
+                         ", so its messages were republished. Not restored: their offsets and "
+                         "chunk timestamps, consumers' stored offsets, publishers' sequences, and "
+                         "filter values set over the stream protocol. They may take more space, "
+                         "which counts against retention"}};
+}
+
+StreamDelivery::StreamDelivery(Broker& target, QueueName stream, Delivery& delivery,
+                               BackupQueues& backup, const QueueName& source, QueueJournal& journal)
+    : live_(target, std::move(stream)),
+      delivery_(delivery),
+      journal_(journal),
+      source_(read_source(backup, source)),
+      builder_(builder_options()) {}
+
+StreamDelivery::Source StreamDelivery::read_source(BackupQueues& backup, const QueueName& stream) {
+    try {
+        const auto queue = backup.open(stream);
+        return {queue->counts().messages, queue->tracking()};
+    } catch (const UnsupportedQueue&) {
+        return {};
+    }
+}
+
+ChunkBuilder::Options StreamDelivery::builder_options() {
+    const auto info = live_.info();
+    if (delivery_.position() == 0 && (journal_.sent == 0 || !delivery_.remembered())) {
+        journal_.stream.start_offset = info.next_offset;
+    }
+    ChunkBuilder::Options options{delivery_.position(), is_new(), info.filter_size};
+    for (const auto& consumer : source_.tracking.offsets) {
+        options.stored_offsets.insert(consumer.second);
+    }
+    return options;
+}
+
+bool StreamDelivery::add(const StreamPlace& place) {
+    is_mixed_ = is_mixed_ || place.offset < last_offset_;
+    last_offset_ = place.offset;
+    auto chunk = builder_.add(place);
+    if (chunk) {
+        delivery_.add(std::move(*chunk));
+    }
+    return chunk.has_value();
+}
+
+StreamOutcome StreamDelivery::finish(std::uint64_t messages, bool of_period) {
+    if (auto chunk = builder_.finish()) {
+        delivery_.add(std::move(*chunk));
+    }
+    delivery_.await_confirms();
+    StreamOutcome outcome;
+    const bool is_whole = !of_period && messages == source_.messages;
+    if (!source_.messages || is_mixed_) {
+        outcome.warnings.emplace_back(
+            "stored offsets and sequences are not restored, because the stream was deleted between "
+            "these backups");
+    } else if (messages > 0 || is_whole) {
+        restore_tracking(is_whole, outcome);
+    }
+    if (!journal_.stream.marks.empty()) {
+        report_offsets(outcome);
+    }
+    if (const auto lost = builder_.lost_filters(); lost > 0) {
+        outcome.warnings.push_back("up to " + std::to_string(lost) +
+                                   " messages lost their filter value, and a consumer with a "
+                                   "filter may miss them");
+    }
+    return outcome;
+}
+
+void StreamDelivery::report_offsets(StreamOutcome& outcome) {
+    const auto& marks = journal_.stream.marks;
+    const auto [lowest, highest] = std::ranges::minmax_element(marks, {}, shift_of);
+    const std::int64_t least = shift_of(*lowest);
+    const std::int64_t most = shift_of(*highest);
+    outcome.min_shift = least;
+    outcome.max_shift = most;
+    if (least != 0 || most != 0) {
+        outcome.warnings.push_back("offsets that applications keep themselves have shifted by " +
+                                   with_sign(least) +
+                                   (least == most ? "" : " to " + with_sign(most)));
+    }
+    outcome.warnings.emplace_back(
+        "its chunks have the time of the restore, which counts for max-age and for consumers that "
+        "attach by timestamp");
+    if (const auto oldest = live_.info().first_offset; oldest > marks.begin()->second) {
+        outcome.warnings.push_back(
+            "retention has already dropped restored messages: the stream "
+            "now begins at offset " +
+            std::to_string(oldest));
+    }
+}
+
+void StreamDelivery::restore_tracking(bool is_whole, StreamOutcome& outcome) {
+    if (is_whole) {
+        outcome.sequences = store("sequence", source_.tracking.sequences, outcome);
+    } else if (!source_.tracking.sequences.empty()) {
+        outcome.warnings.push_back(
+            "sequences are not restored in a partial restore, because the stream would "
+            "drop the others if they were published again: " +
+            names_of(source_.tracking.sequences));
+    }
+    if (source_.tracking.offsets.empty()) {
+        return;
+    }
+    if (!is_new() && (!is_whole || journal_.stream.marks.empty())) {
+        outcome.warnings.push_back(
+            "stored offsets are not restored, because their consumers would skip messages that the "
+            "stream had already: " +
+            names_of(source_.tracking.offsets));
+        return;
+    }
+    Entries offsets;
+    for (const auto& [name, offset] : source_.tracking.offsets) {
+        offsets[name] = translate_offset(offset, journal_.stream.marks, is_whole && is_new());
+    }
+    outcome.offsets = store("offset", offsets, outcome);
+    if (!is_new() && outcome.offsets > 0) {
+        outcome.warnings.push_back(
+            "consumers whose stored offset was restored resume after what the stream had already, "
+            "below offset " +
+            std::to_string(journal_.stream.start_offset));
+    }
+}
+
+// Returns how many of the entries the stream has afterwards.
+std::uint64_t StreamDelivery::store(const std::string& type, const Entries& entries,
+                                    StreamOutcome& outcome) {
+    std::vector<TrackingEntry> wanted;
+    for (const auto& [name, value] : entries) {
+        wanted.push_back({type, name, value});
+    }
+    std::uint64_t stored = entries.size();
+    for (const auto& [name, value] : live_.store_absent(wanted)) {
+        if (const auto entry = entries.find(name);
+            entry != entries.end() && entry->second != value) {
+            --stored;
+            outcome.warnings.push_back(
+                name + " keeps the " + type + " " + std::to_string(value) +
+                " that it has in the live stream; the restored one would be " +
+                std::to_string(entry->second));
+        }
+    }
+    return stored;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,60 @@
+// Stream delivery: brings a stream's messages in chunks, and then its tracking.
+// docs/restore-queues.md, "Streams".
+#pragma once
+
+#include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/transfer/restore/journal.hpp"
+#include "sidecar/transfer/restore/stream_outcome.hpp"
+#include "sidecar/transfer/target/chunk_builder.hpp"
+#include "sidecar/transfer/target/delivery.hpp"
+#include "sidecar/transfer/target/live_stream.hpp"
+
+namespace hot_backup {
+
+class StreamDelivery {
+public:
+    // Whether the target takes chunks, and can serve the records of this backup as they are.
+    static bool is_possible(const Broker& target, const Delivery& delivery,
+                            const std::string& backup_version);
+    // Of a stream whose messages were published one by one.
+    static StreamOutcome without_chunks(bool from_files);
+
+    // All but `backup` outlive it. `journal` gets the marks that `delivery` reports.
+    StreamDelivery(Broker& target, QueueName stream, Delivery& delivery, BackupQueues& backup,
+                   const QueueName& source, QueueJournal& journal);
+
+    // Returns whether a chunk ended before this message. Throws like Delivery::add().
+    bool add(const StreamPlace& place);
+    // Waits until all is confirmed, then stores the tracking. `messages` is how many all runs have
+    // delivered. Repeating it changes nothing.
+    // `of_period`: they are from many backups, so their number does not show that they are all.
+    StreamOutcome finish(std::uint64_t messages, bool of_period);
+
+private:
+    struct Source {
+        std::optional<std::uint64_t> messages = {};  // none: they come from earlier backups
+        StreamTracking tracking = {};
+    };
+    using Entries = std::map<std::string, std::uint64_t>;
+
+    static Source read_source(BackupQueues& backup, const QueueName& stream);
+    ChunkBuilder::Options builder_options();
+    bool is_new() const { return journal_.stream.start_offset == 0; }
+    void report_offsets(StreamOutcome& outcome);
+    void restore_tracking(bool is_whole, StreamOutcome& outcome);
+    std::uint64_t store(const std::string& type, const Entries& entries, StreamOutcome& outcome);
+
+    LiveStream live_;
+    Delivery& delivery_;
+    QueueJournal& journal_;
+    Source source_;
+    std::uint64_t last_offset_ = 0;
+    bool is_mixed_ = false;  // the messages are of several streams that had this name
+    ChunkBuilder builder_;
+};
+
+// The offset to store for a consumer that had stored `offset`, given the marks of a ChunkBuilder
+// with their new offsets. `same_gaps`: the target has the backup's tracking chunks.
+std::uint64_t translate_offset(std::uint64_t offset, const StreamMarks& marks, bool same_gaps);
+
+}  // namespace hot_backup

@@ -1,0 +1,168 @@
+// Transfer: the plan of a queue restore, and the steps that restore_job.hpp runs.
+//
+// What goes wrong with one queue concerns no other: it is kept, and told at the end.
+//
+// The messages go into exactly these queues, past all exchanges, behind what waits there already;
+// with their bodies, properties and headers, and the exchange and routing key that they were
+// published with. They are new to the target: not redelivered, with the lifetime that the target's
+// queue gives them.
+//
+// Messages that the delayed message exchange keeps until they are due go into their exchange again,
+// for the time that is left. Then they come to all queues that are bound to it.
+#pragma once
+
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/transfer/definitions/missing_definitions.hpp"
+#include "sidecar/transfer/definitions/queue_notice.hpp"
+#include "sidecar/transfer/messages/message_choice.hpp"
+#include "sidecar/transfer/messages/missing_messages.hpp"
+#include "sidecar/transfer/restore/journal.hpp"
+#include "sidecar/transfer/restore/stream_outcome.hpp"
+#include "sidecar/transfer/source/queue_source.hpp"
+#include "sidecar/transfer/source/selection.hpp"
+#include "sidecar/transfer/target/hash_rings.hpp"
+#include "sidecar/transfer/target/queue_audit.hpp"
+#include "sidecar/transfer/target/transfer_target.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+class SandboxSource;
+
+// What is to come into the target.
+struct TransferRequest {
+    Selection selection;
+    std::set<QueueName> except = {};           // of the selection
+    std::optional<std::string> as = {};        // the new name of the one queue
+    std::optional<std::string> to_vhost = {};  // for what is of one vhost
+    DefinitionWishes definitions = {};
+    // Delayed messages, too. They come without this where a whole vhost is chosen.
+    bool delayed = false;
+    bool delayed_only = false;  // and nothing into any queue
+};
+
+struct PlannedQueue {
+    QueueMove move;
+    std::string type;         // in the backup: "classic", "quorum", "stream"
+    bool to_declare = false;  // it is not in the target
+    // The queue of the target may be a quorum queue all the same: it was mirrored, or this is
+    // wanted.
+    bool may_be_quorum = false;
+    std::optional<Occupancy> there;                    // of the target's queue, where there is one
+    std::optional<std::chrono::milliseconds> expires;  // when nobody uses the target's queue
+};
+
+// What waits in an exchange of a type that delays messages.
+struct DelayedMessages {
+    QueueMove exchange;  // its names
+    bool to_declare = false;
+    bool wanted = false;
+    std::string obstacle = {};                   // why they cannot be brought; empty: they can
+    std::optional<std::uint64_t> messages = {};  // none: that is known when the backup is booted
+    QueueName copy = {};                         // a queue of the source that has them
+};
+
+// Something that the way to the target cannot keep.
+struct TransferLimitation {
+    std::string topic;  // for programs
+    std::string what;
+};
+
+struct TransferPlan {
+    std::vector<PlannedQueue> queues;
+    std::vector<DelayedMessages> delayed;
+    std::vector<std::string> whole_vhosts;  // chosen as such
+    std::vector<LeftOutQueue> left_out;
+    std::vector<Error> uninterpretable;  // one for each chosen queue whose record was skipped
+    DefinitionDifference difference;
+    std::vector<QueueNotice> changes;    // by the target's version: of queues to be declared
+    std::vector<QueueNotice> lifetimes;  // of all
+    std::vector<PlannedRing> rings;
+    std::vector<StateNotice> state_left_behind;
+    // Whose retained MQTT messages are of interest: their names in the backup and in the target.
+    std::map<std::string, std::string> mqtt_vhosts;
+    std::vector<TransferLimitation> limitations;
+};
+
+// Changes nothing. Error usage: the selection matches nothing, or not what the request says of it;
+// a queue of the target has another type.
+TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version,
+                           TransferTarget& target, const TransferRequest& request);
+
+// Why each definition or queue is missing afterwards, or a part of it.
+using Failures = std::vector<Error>;
+
+// The journal, where there is one, first forgets what went into earlier queues of the names that
+// are declared: a restore that is cut off right after would find the new ones. What the target
+// refuses is `refused` in the plan afterwards, and its queues are not in it any more.
+Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal);
+
+// Finds out what waits in the source's exchanges, as far as it is wanted, and makes it readable.
+void copy_delayed_messages(TransferPlan& plan, SandboxSource& sandbox);
+
+struct TransferSources {
+    // Selects the source of a queue, by its name in the backup.
+    std::function<QueueSource&(const QueueName&)> of;
+    BackupQueues& files;  // for the stored offsets and sequences of streams
+    std::string rabbitmq_version;
+    std::function<void()> keep_alive;  // called often
+};
+
+struct TransferOptions {
+    std::uint64_t rate_limit = 0;  // bytes of messages a second; 0: none
+    MessageChoice messages = {};   // of the one queue
+    // Only messages that the target's queue lacks. The journal then has to be a new one.
+    bool missing = false;
+};
+
+// What happened to one queue, in this run and in earlier ones of the same journal.
+struct QueueOutcome {
+    QueueMove move;
+    std::string type;            // delaying_type: this is an exchange
+    std::uint64_t messages = 0;  // that the backup has, or that were chosen: all are delivered
+    std::uint64_t earlier = 0;   // of them: delivered by earlier runs
+    // Positions [doubtful_begin, doubtful_end) may be in the queue twice: they were under way when
+    // an earlier run was cut off and the target has forgotten. Empty otherwise.
+    std::uint64_t doubtful_begin = 0;
+    std::uint64_t doubtful_end = 0;
+    bool chosen = false;             // positions are those among the chosen messages
+    std::uint64_t dead_letters = 0;  // of this run: they had left the queue for another one
+    std::uint64_t converted = 0;     // of this run: the target got their AMQP 0-9-1 form only
+    std::uint64_t renamed = 0;       // of this run: a header or the user_id got another name
+    // With TransferOptions::missing: those that were left out, and are not among `messages`.
+    std::optional<PresentCounts> present = {};
+    AuditResult audit = {};                    // of this run
+    std::optional<StreamOutcome> stream = {};  // none if an earlier run has finished it
+};
+
+class TransferListener {
+public:
+    virtual ~TransferListener() = default;
+
+    // The totals of this run so far, over all queues.
+    virtual void progress(const PlannedQueue&, std::uint64_t /*messages*/,
+                          std::uint64_t /*bytes*/) {}
+    // The target blocks its publishers ("memory", "disk"). Empty: the alarms have cleared.
+    virtual void blocked(const std::vector<std::string>& /*alarms*/) {}
+};
+
+// Queue by queue. After an Error, also an interrupt, and with failures, it can be called again with
+// the same journal and a source booted anew from the same backup, and goes on. A queue that was
+// declared for this and has got nothing is removed again.
+Failures transfer_messages(const TransferPlan& plan, const TransferSources& sources,
+                           TransferTarget& target, Journal& journal, const TransferOptions& options,
+                           TransferListener& listener,
+                           const std::function<void(const QueueOutcome&)>& finished);
+
+// Error failed: names the first of them.
+void throw_if_incomplete(const Failures& failures);
+
+}  // namespace hot_backup

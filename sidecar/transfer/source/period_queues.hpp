@@ -1,0 +1,61 @@
+// Period queues: which queues a selection means in the backups of a period, which need not all have
+// the same, and which backup gives their definitions.
+#pragma once
+
+#include "sidecar/contents/period_reader.hpp"
+#include "sidecar/transfer/source/queue_source.hpp"
+#include "sidecar/transfer/source/selection.hpp"
+
+namespace hot_backup {
+
+// Applies a selection to one backup after the other.
+class PeriodSelection {
+public:
+    explicit PeriodSelection(Selection selection);
+
+    // By vhost and name; none if the backup has none.
+    std::vector<QueueName> choose(Snapshot& metadata);
+    // Error usage: a part of the selection has matched nothing in any backup so far.
+    void throw_if_unmatched() const;
+
+private:
+    struct Part {
+        Selection selection;
+        bool matched = false;
+        std::optional<Error> mismatch = {};
+    };
+    std::vector<Part> parts_;
+};
+
+// The newest backup of the period that has all queues that the selection means in any of them; for
+// streams that none of them has, the first later one. Error usage: there is none. Backups that
+// cannot be read are passed over, and their error is thrown if no other has the queues.
+std::string find_definitions(const std::vector<Repository>& repositories, const Period& period,
+                             const Selection& selection);
+
+// Provides each message of the period once, however many backups contain it.
+class PeriodSource final : public QueueSource {
+public:
+    struct Options {
+        Period period;
+        Selection selection;
+        std::string text;                            // as in MessageChoice
+        std::function<void(const Error&)> left_out;  // a backup or queue cannot be read
+    };
+
+    // `definitions`: the backup of find_definitions(). It and the repositories outlive the source.
+    PeriodSource(const std::vector<Repository>& repositories, BackupQueues& definitions,
+                 Options options)
+        : repositories_(repositories), definitions_(definitions), options_(std::move(options)) {}
+
+    Kind kind() const override { return Kind::period; }
+    std::optional<std::uint64_t> count(const QueueName&) override { return std::nullopt; }
+    std::unique_ptr<MessageSource> open(const QueueName& queue, const Poll& poll) override;
+
+private:
+    const std::vector<Repository>& repositories_;
+    BackupQueues& definitions_;
+    Options options_;
+};
+
+}  // namespace hot_backup

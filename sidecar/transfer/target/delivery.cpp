@@ -1,0 +1,267 @@
+#include "sidecar/transfer/target/delivery.hpp"
+
+#include "sidecar/broker/fields.hpp"
+#include "sidecar/rabbitmq/message/stored_form.hpp"
+#include "sidecar/transfer/target/live_stream.hpp"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+namespace hot_backup {
+namespace {
+
+using erlang::Term;
+using namespace std::chrono_literals;
+
+// A request to the plugin is at most 1 MiB long (docs/internals/protocol.md): what the terms add to
+// the messages has to fit, too.
+constexpr std::size_t batch_limit = 768 * 1024;
+// A longer body goes in parts.
+constexpr std::size_t part_size = batch_limit / 2;
+constexpr std::size_t messages_limit = 1000;
+constexpr std::size_t overhead = 112;  // of a message in a request
+constexpr std::size_t longest_in_parts = std::size_t{512} << 20U;
+// The plugin answers in seconds whatever the queue does.
+constexpr auto answer_time = 60s;
+// How long a queue may confirm nothing.
+constexpr auto stall = 5min;
+// How often the target is asked whether it takes messages again.
+constexpr auto alarm_poll = 500ms;
+
+}  // namespace
+
+Delivery::Delivery(Broker& target, std::string transfer, QueueName queue, std::uint64_t position,
+                   DeliveryCallbacks callbacks)
+    : target_(target),
+      transfer_(std::move(transfer)),
+      queue_(std::move(queue)),
+      callbacks_(std::move(callbacks)) {
+    auto asked = arguments();
+    asked.emplace_back("position", erlang::integer(position));
+    const auto result = target_.call("deliver_begin", make_map(std::move(asked)), answer_time);
+    const MapFields fields("answer to deliver_begin", result);
+    type_ = fields.text("type");
+    identity_ = fields.text("identity");
+    deleted_ = fields.atom("deleted") == "true";
+    first_ = next_ = confirmed_ = fields.count("position");
+    remembered_ = fields.atom("known") == "true";
+    uncertain_ = fields.count("uncertain");
+    if (fields.find("forms") != nullptr) {
+        forms_ = fields.texts("forms");
+    }
+    takes_received_ = fields.find("takes_received") != nullptr;
+    note_marks(result);
+}
+
+bool Delivery::accepts(std::string_view form) const {
+    return std::ranges::find(forms_, form) != forms_.end();
+}
+
+void Delivery::note_marks(const erlang::Map& reply) const {
+    const auto* found = reply.find("marks");
+    if (const auto* marks = found ? found->as<erlang::Map>() : nullptr;
+        marks && callbacks_.marked) {
+        for (const auto& [key, offset] : marks->pairs) {
+            if (!key.as_unsigned() || !offset.as_unsigned()) {
+                MapFields::throw_unexpected("answer to deliver", "marks");
+            }
+            callbacks_.marked(*key.as_unsigned(), *offset.as_unsigned());
+        }
+    }
+}
+
+std::vector<std::pair<std::string_view, Term>> Delivery::arguments() const {
+    return {{"transfer", erlang::binary(transfer_)},
+            {"vhost", erlang::binary(queue_.vhost)},
+            {"queue", erlang::binary(queue_.name)}};
+}
+
+// Returns the third element of the message in a request, and leaves the fourth in its body. The
+// AMQP 0-9-1 view travels with a stored form, in case the target refuses that.
+Term Delivery::choose_form(Message& message) {
+    if (!message.stored) {
+        return erlang::Binary{message.properties};
+    }
+    auto& [encoding, bytes] = *message.stored;
+    const auto found = find_body(*message.stored, message.body);
+    const auto total = bytes.size() + message.properties.size() + (found ? 0 : message.body.size());
+    if (total > longest_in_parts || !accepts(form_name(*message.stored))) {
+        ++converted_;
+        return erlang::Binary{message.properties};
+    }
+    auto layout = erlang::tuple(
+        {erlang::Atom{encoding == StoredForm::Encoding::term ? "container" : "record"},
+         erlang::integer(bytes.size()), erlang::integer(message.properties.size()),
+         erlang::integer(found.value_or(total - message.body.size())),
+         erlang::integer(message.body.size())});
+    bytes += std::exchange(message.properties, {});
+    if (!found) {
+        bytes += message.body;
+    }
+    message.body = std::move(bytes);
+    return layout;
+}
+
+void Delivery::add(Message message) {
+    auto form = choose_form(message);
+    if (message.received && takes_received_) {
+        // An initializer list would copy the properties.
+        std::vector<Term> stamped{erlang::integer(*message.received)};
+        stamped.push_back(std::move(form));
+        form = erlang::tuple(std::move(stamped));
+    }
+    append(std::move(message), std::move(form), overhead, 1);
+}
+
+void Delivery::add(OutgoingChunk chunk) {
+    std::vector<Term> gaps;
+    for (const auto gap : chunk.gaps) {
+        gaps.push_back(erlang::integer(gap));
+    }
+    std::vector<Term> marks;
+    for (const auto& [key, record] : chunk.marks) {
+        marks.push_back(erlang::tuple({erlang::integer(key), erlang::integer(record)}));
+    }
+    // More than a gap takes in a request: each one costs the target a write.
+    auto form_size = overhead + 32 * (gaps.size() + marks.size());
+    for (const auto& entry : chunk.trailer) {
+        form_size += 32 + entry.name.size();
+    }
+    auto before = chunk.least_offset
+                      ? erlang::tuple({erlang::atom("until"), erlang::integer(*chunk.least_offset)})
+                      : erlang::list(std::move(gaps));
+    auto trailer =
+        chunk.trailer.empty() ? erlang::integer(chunk.padding) : tracking_terms(chunk.trailer);
+    auto form = erlang::tuple({erlang::atom("chunk"), erlang::integer(chunk.records),
+                               erlang::integer(chunk.filters.size()), std::move(trailer),
+                               std::move(before), erlang::list(std::move(marks))});
+    Message message;
+    message.body = std::move(chunk.entries.insert(0, chunk.filters));
+    append(std::move(message), std::move(form), form_size, chunk.records);
+}
+
+void Delivery::append(Message message, Term form, std::size_t form_size, std::uint64_t count) {
+    const auto size = message.size() + form_size;
+    // Parts go ahead of the first message of a batch.
+    if (!batch_.empty() && (batch_bytes_ + size > batch_limit || message.body.size() > part_size)) {
+        send_batch();
+    }
+    send_parts(message.body);
+    batch_bytes_ += message.size() + form_size;
+    batch_messages_ += count;
+    batch_.push_back(erlang::tuple({erlang::Binary{std::move(message.exchange)},
+                                    erlang::Binary{std::move(message.routing_key)}, std::move(form),
+                                    erlang::Binary{std::move(message.body)}}));
+    if (batch_.size() == messages_limit || batch_bytes_ >= batch_limit) {
+        send_batch();
+    }
+}
+
+// What of a body does not fit into a request goes ahead of it.
+void Delivery::send_parts(std::string& body) {
+    std::string_view rest = body;
+    while (rest.size() > part_size) {
+        const auto part = rest.substr(0, part_size);
+        auto asked = arguments();
+        asked.emplace_back("position", erlang::integer(next_));
+        asked.emplace_back("body", erlang::binary(part));
+        target_.call("deliver_part", make_map(std::move(asked)), answer_time);
+        rest.remove_prefix(part.size());
+    }
+    body.erase(0, body.size() - rest.size());
+}
+
+void Delivery::send_batch() {
+    const auto end = next_ + std::exchange(batch_messages_, 0);
+    callbacks_.sending(end);
+    const auto messages = erlang::list(std::exchange(batch_, {}));
+    batch_bytes_ = 0;
+    for (;;) {
+        const auto progress = deliver(messages);
+        if (progress.taken) {
+            break;
+        }
+        wait_for_alarms(progress.alarms);
+        throw_if_stalled();
+    }
+    next_ = end;
+    if (std::exchange(blocked_, false)) {
+        callbacks_.blocked({});
+    }
+}
+
+Delivery::Progress Delivery::deliver(const Term& messages) {
+    auto asked = arguments();
+    asked.emplace_back("position", erlang::integer(next_));
+    asked.emplace_back("messages", messages);
+    const auto result = target_.call("deliver", make_map(std::move(asked)), answer_time);
+    const MapFields fields("answer to deliver", result);
+    Progress progress;
+    progress.taken = fields.count("taken") > 0;
+    for (const auto& alarm : fields.list("alarms")) {
+        if (const auto* name = alarm.as<erlang::Binary>()) {
+            progress.alarms.push_back(name->bytes);
+        }
+    }
+    const auto refused = fields.optional_count("converted").value_or(0);
+    converted_ += refused - std::exchange(refused_, refused);
+    note_marks(result);
+    note(fields.count("confirmed"));
+    return progress;
+}
+
+void Delivery::note(std::uint64_t confirmed) {
+    if (confirmed != confirmed_) {
+        confirmed_ = confirmed;
+        progressed_ = Clock::now();
+        callbacks_.confirmed(confirmed);
+    }
+}
+
+void Delivery::wait_for_alarms(const std::vector<std::string>& alarms) {
+    if (alarms.empty()) {
+        return;
+    }
+    if (!std::exchange(blocked_, true)) {
+        callbacks_.blocked(alarms);
+    }
+    target_.wait(alarm_poll);
+    // An alarm is no fault of the queue.
+    progressed_ = Clock::now();
+}
+
+void Delivery::throw_if_stalled() const {
+    if (Clock::now() - progressed_ > stall) {
+        throw Error(
+            ErrorCode::failed, describe(queue_) + " has confirmed no message for five minutes",
+            "Check that the queue has a leader and that its node's disk works, then run the "
+            "command again.");
+    }
+}
+
+void Delivery::flush() {
+    if (!batch_.empty()) {
+        send_batch();
+    }
+}
+
+void Delivery::await_confirms() {
+    flush();
+    progressed_ = Clock::now();
+    while (confirmed_ < next_) {
+        deliver(erlang::list({}));
+        throw_if_stalled();
+    }
+}
+
+void Delivery::finish() {
+    await_confirms();
+    end();
+}
+
+void Delivery::end() {
+    target_.call("deliver_end", make_map(arguments()), answer_time);
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,77 @@
+// Brings messages into one queue of a live broker, in order, through the plugin's operations:
+// docs/internals/protocol.md, "Delivering".
+#pragma once
+
+#include "erlang_port/term.hpp"
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/rabbitmq/message/message.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/transfer/target/chunk_builder.hpp"
+#include "sidecar/transfer/target/queue_delivery.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+class Delivery final : public QueueDelivery {
+public:
+    // Begins or continues the delivery of `transfer` to the queue. `position` is where it begins
+    // when the target does not remember it. Throws Error as the plugin does: there is no such
+    // queue, or another session delivers.
+    Delivery(Broker& target, std::string transfer, QueueName queue, std::uint64_t position,
+             DeliveryCallbacks callbacks);
+
+    void add(Message message) override;
+    void flush() override;
+    void finish() override;
+    void end() override;
+
+    // Whether the target takes this stored form, or "chunk".
+    bool accepts(std::string_view form) const;
+    // Adds the next messages of a stream.
+    void add(OutgoingChunk chunk);
+    // Sends what is left, and waits until everything is confirmed.
+    void await_confirms();
+
+private:
+    using Clock = std::chrono::steady_clock;
+
+    // What the plugin answers to a batch.
+    struct Progress {
+        bool taken = false;
+        std::vector<std::string> alarms;
+    };
+
+    std::vector<std::pair<std::string_view, erlang::Term>> arguments() const;
+    erlang::Term choose_form(Message& message);
+    void append(Message message, erlang::Term form, std::size_t form_size, std::uint64_t count);
+    void note_marks(const erlang::Map& reply) const;
+    void send_batch();
+    void send_parts(std::string& body);
+    Progress deliver(const erlang::Term& messages);
+    void note(std::uint64_t confirmed);
+    void wait_for_alarms(const std::vector<std::string>& alarms);
+    void throw_if_stalled() const;
+
+    Broker& target_;
+    std::string transfer_;
+    QueueName queue_;
+    DeliveryCallbacks callbacks_;
+    std::vector<std::string> forms_;  // the stored forms that the target takes
+    bool takes_received_ = false;     // an older plugin does not
+    std::uint64_t refused_ = 0;       // of the converted ones, by the target's count
+    std::uint64_t next_ = 0;          // the position of the batch's first message
+    std::uint64_t confirmed_ = 0;     // the queue has all before this
+    Clock::time_point progressed_ = Clock::now();
+    std::vector<erlang::Term> batch_;
+    std::uint64_t batch_messages_ = 0;  // a chunk has several
+    std::size_t batch_bytes_ = 0;
+    bool blocked_ = false;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,58 @@
+// Transfer target: the live broker that gets definitions and messages, however it is reached.
+#pragma once
+
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/transfer/definitions/missing_definitions.hpp"
+#include "sidecar/transfer/target/live_definitions.hpp"
+#include "sidecar/transfer/target/queue_delivery.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+class TransferTarget {
+public:
+    virtual ~TransferTarget() = default;
+
+    virtual const NodeIdentity& identity() const = 0;
+    // The session with the plugin, for what only it can do. Null: the target is reached without it.
+    virtual Broker* plugin() = 0;
+
+    // What the target has in the scope. One that cannot list its definitions is asked for those
+    // that `queues` of `backup` need.
+    virtual DefinitionSet read_definitions(const DefinitionScope& scope,
+                                           const DefinitionSet& backup,
+                                           const std::vector<QueueMove>& queues) = 0;
+    // After read_definitions().
+    virtual DefinitionRules definition_rules() = 0;
+    // Declares one after the other. One that is refused concerns no other, but for what needs it.
+    virtual std::vector<Refusal> declare(const std::vector<erlang::Term>& declarations) = 0;
+
+    // In the order of the queues. Nothing of one that does not say.
+    virtual std::vector<std::optional<Occupancy>> look_at_queues(
+        const std::vector<QueueName>& queues) = 0;
+    // Begins their time until they expire anew, where RabbitMQ lets it.
+    virtual void keep_queues(const std::vector<QueueName>& queues) = 0;
+    // Deletes a classic queue that was just declared, if it is empty and unused.
+    virtual void withdraw_queue(const QueueName& queue) = 0;
+
+    // Begins or continues the delivery of `transfer` to the queue. `position` is where it begins
+    // when the target does not remember it.
+    virtual std::unique_ptr<QueueDelivery> begin_delivery(const std::string& transfer,
+                                                          const QueueName& queue,
+                                                          std::uint64_t position,
+                                                          DeliveryCallbacks callbacks) = 0;
+
+    // To be called now and then while nothing is asked of the target, which drops a silent
+    // connection. Throws on an interrupt.
+    virtual void poll() = 0;
+    // `chore` is called often while the target is waited for. It must not use the target.
+    virtual void on_wait(std::function<void()> chore) = 0;
+};
+
+}  // namespace hot_backup
