@@ -9,7 +9,7 @@
 %% Called by the patches.
 -export([entered/2, release_consumers/3, no_worker/1, header_value/1]).
 
-%% Of sidecar/transfer/source/queue_reader.cpp, the only live consumer in a sandbox.
+%% Of sidecar/transfer/source/queue_consumer.cpp, the only live consumer in a sandbox.
 -define(READER_TAG, <<"rabbitmq-hot-backup">>).
 
 %% Positions in the records of rabbit_fifo, the same in machine versions 2 to 9.

@@ -1,7 +1,7 @@
 // Transfers that are cut off or held up, and go on.
 #include "sidecar/base/error.hpp"
 #include "sidecar/broker/fields.hpp"
-#include "sidecar/transfer/source/queue_reader.hpp"
+#include "sidecar/transfer/source/queue_consumer.hpp"
 #include "sidecar/transfer/target/delivery.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -166,11 +166,11 @@ TEST_CASE("a source that is too busy to take a connection is tried again") {
     const std::shared_ptr<void> resume(nullptr, [vm](void*) { ::kill(vm, SIGCONT); });
     REQUIRE(::kill(vm, SIGSTOP) == 0);
     int waits = 0;
-    hot_backup::QueueReader reader({source_broker().amqp_port(), "guest", "guest"}, {"/", "busy"},
-                                   "classic", 10, [&] {
-                                       ++waits;
-                                       ::kill(vm, SIGCONT);
-                                   });
+    hot_backup::QueueConsumer reader({source_broker().amqp_port(), "guest", "guest"}, {"/", "busy"},
+                                     "classic", 10, [&] {
+                                         ++waits;
+                                         ::kill(vm, SIGCONT);
+                                     });
     CHECK(waits == 1);
     CHECK(reader.next().value().body == body(0));
 }

@@ -195,7 +195,7 @@ std::unique_ptr<MessageSource> SandboxSource::open_on(const SourceNode& node,
     auto address = logins_.at(queue.vhost);
     address.port = node.amqp_port;
     const auto& contents = contents_.at(queue);
-    return std::make_unique<QueueReader>(address, queue, contents.type, contents.messages, poll);
+    return std::make_unique<QueueConsumer>(address, queue, contents.type, contents.messages, poll);
 }
 
 void with_sandbox_source(BootedBackup& booted, const Poll& poll,

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "sidecar/sandbox/sandbox_brokers.hpp"
-#include "sidecar/transfer/source/queue_reader.hpp"
+#include "sidecar/transfer/source/queue_consumer.hpp"
 #include "sidecar/transfer/source/queue_source.hpp"
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "sidecar/transfer/source/queue_reader.hpp"
+#include "sidecar/transfer/source/queue_consumer.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/random_uuid.hpp"
@@ -71,7 +71,7 @@ std::string refusal(const amqp_method_t& method) {
 
 }  // namespace
 
-struct QueueReader::Connection {
+struct QueueConsumer::Connection {
     amqp_connection_state_t state = amqp_new_connection();
 
     Connection() = default;
@@ -81,7 +81,7 @@ struct QueueReader::Connection {
     ~Connection() { amqp_destroy_connection(state); }
 };
 
-struct QueueReader::Frame : amqp_frame_t {};
+struct QueueConsumer::Frame : amqp_frame_t {};
 
 namespace {
 
@@ -120,9 +120,9 @@ void check_step(const QueueName& queue, const std::string& step, const amqp_rpc_
 
 }  // namespace
 
-QueueReader::QueueReader(const AmqpAddress& address, const QueueName& queue,
-                         const std::string& type, std::optional<std::uint64_t> count,
-                         std::function<void()> while_waiting)
+QueueConsumer::QueueConsumer(const AmqpAddress& address, const QueueName& queue,
+                             const std::string& type, std::optional<std::uint64_t> count,
+                             std::function<void()> while_waiting)
     : queue_(queue),
       type_(type),
       added_headers_(added_headers(type)),
@@ -148,9 +148,9 @@ QueueReader::QueueReader(const AmqpAddress& address, const QueueName& queue,
     start_consuming();
 }
 
-QueueReader::~QueueReader() = default;
+QueueConsumer::~QueueConsumer() = default;
 
-void QueueReader::connect(const AmqpAddress& address) {
+void QueueConsumer::connect(const AmqpAddress& address) {
     connection_ = std::make_unique<Connection>();
     auto* state = connection_->state;
     auto* socket = amqp_tcp_socket_new(state);
@@ -180,7 +180,7 @@ void QueueReader::connect(const AmqpAddress& address) {
     }
 }
 
-void QueueReader::start_consuming() {
+void QueueConsumer::start_consuming() {
     auto* state = connection_->state;
     amqp_set_rpc_timeout(state, &consume_time);
     amqp_table_entry_t argument{};
@@ -202,7 +202,7 @@ void QueueReader::start_consuming() {
     }
 }
 
-std::optional<Message> QueueReader::next() {
+std::optional<Message> QueueConsumer::next() {
     if (ended_) {
         return std::nullopt;
     }
@@ -223,7 +223,7 @@ std::optional<Message> QueueReader::next() {
 }
 
 // Returns the delivery's tag.
-std::uint64_t QueueReader::read_delivery(Message& message) {
+std::uint64_t QueueConsumer::read_delivery(Message& message) {
     const auto frame = wait_for_frame();
     const auto& method = frame.payload.method;
     if (frame.frame_type != AMQP_FRAME_METHOD || method.id != AMQP_BASIC_DELIVER_METHOD) {
@@ -239,7 +239,7 @@ std::uint64_t QueueReader::read_delivery(Message& message) {
     return tag;
 }
 
-void QueueReader::read_content(Message& message) {
+void QueueConsumer::read_content(Message& message) {
     const auto header = wait_for_frame();
     if (header.frame_type != AMQP_FRAME_HEADER) {
         fail(queue_, "a frame out of order");
@@ -256,7 +256,7 @@ void QueueReader::read_content(Message& message) {
     }
 }
 
-QueueReader::Frame QueueReader::wait_for_frame() {
+QueueConsumer::Frame QueueConsumer::wait_for_frame() {
     const auto deadline = Clock::now() + source_stall;
     for (;;) {
         Frame frame{};

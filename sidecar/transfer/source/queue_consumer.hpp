@@ -26,15 +26,15 @@ struct AmqpAddress {
     std::string password;
 };
 
-class QueueReader final : public MessageSource {
+class QueueConsumer final : public MessageSource {
 public:
     // `type` is "classic", "quorum" or "stream"; `count`: how many messages there are, which a
     // stream does not say. `while_waiting` is called often while the broker is waited for, and
     // throws to end that. A busy broker is given some minutes to take the connection. Error failed:
     // the broker refuses, with its own words, or does not answer.
-    QueueReader(const AmqpAddress& address, const QueueName& queue, const std::string& type,
-                std::optional<std::uint64_t> count, std::function<void()> while_waiting);
-    ~QueueReader() override;
+    QueueConsumer(const AmqpAddress& address, const QueueName& queue, const std::string& type,
+                  std::optional<std::uint64_t> count, std::function<void()> while_waiting);
+    ~QueueConsumer() override;
 
     // The next message, in the queue's order; nothing when there are no more. Error failed: the
     // queue gives fewer than it counted, or nothing comes for a minute.
