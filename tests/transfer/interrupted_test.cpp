@@ -165,13 +165,15 @@ TEST_CASE("a source that is too busy to take a connection is tried again") {
     const auto vm = source_broker().pid();
     const std::shared_ptr<void> resume(nullptr, [vm](void*) { ::kill(vm, SIGCONT); });
     REQUIRE(::kill(vm, SIGSTOP) == 0);
-    int waits = 0;
+    // A login does not call back, so the first call follows an attempt that has timed out.
+    const auto start = std::chrono::steady_clock::now();
+    std::vector<std::chrono::nanoseconds> waits;
     hot_backup::QueueConsumer reader({source_broker().amqp_port(), "guest", "guest"}, {"/", "busy"},
                                      "classic", 10, [&] {
-                                         ++waits;
+                                         waits.push_back(std::chrono::steady_clock::now() - start);
                                          ::kill(vm, SIGCONT);
                                      });
-    CHECK(waits == 1);
+    CHECK(waits.at(0) >= 19s);
     CHECK(reader.next().value().body == body(0));
 }
 

@@ -68,8 +68,9 @@ amqp_frame_t frame_of_type(std::uint8_t type) {
 }  // namespace
 
 AmqpConnection::AmqpConnection(const AmqpEndpoint& endpoint, std::string vhost,
-                               std::function<void()> while_waiting)
+                               std::function<void()> while_waiting, Peer peer)
     : state_(amqp_new_connection(), amqp_destroy_connection),
+      peer_(peer),
       name_(endpoint.name()),
       vhost_(std::move(vhost)),
       while_waiting_(std::move(while_waiting)) {
@@ -79,7 +80,7 @@ AmqpConnection::AmqpConnection(const AmqpEndpoint& endpoint, std::string vhost,
 
 // Without this handshake the broker logs a warning.
 AmqpConnection::~AmqpConnection() {
-    if (!usable() || !alarms_.empty() || !is_writable(0ms)) {
+    if (peer_ == Peer::sandbox || !usable() || !alarms_.empty() || !is_writable(0ms)) {
         return;
     }
     const timeval timeout{closing_time.count(), 0};
@@ -101,8 +102,9 @@ void AmqpConnection::log_in(const AmqpEndpoint& endpoint) {
     const bool by_certificate = !endpoint.user && !endpoint.files.cert_file.empty();
     // With EXTERNAL, RabbitMQ ignores this name, and the library takes no empty one.
     const auto user = endpoint.user.value_or("guest");
+    const int heartbeat = peer_ == Peer::target ? heartbeat_seconds : 0;
     const auto reply = amqp_login_with_properties(
-        state_.get(), vhost_.c_str(), 0, largest_frame, heartbeat_seconds, &properties,
+        state_.get(), vhost_.c_str(), 0, largest_frame, heartbeat, &properties,
         by_certificate ? AMQP_SASL_METHOD_EXTERNAL : AMQP_SASL_METHOD_PLAIN, user.c_str(),
         endpoint.password.value_or("guest").c_str());
     if (reply.reply_type == AMQP_RESPONSE_NORMAL) {
@@ -112,9 +114,10 @@ void AmqpConnection::log_in(const AmqpEndpoint& endpoint) {
                       (by_certificate ? " with the client certificate: " : " as " + user + ": ");
     if (reply.reply_type != AMQP_RESPONSE_SERVER_EXCEPTION ||
         reply.reply.id != AMQP_CONNECTION_CLOSE_METHOD) {
-        throw Error(ErrorCode::unreachable, what + amqp_error_string2(reply.library_error),
-                    "Check that the port serves AMQP 0-9-1, whether it needs amqps:// or a "
-                    "client certificate (--amqp-cert-file), and the user in the URL.");
+        throw AmqpUnanswered(
+            {ErrorCode::unreachable, what + amqp_error_string2(reply.library_error),
+             "Check that the port serves AMQP 0-9-1, whether it needs amqps:// or a "
+             "client certificate (--amqp-cert-file), and the user in the URL."});
     }
     const auto refused = refusal_of<amqp_connection_close_t>(reply.reply);
     throw Error(ErrorCode::unreachable, what + refused.text,
@@ -265,20 +268,61 @@ void AmqpConnection::receive(std::chrono::milliseconds time) {
     }
 }
 
-bool AmqpConnection::receive_frame(std::chrono::milliseconds time) {
+// The frame is valid until the next one is received.
+std::optional<amqp_frame_t> AmqpConnection::receive_frame(std::chrono::milliseconds time) {
     amqp_maybe_release_buffers(state_.get());
     amqp_frame_t frame{};
     const timeval timeout{time.count() / 1000, time.count() % 1000 * 1000};
     const int status = amqp_simple_wait_frame_noblock(state_.get(), &frame, &timeout);
     if (status == AMQP_STATUS_TIMEOUT) {
-        return false;
+        return std::nullopt;
     }
     check(status);
-    // Other frames are the content of a returned message.
+    // Other frames are the content of a delivered or returned message.
     if (frame.frame_type == AMQP_FRAME_METHOD) {
         handle(frame.payload.method);
     }
-    return true;
+    return frame;
+}
+
+amqp_frame_t AmqpConnection::await_frame(std::uint8_t type) {
+    for (;; while_waiting_()) {
+        const auto frame = receive_frame(wait_step);
+        if (refusal_) {
+            lose(refusal_->text);
+        }
+        if (frame && frame->frame_type == type) {
+            return *frame;
+        }
+        if (frame && frame->channel == only_channel) {
+            lose("a frame out of order");
+        }
+    }
+}
+
+std::uint64_t AmqpConnection::receive_message(Message& message) {
+    amqp_method_t method{};
+    while (method.id != AMQP_BASIC_DELIVER_METHOD) {
+        method = await_frame(AMQP_FRAME_METHOD).payload.method;
+        if (method.id == AMQP_BASIC_CANCEL_METHOD) {
+            lose("the queue ended");
+        }
+    }
+    const auto deliver = *static_cast<const amqp_basic_deliver_t*>(method.decoded);
+    message.exchange = text_of_bytes(deliver.exchange);
+    message.routing_key = text_of_bytes(deliver.routing_key);
+    const auto header = await_frame(AMQP_FRAME_HEADER).payload.properties;
+    message.properties = text_of_bytes(header.raw);
+    message.body.reserve(header.body_size);
+    while (message.body.size() < header.body_size) {
+        const auto part = await_frame(AMQP_FRAME_BODY).payload.body_fragment;
+        message.body.append(static_cast<const char*>(part.bytes), part.len);
+    }
+    return deliver.delivery_tag;
+}
+
+void AmqpConnection::acknowledge_up_to(std::uint64_t tag) {
+    check(amqp_basic_ack(state_.get(), only_channel, tag, 1));
 }
 
 void AmqpConnection::handle(const amqp_method_t& method) {

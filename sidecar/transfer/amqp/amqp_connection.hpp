@@ -4,6 +4,7 @@
 // received one by one here. Every function throws Error (unreachable) when the connection is lost.
 #pragma once
 
+#include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/transfer/amqp/amqp_endpoint.hpp"
 
 #include <amqp.h>
@@ -54,9 +55,13 @@ struct AmqpConfirm {
 
 class AmqpConnection {
 public:
+    // A sandbox's consumer idles as long as the target blocks, so it has no heartbeats. It also
+    // skips the closing handshake, which would have to read all prefetched messages.
+    enum class Peer { target, sandbox };
+
     // Logs in. `while_waiting` is called often during every wait, and throws to end it.
     AmqpConnection(const AmqpEndpoint& endpoint, std::string vhost,
-                   std::function<void()> while_waiting);
+                   std::function<void()> while_waiting, Peer peer = Peer::target);
     ~AmqpConnection();
 
     const std::string& vhost() const noexcept { return vhost_; }
@@ -88,6 +93,11 @@ public:
     // While it is on, the kernel sends only full packets.
     void cork(bool on);
 
+    // After basic.consume, use only these two: other functions discard deliveries. Waits for the
+    // next message, and returns its delivery tag.
+    std::uint64_t receive_message(Message& message);
+    void acknowledge_up_to(std::uint64_t tag);
+
     // Handles what has arrived, or else the first that arrives in that time. Sends heartbeats.
     void receive(std::chrono::milliseconds time);
     // One step of a wait that began or last made progress at `since`, which an alarm resets.
@@ -95,7 +105,8 @@ public:
 
 private:
     void log_in(const AmqpEndpoint& endpoint);
-    bool receive_frame(std::chrono::milliseconds time);
+    std::optional<amqp_frame_t> receive_frame(std::chrono::milliseconds time);
+    amqp_frame_t await_frame(std::uint8_t type);
     void handle(const amqp_method_t& method);
     void handle_close(const amqp_method_t& method);
     void send(const amqp_frame_t& frame, std::size_t size);
@@ -104,6 +115,7 @@ private:
     [[noreturn]] void lose(const std::string& cause);
 
     std::unique_ptr<amqp_connection_state_t_, int (*)(amqp_connection_state_t)> state_;
+    Peer peer_;
     std::string name_;
     std::string vhost_;
     std::function<void()> while_waiting_;

@@ -86,11 +86,16 @@ void open_amqp_socket(amqp_connection_state_t state, const AmqpEndpoint& endpoin
                     "--amqp-ca-file.");
     }
     if (status != AMQP_STATUS_OK) {
-        throw Error(ErrorCode::unreachable,
-                    "cannot connect to " + endpoint.name() + ": " + amqp_error_string2(status),
-                    endpoint.tls ? "Check the host, that the port serves TLS, and whether the "
-                                   "broker requires a client certificate (--amqp-cert-file)."
-                                 : "Check the host and the port, and that the broker is running.");
+        const Error error(
+            ErrorCode::unreachable,
+            "cannot connect to " + endpoint.name() + ": " + amqp_error_string2(status),
+            endpoint.tls ? "Check the host, that the port serves TLS, and whether the "
+                           "broker requires a client certificate (--amqp-cert-file)."
+                         : "Check the host and the port, and that the broker is running.");
+        if (status == AMQP_STATUS_TIMEOUT) {
+            throw AmqpUnanswered(error);
+        }
+        throw Error(error);
     }
 }
 

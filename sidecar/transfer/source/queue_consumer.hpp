@@ -6,6 +6,7 @@
 // that is where it ends.
 #pragma once
 
+#include "sidecar/base/error.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 
@@ -19,6 +20,8 @@
 #include <vector>
 
 namespace hot_backup {
+
+class AmqpConnection;
 
 struct AmqpAddress {
     std::uint16_t port = 0;  // of the loopback interface
@@ -41,14 +44,10 @@ public:
     std::optional<Message> next() override;
 
 private:
-    struct Connection;
-    struct Frame;
-
     void connect(const AmqpAddress& address);
     void start_consuming();
-    std::uint64_t read_delivery(Message& message);
-    void read_content(Message& message);
-    Frame wait_for_frame();
+    void wait();
+    [[noreturn]] void rethrow_as_failure(const Error& error) const;
 
     QueueName queue_;
     std::string type_;
@@ -56,9 +55,10 @@ private:
     std::vector<std::string_view> added_headers_;
     std::optional<std::uint64_t> count_;
     std::function<void()> while_waiting_;
-    std::unique_ptr<Connection> connection_;
+    std::unique_ptr<AmqpConnection> connection_;
+    std::chrono::steady_clock::time_point deadline_;  // of the current wait
+    bool in_callback_ = false;
     std::uint64_t read_ = 0;
-    std::uint64_t unacknowledged_ = 0;
     std::string end_mark_;  // the body of the message behind a stream's last one
     bool ended_ = false;
 };
