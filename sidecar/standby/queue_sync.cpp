@@ -1,6 +1,5 @@
 #include "sidecar/standby/queue_sync.hpp"
 
-#include "sidecar/base/random_uuid.hpp"
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/standby/standby_operations.hpp"
 #include "sidecar/transfer/target/delivery.hpp"
@@ -227,21 +226,11 @@ void QueueSync::append(const std::vector<std::uint64_t>& positions) {
         return;
     }
     subject_.before_change();
-    Delivery delivery(
-        standby_, random_uuid(), subject_.name, 0,
-        {[](std::uint64_t) {}, [](std::uint64_t) {}, [](const std::vector<std::string>&) {}});
-    try {
+    deliver_once(standby_, subject_.name, [&](Delivery& delivery) {
         for (const auto position : positions) {
             delivery.add(wanted_.read(position).value());
         }
-        delivery.await_confirms();
-    } catch (const Error& error) {
-        if (error.code() != ErrorCode::unreachable && error.code() != ErrorCode::interrupted) {
-            delivery.end();
-        }
-        throw;
-    }
-    delivery.end();
+    });
     change_.appended += positions.size();
 }
 

@@ -4,7 +4,6 @@
 // counting messages from the end, on both sides.
 #include "sidecar/standby/stream_sync.hpp"
 
-#include "sidecar/base/random_uuid.hpp"
 #include "sidecar/standby/stream_cursor.hpp"
 #include "sidecar/transfer/restore/stream_delivery.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
@@ -66,29 +65,13 @@ public:
 
 private:
     void append(std::uint64_t position) {
-        Delivery delivery(
-            standby_, random_uuid(), stream_, 0,
-            {[](std::uint64_t) {}, [](std::uint64_t) {}, [](const std::vector<std::string>&) {}});
-        try {
+        deliver_once(standby_, stream_, [&](Delivery& delivery) {
             if (StreamDelivery::is_possible(standby_, delivery, options_.backup_version)) {
                 append_chunks(position, delivery);
             } else {
                 append_messages(position, delivery);
             }
-            delivery.finish();
-        } catch (const Error&) {
-            abandon(delivery);
-            throw;
-        }
-    }
-
-    // An open delivery would keep the session's next round from locking the stream.
-    static void abandon(Delivery& delivery) {
-        try {
-            delivery.end();
-        } catch (const Error&) {
-            // The session is lost, and the first error says why.
-        }
+        });
     }
 
     // Chunks are joined unless there is a gap between them. The last one stays apart, because a

@@ -1,5 +1,6 @@
 #include "sidecar/transfer/target/delivery.hpp"
 
+#include "sidecar/base/random_uuid.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/transfer/target/live_stream.hpp"
@@ -262,6 +263,26 @@ void Delivery::finish() {
 
 void Delivery::end() {
     target_.call("deliver_end", make_map(arguments()), answer_time);
+}
+
+void deliver_once(Broker& target, const QueueName& queue,
+                  const std::function<void(Delivery&)>& add_all) {
+    const auto ignore = [](const auto&) {};
+    Delivery delivery(target, random_uuid(), queue, 0, {ignore, ignore, ignore});
+    try {
+        add_all(delivery);
+        delivery.await_confirms();
+    } catch (const Error& error) {
+        try {
+            if (error.code() != ErrorCode::unreachable && error.code() != ErrorCode::interrupted) {
+                delivery.end();
+            }
+        } catch (const Error&) {
+            // The first error is the cause.
+        }
+        throw;
+    }
+    delivery.end();
 }
 
 }  // namespace hot_backup

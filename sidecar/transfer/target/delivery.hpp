@@ -74,4 +74,9 @@ private:
     bool blocked_ = false;
 };
 
+// Runs a delivery that is never resumed, and waits for its confirms. It ends the delivery after a
+// failure too, so that the session can lock the queue again.
+void deliver_once(Broker& target, const QueueName& queue,
+                  const std::function<void(Delivery&)>& add_all);
+
 }  // namespace hot_backup
