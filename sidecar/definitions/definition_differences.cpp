@@ -1,5 +1,6 @@
 #include "sidecar/definitions/definition_differences.hpp"
 
+#include "sidecar/definitions/definition.hpp"
 #include "sidecar/definitions/definitions.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
 
@@ -10,38 +11,22 @@
 namespace hot_backup {
 namespace {
 
-std::string kind_of(std::string_view section) {
-    for (std::size_t number = 0; number < category_count; ++number) {
-        if (const auto category = static_cast<Category>(number); name_of(category) == section) {
-            return std::string(singular_of(category));
-        }
-    }
-    return std::string(section);
-}
-
-std::string text(const Json& definition, const char* key) {
-    const auto found = definition.find(key);
-    return found != definition.end() && found->is_string() ? found->get<std::string>() : "";
-}
-
 // What tells a definition from the others of its section and vhost. A binding is nothing but that.
 std::string name_of(std::string_view section, const Json& definition) {
     if (section == "permissions") {
-        return text(definition, "user");
+        return text_of(definition, "user");
     }
     if (section == "topic_permissions") {
-        return text(definition, "user") + " on " + text(definition, "exchange");
+        return text_of(definition, "user") + " on " + text_of(definition, "exchange");
     }
     if (section == "parameters") {
-        return text(definition, "component") + " " + text(definition, "name");
+        return text_of(definition, "component") + " " + text_of(definition, "name");
     }
     if (section == "bindings") {
         const auto arguments = definition.value("arguments", Json::object());
-        return text(definition, "source") + " -> " + text(definition, "destination_type") + " " +
-               text(definition, "destination") + " (" + text(definition, "routing_key") + ")" +
-               (arguments.empty() ? "" : " " + to_line(arguments));
+        return binding_title(definition) + (arguments.empty() ? "" : " " + to_line(arguments));
     }
-    return text(definition, "name");
+    return text_of(definition, "name");
 }
 
 struct Key {
@@ -52,7 +37,7 @@ struct Key {
 };
 
 Key key_of(std::string_view section, const Json& definition) {
-    return {std::string(section), text(definition, "vhost"), name_of(section, definition)};
+    return {std::string(section), text_of(definition, "vhost"), name_of(section, definition)};
 }
 
 // Of both, the fields that are not the same.
@@ -76,14 +61,19 @@ std::pair<Json, Json> changed_fields(const Json& expected, const Json& found) {
 }
 
 Difference make_difference(const Key& key, Json expected, Json found) {
-    return {kind_of(key.section), key.vhost,           key.name,
-            "definition",         std::move(expected), std::move(found)};
+    return {std::string(singular_of(category_named(key.section))),
+            key.vhost,
+            key.name,
+            "definition",
+            std::move(expected),
+            std::move(found)};
 }
 
 // All bindings to an exchange that is gone are.
 bool is_stray(const Json& binding, const std::vector<StrayBinding>& strays) {
     return std::ranges::any_of(strays, [&](const StrayBinding& stray) {
-        return stray.vhost == text(binding, "vhost") && stray.exchange == text(binding, "source");
+        return stray.vhost == text_of(binding, "vhost") &&
+               stray.exchange == text_of(binding, "source");
     });
 }
 

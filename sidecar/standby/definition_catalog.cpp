@@ -16,14 +16,6 @@ const std::string& declared_name(const erlang::Term& declaration, std::size_t nu
     return declaration.element(number)->as<erlang::Binary>()->bytes;
 }
 
-Category category_named(std::string_view section) {
-    auto category = Category::users;
-    while (name_of(category) != section) {
-        category = static_cast<Category>(static_cast<std::size_t>(category) + 1);
-    }
-    return category;
-}
-
 // The shapes of the declarations are in docs/internals/protocol.md.
 DefinitionKey key_of_declaration(Category category, const erlang::Term& declaration) {
     const auto at = [&](std::size_t number) { return declared_name(declaration, number); };

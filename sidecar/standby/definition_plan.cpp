@@ -37,17 +37,12 @@ std::string default_queue_type_of(const Definition& vhost) {
     return type == "undefined" ? "" : type;
 }
 
-Json comparable_text(const DefinitionKey& key, const Definition& definition) {
-    auto text = definition.text;
-    if (key.category == Category::queues) {
-        // RabbitMQ adds it to some declarations, and `type` says the same.
-        text["arguments"].erase("x-queue-type");
-    } else if (key.category == Category::users) {
-        // RabbitMQ 3.8 has a string of tags, and may have no limits.
-        const auto* tags = definition.declaration.element(2)->as<erlang::Map>()->find("tags");
-        text["tags"] = tags->as<erlang::Binary>()->bytes;
-        text["limits"] = part_of(text, "limits");
-    }
+// RabbitMQ 3.8 has a string of tags, and may have no limits.
+Json comparable_user(const Definition& user) {
+    auto text = user.text;
+    const auto* tags = user.declaration.element(2)->as<erlang::Map>()->find("tags");
+    text["tags"] = tags->as<erlang::Binary>()->bytes;
+    text["limits"] = part_of(text, "limits");
     return text;
 }
 
@@ -92,12 +87,15 @@ private:
             compare_vhost(key, ours, theirs);
             return;
         }
+        const bool is_resource =
+            key.category == Category::queues || key.category == Category::exchanges;
         if (ours.text == theirs.text ||
-            comparable_text(key, ours) == comparable_text(key, theirs)) {
+            (is_resource && resource_difference(ours.text, theirs.text).empty()) ||
+            (key.category == Category::users && comparable_user(ours) == comparable_user(theirs))) {
             return;
         }
         PlannedChange change{Action::change, key, {}, ours.declaration};
-        if (key.category == Category::queues || key.category == Category::exchanges) {
+        if (is_resource) {
             change.removal = theirs.declaration;
         } else if (key.category == Category::users && has_other_limits(ours, theirs)) {
             change.removal = erlang::tuple({erlang::atom("user_limits"), erlang::binary(key.name)});

@@ -162,14 +162,4 @@ void match_policies(DefinitionSet& set) {
     }
 }
 
-std::string text_of(const Json& definition, const char* key) {
-    const auto found = definition.find(key);
-    return found != definition.end() && found->is_string() ? found->get<std::string>()
-                                                           : std::string();
-}
-
-Json part_of(const Json& definition, const char* key) {
-    return definition.value(key, Json::object());
-}
-
 }  // namespace hot_backup

@@ -1,8 +1,8 @@
 // The definitions of some vhosts, to compare those of a backup with those of a live broker.
 #pragma once
 
-#include "sidecar/base/json.hpp"
 #include "sidecar/base/pattern.hpp"
+#include "sidecar/definitions/definition.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 
@@ -14,18 +14,6 @@
 #include <vector>
 
 namespace hot_backup {
-
-// How a definition compares with the backup's, by the word of a broker that does not show it.
-struct DefinitionVerdict {
-    bool same = true;
-    std::string detail;
-};
-
-struct Definition {
-    Json text;                 // as definitions have it: to compare and to show
-    erlang::Term declaration;  // as a broker is asked to declare it
-    std::optional<DefinitionVerdict> verdict = {};
-};
 
 struct PolicyDefinition : Definition {
     explicit PolicyDefinition(Definition definition);
@@ -85,10 +73,5 @@ DefinitionSet read_definitions(Snapshot& snapshot, const std::string& rabbitmq_v
 
 // Finds out which policies apply to which queues of the set. It does not change afterwards.
 void match_policies(DefinitionSet& set);
-
-// Of a definition; empty when it has no such text.
-std::string text_of(const Json& definition, const char* key);
-// What a policy defines, or a queue's arguments; an empty object where it has none.
-Json part_of(const Json& definition, const char* key);
 
 }  // namespace hot_backup

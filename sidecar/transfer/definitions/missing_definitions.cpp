@@ -15,29 +15,6 @@ namespace {
 
 using State = DefinitionFinding::State;
 
-// The arguments, without the one that says the type over again.
-Json comparable_arguments(const Json& definition) {
-    auto arguments = part_of(definition, "arguments");
-    arguments.erase("x-queue-type");
-    return arguments;
-}
-
-// What differs between two definitions of the same queue or exchange; empty when nothing.
-std::string difference(const Json& backup, const Json& target) {
-    std::string text;
-    const auto compare = [&](const std::string& key, const Json& ours, const Json& theirs) {
-        if (ours != theirs) {
-            text += (text.empty() ? "" : "; ") + key + " is " + to_line(theirs) +
-                    ", in the backup " + to_line(ours);
-        }
-    };
-    for (const auto* key : {"type", "durable", "auto_delete"}) {
-        compare(key, backup.value(key, Json()), target.value(key, Json()));
-    }
-    compare("arguments", comparable_arguments(backup), comparable_arguments(target));
-    return text;
-}
-
 // The plugin that brings an exchange type, where it is one of RabbitMQ's own or widely used.
 std::string_view plugin_of(std::string_view exchange_type) {
     constexpr std::array<std::pair<std::string_view, std::string_view>, 8> plugins{
@@ -149,7 +126,8 @@ private:
 
     void find_existing(const std::string& kind, const Name& name, const Json& ours,
                        const Definition& theirs) {
-        const auto what = theirs.verdict ? theirs.verdict->detail : difference(ours, theirs.text);
+        const auto what =
+            theirs.verdict ? theirs.verdict->detail : resource_difference(ours, theirs.text);
         const bool same = theirs.verdict ? theirs.verdict->same : what.empty();
         find(same ? State::same : State::differs, kind, name.vhost, name.name, what);
     }
@@ -217,7 +195,7 @@ private:
             add_exchange(vhost,
                          text_of(part_of(policy->text, "definition"), "dead-letter-exchange"));
         }
-        add_exchange(vhost, text_of(comparable_arguments(queue.text), "x-dead-letter-exchange"));
+        add_exchange(vhost, text_of(part_of(queue.text, "arguments"), "x-dead-letter-exchange"));
         if (move.from == move.to) {
             collect_bindings({"queue", move.from});
         }
@@ -397,8 +375,7 @@ private:
         for (const auto* binding : bindings_) {
             const auto [type, destination] = destination_of(binding->text);
             const Name source{destination.vhost, text_of(binding->text, "source")};
-            const auto title = source.name + " -> " + type + " " + destination.name + " (" +
-                               text_of(binding->text, "routing_key") + ")";
+            const auto title = binding_title(binding->text);
             const bool to_exchange = type == "exchange";
             if (known_bindings_.contains(to_line(binding->text))) {
                 find(State::same, "binding", destination.vhost, title);
