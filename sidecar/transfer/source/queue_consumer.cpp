@@ -57,7 +57,8 @@ QueueConsumer::QueueConsumer(const AmqpAddress& address, const QueueName& queue,
         connect(address);
         start_consuming();
     } catch (const Error& error) {
-        rethrow_as_failure(error);
+        throw_if_read_failure(error);
+        throw;
     }
 }
 
@@ -125,7 +126,8 @@ std::optional<Message> QueueConsumer::next() try {
     message.properties = without_headers(message.properties, added_headers_);
     return message;
 } catch (const Error& error) {
-    rethrow_as_failure(error);
+    throw_if_read_failure(error);
+    throw;
 }
 
 void QueueConsumer::wait() {
@@ -142,9 +144,9 @@ void QueueConsumer::wait() {
 
 // A connection error affects only this queue. The callback's errors, such as an interrupt or a lost
 // target, pass unchanged.
-void QueueConsumer::rethrow_as_failure(const Error& error) const {
+void QueueConsumer::throw_if_read_failure(const Error& error) const {
     if (in_callback_) {
-        throw;
+        return;
     }
     throw Error(ErrorCode::failed,
                 "cannot read " + describe(queue_) + " of the backup: " + error.what(),

@@ -47,7 +47,7 @@ private:
     void connect(const AmqpAddress& address);
     void start_consuming();
     void wait();
-    [[noreturn]] void rethrow_as_failure(const Error& error) const;
+    void throw_if_read_failure(const Error& error) const;
 
     QueueName queue_;
     std::string type_;
