@@ -68,12 +68,11 @@ target_link_libraries(rabbitmq-hot-backup PRIVATE ${top_layer} CLI11::CLI11)
 configure_file(base/version.hpp.in ${PROJECT_BINARY_DIR}/generated/sidecar/base/version.hpp @ONLY)
 target_include_directories(hot_backup_base PUBLIC ${PROJECT_BINARY_DIR}/generated)
 
-target_link_libraries(hot_backup_base PRIVATE ${PCRE2_LIBRARY} ${UTF8PROC_LIBRARY} OpenSSL::SSL)
+target_link_libraries(hot_backup_base PRIVATE ${PCRE2_LIBRARY} ${UTF8PROC_LIBRARY} Boost::filesystem OpenSSL::SSL)
 target_link_libraries(hot_backup_object_storage PRIVATE OpenSSL::SSL)
 target_link_libraries(hot_backup_rabbitmq PRIVATE ${ZLIB_LIBRARY})
 target_link_libraries(hot_backup_queue_files PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_repository PRIVATE ${ZSTD_LIBRARY})
-target_link_libraries(hot_backup_sandbox PRIVATE Boost::filesystem)
 target_link_libraries(hot_backup_transfer PRIVATE ${RABBITMQ_C_LIBRARY} OpenSSL::SSL)
 target_include_directories(hot_backup_transfer SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
 

@@ -2,17 +2,15 @@
 
 #include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/subprocess.hpp"
 #include "sidecar/repository/encryption/password.hpp"
 #include "sidecar/repository/encryption/secret_input.hpp"
 
 #include <fcntl.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
-#include <csignal>
 #include <system_error>
 
 namespace hot_backup {
@@ -29,58 +27,10 @@ Error password_command_not_started(int error_number) {
                                   std::generic_category().message(error_number));
 }
 
-pid_t spawn_shell(std::string command, std::vector<std::string> environment, int output) {
-    std::vector<char*> variables(environment.size() + 1);
-    std::ranges::transform(environment, variables.begin(),
-                           [](std::string& variable) { return variable.data(); });
-    posix_spawn_file_actions_t actions;
-    ::posix_spawn_file_actions_init(&actions);
-    ::posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    // Other input is meant for this program: messages, or the plugin's requests.
-    if (::isatty(STDIN_FILENO) == 0) {
-        ::posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    }
-    // This program ignores SIGPIPE, which the command's pipelines rely on.
-    sigset_t restored;
-    sigemptyset(&restored);
-    sigaddset(&restored, SIGPIPE);
-    posix_spawnattr_t attributes;
-    ::posix_spawnattr_init(&attributes);
-    ::posix_spawnattr_setsigdefault(&attributes, &restored);
-    ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
-
-    std::string name = "sh";
-    std::string option = "-c";
-    const std::array<char*, 4> words{name.data(), option.data(), command.data(), nullptr};
-    pid_t shell = -1;
-    const int error =
-        ::posix_spawn(&shell, "/bin/sh", &actions, &attributes, words.data(), variables.data());
-    ::posix_spawnattr_destroy(&attributes);
-    ::posix_spawn_file_actions_destroy(&actions);
-    if (error != 0) {
-        throw password_command_not_started(error);
-    }
-    return shell;
-}
-
-int wait_for_shell(pid_t shell) {
-    int status = 0;
-    while (::waitpid(shell, &status, 0) < 0) {
-        if (errno != EINTR) {
-            throw password_command_error("left no exit status");
-        }
-        throw_if_interrupted();
-    }
-    return status;
-}
-
 }  // namespace
 
-PasswordCommand::PasswordCommand(std::string command) : command_(std::move(command)) {
-    for (char** variable = environ; *variable != nullptr; ++variable) {
-        environment_.emplace_back(*variable);
-    }
-}
+PasswordCommand::PasswordCommand(std::string command)
+    : command_(std::move(command)), environment_(current_environment()) {}
 
 std::string PasswordCommand::operator()() const {
     std::array<int, 2> ends{};
@@ -88,25 +38,37 @@ std::string PasswordCommand::operator()() const {
         throw password_command_not_started(errno);
     }
     Descriptor reader(ends[0]);
-    const pid_t shell = spawn_shell(command_, environment_, Descriptor(ends[1]).number());
+    std::optional<Subprocess> shell;
+    try {
+        const Descriptor writer(ends[1]);
+        // Input other than a terminal is meant for this program: messages, or the plugin's
+        // requests.
+        shell.emplace(SubprocessOptions{.command = shell_command(command_),
+                                        .environment = environment_,
+                                        .inherits_input = ::isatty(STDIN_FILENO) != 0,
+                                        .output = writer.number()});
+    } catch (const std::system_error& error) {
+        throw password_command_not_started(error.code().value());
+    }
     std::string printed;
-    int status = 0;
+    std::optional<int> status;
     try {
         printed = read_secret(reader.number(), "the output of the password command");
         reader = Descriptor();  // ends a command that never stops printing
-        status = wait_for_shell(shell);
-    } catch (const Error& error) {
-        if (error.code() == ErrorCode::interrupted) {
-            ::kill(shell, SIGTERM);
-        }
+        status = shell->wait(throw_if_interrupted);
+    } catch (const Error&) {
+        shell->terminate_and_detach();  // a prompt may have to restore the terminal
         throw;
     }
-    if (WIFSIGNALED(status)) {
-        throw password_command_error("was killed by signal " + std::to_string(WTERMSIG(status)));
+    if (!status) {
+        throw password_command_error("left no exit status");
     }
-    if (WEXITSTATUS(status) != 0) {
+    if (WIFSIGNALED(*status)) {
+        throw password_command_error("was killed by signal " + std::to_string(WTERMSIG(*status)));
+    }
+    if (WEXITSTATUS(*status) != 0) {
         throw password_command_error("failed with exit status " +
-                                     std::to_string(WEXITSTATUS(status)));
+                                     std::to_string(WEXITSTATUS(*status)));
     }
     if (password_line(printed).empty()) {
         throw password_command_error("printed no password");

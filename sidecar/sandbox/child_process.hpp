@@ -5,16 +5,12 @@
 // it is needed, in practice the main one. It holds for the program itself and for what the program
 // becomes by exec, as RabbitMQ's scripts become the Erlang VM; what it starts in turn has to end
 // with it by itself, as the VM's helpers do when their pipe closes.
-//
-// The one place that includes Boost.Process. One thread uses an object.
 #pragma once
 
+#include "sidecar/base/subprocess.hpp"
 #include "sidecar/storage/file_system.hpp"
 
-#include <sys/types.h>
-
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -32,24 +28,11 @@ struct ChildOptions {
     int inherited = -1;    // a descriptor that it keeps open; all others are closed
 };
 
-class ChildProcess {
+class ChildProcess : public Subprocess {
 public:
     // Starts it in a process group of its own, at a low priority, and before all others when memory
     // runs out. Error failed when that fails.
     explicit ChildProcess(const ChildOptions& options);
-    ChildProcess(const ChildProcess&) = delete;
-    ChildProcess& operator=(const ChildProcess&) = delete;
-    // As kill().
-    ~ChildProcess();
-
-    bool running();
-    // Ends it and its group at once, and waits for the end.
-    void kill() noexcept;
-
-private:
-    struct Child;
-    std::unique_ptr<Child> child_;
-    pid_t pid_ = -1;
 };
 
 }  // namespace hot_backup

@@ -3,9 +3,9 @@
 #include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/name_services.hpp"
+#include "sidecar/base/subprocess.hpp"
 #include "sidecar/base/text.hpp"
 
-#include <fcntl.h>
 #include <grp.h>
 #include <pwd.h>
 #include <sys/mman.h>
@@ -13,10 +13,8 @@
 
 #include <array>
 #include <chrono>
-#include <csignal>
 #include <filesystem>
 #include <system_error>
-#include <thread>
 #include <vector>
 
 namespace hot_backup {
@@ -82,58 +80,11 @@ std::optional<ProcessUser> process_user(uid_t uid) {
                         std::string("USER=") + entry.pw_name}};
 }
 
-// Less than 0 when it cannot be started.
-pid_t start_shell(const std::string& command, const std::optional<ProcessUser>& user,
-                  std::vector<std::string> variables, int output, int error_output) {
-    std::vector<char*> environment;
-    for (std::string& variable : variables) {
-        environment.push_back(variable.data());
-    }
-    environment.push_back(nullptr);
-    const pid_t pid = ::fork();
-    if (pid != 0) {
-        return pid;
-    }
-    // Other threads may hold locks, so only system calls follow. In its own session the command
-    // cannot reach the terminal.
-    sigset_t none;
-    ::sigemptyset(&none);
-    ::sigprocmask(SIG_SETMASK, &none, nullptr);
-    ::signal(SIGPIPE, SIG_DFL);
-    if (::setsid() >= 0 && ::dup2(output, STDOUT_FILENO) >= 0 &&
-        ::dup2(error_output, STDERR_FILENO) >= 0 &&
-        ::dup2(::open("/dev/null", O_RDONLY), STDIN_FILENO) >= 0 &&
-        (!user || (::chdir("/") == 0 && ::setgroups(0, nullptr) == 0 && ::setgid(user->gid) == 0 &&
-                   ::setuid(user->uid) == 0))) {
-        ::closefrom(STDERR_FILENO + 1);
-        ::execle("/bin/sh", "sh", "-c", command.c_str(), static_cast<char*>(nullptr),
-                 environment.data());
-    }
-    ::_exit(126);
-}
-
-// Its status as waitpid() gives it. Kills it with all that it has started when waiting ends early.
-int await_shell(pid_t pid, const std::string& subject, const std::function<void()>& while_waiting) {
-    const auto deadline = std::chrono::steady_clock::now() + process_time_limit;
-    int status = 0;
-    try {
-        while (retry([&] { return ::waitpid(pid, &status, WNOHANG); }) == 0) {
-            if (std::chrono::steady_clock::now() > deadline) {
-                throw Error(ErrorCode::failed, subject + " did not finish within a minute",
-                            "It must not wait for input.");
-            }
-            if (while_waiting) {
-                while_waiting();
-            }
-            std::this_thread::sleep_for(std::chrono::milliseconds(10));
-        }
-    } catch (...) {
-        ::kill(-pid, SIGKILL);
-        ::kill(pid, SIGKILL);  // it may not have its own group yet
-        retry([&] { return ::waitpid(pid, &status, 0); });
-        throw;
-    }
-    return status;
+// Runs in the child. In its own session the command cannot reach the terminal.
+bool isolate_shell(const std::optional<ProcessUser>& user) {
+    ::closefrom(STDERR_FILENO + 1);
+    return ::setsid() >= 0 && (!user || (::chdir("/") == 0 && ::setgroups(0, nullptr) == 0 &&
+                                         ::setgid(user->gid) == 0 && ::setuid(user->uid) == 0));
 }
 
 std::string captured_text(const Descriptor& file, std::size_t most) {
@@ -163,16 +114,31 @@ std::string run_credential_process(const Profile& profile, const StoreConfig& co
     }
     const Descriptor output(::memfd_create("output", MFD_CLOEXEC));
     const Descriptor error_output(::memfd_create("error output", MFD_CLOEXEC));
-    const pid_t pid = output && error_output
-                          ? start_shell(profile["credential_process"], user,
-                                        user ? user->environment : config.environment(),
-                                        output.number(), error_output.number())
-                          : -1;
-    if (pid < 0) {
-        throw Error(ErrorCode::failed,
-                    "cannot start " + subject + ": " + std::system_category().message(errno));
+    std::optional<Subprocess> shell;
+    try {
+        if (!output || !error_output) {
+            throw std::system_error(errno, std::generic_category());
+        }
+        shell.emplace(
+            SubprocessOptions{.command = shell_command(profile["credential_process"]),
+                              .environment = user ? user->environment : config.environment(),
+                              .output = output.number(),
+                              .error_output = error_output.number(),
+                              .prepare = [&] { return isolate_shell(user); }});
+    } catch (const std::system_error& error) {
+        throw Error(ErrorCode::failed, "cannot start " + subject + ": " + error.code().message());
     }
-    const int status = await_shell(pid, subject, while_waiting);
+    const auto deadline = std::chrono::steady_clock::now() + process_time_limit;
+    const auto check_deadline = [&] {
+        if (std::chrono::steady_clock::now() > deadline) {
+            throw Error(ErrorCode::failed, subject + " did not finish within a minute",
+                        "It must not wait for input.");
+        }
+        if (while_waiting) {
+            while_waiting();
+        }
+    };
+    const int status = shell->wait(check_deadline).value_or(0);
     if (status != 0) {
         const std::string said(trimmed(captured_text(error_output, 300), " \t\r\n"));
         throw Error(ErrorCode::failed,
