@@ -1,9 +1,9 @@
 #include "sidecar/backup/named_files.hpp"
 
+#include "sidecar/base/pattern.hpp"
 #include "sidecar/base/text.hpp"
 
 #include <algorithm>
-#include <regex>
 #include <sstream>
 
 namespace hot_backup {
@@ -50,11 +50,10 @@ std::vector<NamedFile> in_settings(const std::string& text) {
 }
 
 // Each match has the setting and the path.
-std::vector<NamedFile> matching(const std::string& text, const std::regex& pattern) {
+std::vector<NamedFile> matching(const std::string& text, std::string_view expression) {
     std::vector<NamedFile> files;
-    for (std::sregex_iterator match(text.begin(), text.end(), pattern), end; match != end;
-         ++match) {
-        add(files, (*match)[1], (*match)[2]);
+    for (const auto& match : Pattern(expression, {}).find_all(text)) {
+        add(files, match[1], match[2]);
     }
     return files;
 }
@@ -73,12 +72,10 @@ std::string without_comments(const std::string& erlang_text) {
 
 std::vector<NamedFile> named_files(std::string_view name, const std::string& text) {
     if (name == "rabbitmq-env.conf") {
-        static const std::regex option(R"re(-(ssl_dist_optfile)\s+\\?"?(/[^\s"\\]+))re");
-        return matching(text, option);
+        return matching(text, R"re(-(ssl_dist_optfile)\s+\\?"?(/[^\s"\\]+))re");
     }
     if (name.ends_with(".config")) {
-        static const std::regex term(R"re(\{\s*([a-z_]+)\s*,\s*(?:<<\s*)?"(/[^"]+)")re");
-        return matching(without_comments(text), term);
+        return matching(without_comments(text), R"re(\{\s*([a-z_]+)\s*,\s*(?:<<\s*)?"(/[^"]+)")re");
     }
     return name.ends_with(".conf") ? in_settings(text) : std::vector<NamedFile>{};
 }

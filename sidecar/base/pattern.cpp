@@ -42,6 +42,14 @@ struct Pattern::Compiled {
         pcre2_code_free(code);
     }
 
+    bool search(std::string_view text, std::size_t from, std::uint32_t flags) const {
+        const int result = pcre2_match(code, units(text), text.size(), from, flags, match, limits);
+        if (result < 0 && result != PCRE2_ERROR_NOMATCH) {
+            throw Error(ErrorCode::usage, message_of(result));
+        }
+        return result >= 0;
+    }
+
     pcre2_code* code = nullptr;
     pcre2_match_data* match = nullptr;
     pcre2_match_context* limits = nullptr;
@@ -70,12 +78,21 @@ Pattern::Pattern(Pattern&&) noexcept = default;
 Pattern& Pattern::operator=(Pattern&&) noexcept = default;
 
 bool Pattern::matches(std::string_view text) const {
-    const int result = pcre2_match(compiled_->code, units(text), text.size(), 0, 0,
-                                   compiled_->match, compiled_->limits);
-    if (result < 0 && result != PCRE2_ERROR_NOMATCH) {
-        throw Error(ErrorCode::usage, message_of(result));
+    return compiled_->search(text, 0, 0);
+}
+
+std::vector<Pattern::Groups> Pattern::find_all(std::string_view text) const {
+    std::vector<Groups> found;
+    const PCRE2_SIZE* bounds = pcre2_get_ovector_pointer(compiled_->match);
+    for (std::size_t from = 0; compiled_->search(text, from, PCRE2_NOTEMPTY); from = bounds[1]) {
+        Groups& groups = found.emplace_back(pcre2_get_ovector_count(compiled_->match));
+        for (std::size_t n = 0; n < groups.size(); ++n) {
+            if (bounds[2 * n] != PCRE2_UNSET) {
+                groups[n] = text.substr(bounds[2 * n], bounds[2 * n + 1] - bounds[2 * n]);
+            }
+        }
     }
-    return result >= 0;
+    return found;
 }
 
 }  // namespace hot_backup

@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace hot_backup {
 
@@ -27,6 +29,11 @@ public:
     // Error usage: it needs more steps for this text than are allowed, or the text is not UTF-8
     // where it has to be.
     bool matches(std::string_view text) const;
+
+    // The matched text, then each capture group. A group that did not take part is empty.
+    using Groups = std::vector<std::string>;
+    // All non-empty matches that do not overlap, in order. Throws like matches().
+    std::vector<Groups> find_all(std::string_view text) const;
 
 private:
     struct Compiled;

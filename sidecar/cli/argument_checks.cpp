@@ -1,12 +1,11 @@
 #include "sidecar/cli/argument_checks.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/pattern.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/time_zone.hpp"
 
 #include <strings.h>
-
-#include <regex>
 
 namespace hot_backup {
 
@@ -25,13 +24,13 @@ std::string retention_period_problem(const std::string& text) {
         return "invalid duration: it is longer than 100 characters";
     }
     // Months may be meant, as in restic: 6M, 1y6m, 6m7d.
-    std::smatch minutes;
-    if (parse_duration(text, 0ms) &&
-        (std::regex_search(text, minutes, std::regex("([0-9.]+) *M(?![A-Za-z])")) ||
-         (std::regex_search(text, std::regex("[0-9] *y|m[0-9. ]+[dw]", std::regex::icase)) &&
-          std::regex_search(text, minutes, std::regex("([0-9.]+) *m(?![A-Za-z])"))))) {
-        return "\"" + text + "\" is ambiguous: write " + minutes.str(1) + "min for minutes, or " +
-               minutes.str(1) + "mo for months";
+    auto minutes = Pattern("([0-9.]+) *M(?![A-Za-z])", {}).find_all(text);
+    if (minutes.empty() && Pattern("[0-9] *y|m[0-9. ]+[dw]", {.any_case = true}).matches(text)) {
+        minutes = Pattern("([0-9.]+) *m(?![A-Za-z])", {}).find_all(text);
+    }
+    if (parse_duration(text, 0ms) && !minutes.empty()) {
+        return "\"" + text + "\" is ambiguous: write " + minutes[0][1] + "min for minutes, or " +
+               minutes[0][1] + "mo for months";
     }
     return duration_problem(
         text, {0ms, 1min, 3650 * 24h, "1min to 3650d", "90min, 2h, 7d, 4w, 6mo or 1y"});

@@ -1,6 +1,7 @@
 #include "sidecar/cli/moment.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/pattern.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/time_zone.hpp"
@@ -12,7 +13,6 @@
 #include <cstdlib>
 #include <ctime>
 #include <optional>
-#include <regex>
 #include <vector>
 
 namespace hot_backup {
@@ -31,18 +31,17 @@ Error refusal(std::string_view text, const std::string& what, const std::string&
     return {ErrorCode::usage, "invalid time \"" + std::string(text) + '"' + what, hint};
 }
 
-int number(const std::ssub_match& digits) {
-    return digits.matched ? std::atoi(digits.str().c_str()) : 0;
+int number(const std::string& digits) {
+    return std::atoi(digits.c_str());
 }
 
-std::optional<std::smatch> match_form(const std::string& text, const std::string& form) {
-    std::smatch match;
-    return std::regex_match(text, match, std::regex(form, std::regex::icase)) ? std::optional(match)
-                                                                              : std::nullopt;
+// Matches the whole text, in any case.
+std::optional<Pattern::Groups> match_form(const std::string& text, const std::string& form) {
+    const auto found = Pattern("^(?:" + form + ")\\z", {.any_case = true}).find_all(text);
+    return found.empty() ? std::nullopt : std::optional(found.front());
 }
 
-microseconds fraction_of_second(const std::ssub_match& digits) {
-    auto fraction = digits.str();
+microseconds fraction_of_second(std::string fraction) {
     fraction.resize(6, '0');
     return microseconds{std::atoi(fraction.c_str())};
 }
@@ -53,12 +52,12 @@ std::optional<Timestamp> parse_without_calendar(const std::string& text, Timesta
         return now;
     }
     if (const auto epoch = match_form(text, "@([0-9]{1,11})(?:\\.([0-9]{1,9}))?")) {
-        return Timestamp{std::chrono::seconds{std::stoll(epoch->str(1))}} +
+        return Timestamp{std::chrono::seconds{std::stoll((*epoch)[1])}} +
                fraction_of_second((*epoch)[2]);
     }
     const auto ago = match_form(text, "(an? +(?=[a-z]))?(.+) ago");
     const auto time =
-        ago ? parse_duration(((*ago)[1].matched ? "1" : "") + ago->str(2), {}) : std::nullopt;
+        ago ? parse_duration(((*ago)[1].empty() ? "" : "1") + (*ago)[2], {}) : std::nullopt;
     constexpr std::chrono::days a_century{36525};
     return time && *time < a_century ? std::optional<Timestamp>(now - *time) : std::nullopt;
 }
@@ -66,17 +65,21 @@ std::optional<Timestamp> parse_without_calendar(const std::string& text, Timesta
 // Rewrites 20261218T140500Z and the output of date(1) to begin with 2026-12-18.
 std::string with_iso_date(const std::string& text) {
     if (const auto basic = match_form(text, R"((\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z)")) {
-        return basic->format("$1-$2-$3 $4:$5:$6 Z");
+        const auto& parts = *basic;
+        return parts[1] + '-' + parts[2] + '-' + parts[3] + ' ' + parts[4] + ':' + parts[5] + ':' +
+               parts[6] + " Z";
     }
     const std::string weekday = "(?:(?:mon|tue|wed|thu|fri|sat|sun),? +)?";
     const std::string date = R"((?:([a-z]{3}) +(\d\d?)|(\d\d?) +([a-z]{3})) +)";
     const auto match = match_form(text, weekday + date + R"((?:(\d{4})(?: +(.+))?|(.+) (\d{4})))");
     std::tm month{};
-    if (!match || ::strptime(match->format("$1$4").c_str(), "%b", &month) == nullptr) {
+    if (!match || ::strptime(((*match)[1] + (*match)[4]).c_str(), "%b", &month) == nullptr) {
         return text;
     }
-    return match->format("$5$8-") + std::to_string(month.tm_mon + 1) + match->format("-$2$3") +
-           ((*match)[6].matched || (*match)[7].matched ? match->format(" $6$7") : "");
+    const auto& parts = *match;
+    const auto time = parts[6] + parts[7];
+    return parts[5] + parts[8] + '-' + std::to_string(month.tm_mon + 1) + '-' + parts[2] +
+           parts[3] + (time.empty() ? "" : ' ' + time);
 }
 
 // "Z", "UTC", "+01:00", "-0330", "+01".
@@ -183,12 +186,12 @@ std::optional<microseconds> parse_time_of_day(const std::string& text) {
     }
     const auto& parts = *match;
     const int hour = number(parts[1]);
-    const bool has_half = parts[5].matched || parts[6].matched;
-    if ((has_half ? hour < 1 || hour > 12 : hour > 23 || !parts[2].matched) ||
+    const bool has_half = !parts[5].empty() || !parts[6].empty();
+    if ((has_half ? hour < 1 || hour > 12 : hour > 23 || parts[2].empty()) ||
         number(parts[2]) > 59 || number(parts[3]) > 59) {
         return std::nullopt;
     }
-    return std::chrono::hours{has_half ? hour % 12 + (parts[6].matched ? 12 : 0) : hour} +
+    return std::chrono::hours{has_half ? hour % 12 + (!parts[6].empty() ? 12 : 0) : hour} +
            std::chrono::minutes{number(parts[2])} + std::chrono::seconds{number(parts[3])} +
            fraction_of_second(parts[4]);
 }
@@ -200,30 +203,30 @@ std::optional<Timestamp> parse_calendar(const std::string& text, Timestamp now) 
         match_form(iso, R"((?:(\d{4}-\d\d?-\d\d?|today|yesterday)(?:T(?=\d)| +|$))?)"
                         R"((\d[\d:.,]*(?: *[ap]m\b)?)? *)"
                         R"((?:(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)|([a-z]+/[\w/+-]+)|([a-z]{3,5}))?)");
-    if (!match || !((*match)[1].matched || (*match)[2].matched)) {
+    if (!match || ((*match)[1].empty() && (*match)[2].empty())) {
         return std::nullopt;
     }
     const auto& parts = *match;
     std::optional<ScopedTimeZone> named;
-    if (parts[4].matched) {
-        named.emplace(parts.str(4));
+    if (!parts[4].empty()) {
+        named.emplace(parts[4]);
     }
-    const auto offset = parts[3].matched ? parse_zone(parts.str(3)) : local_offset(now);
-    const auto day =
-        offset ? parse_day(parts.str(1), std::chrono::floor<std::chrono::days>(now + *offset))
-               : std::nullopt;
-    const auto clock = parse_time_of_day(parts.str(2));
-    if (!day || !clock || (parts[5].matched && !parts[2].matched)) {
+    const auto offset = !parts[3].empty() ? parse_zone(parts[3]) : local_offset(now);
+    const auto day = offset
+                         ? parse_day(parts[1], std::chrono::floor<std::chrono::days>(now + *offset))
+                         : std::nullopt;
+    const auto clock = parse_time_of_day(parts[2]);
+    if (!day || !clock || (!parts[5].empty() && parts[2].empty())) {
         return std::nullopt;
     }
     const Timestamp shown = *day + *clock;
-    if (parts[3].matched) {
+    if (!parts[3].empty()) {
         return shown - *offset;
     }
-    if (parts[5].matched) {
-        return from_abbreviation(text, shown, parts.str(5));
+    if (!parts[5].empty()) {
+        return from_abbreviation(text, shown, parts[5]);
     }
-    return parts[2].matched ? from_local(text, shown) : start_of_local_day(shown);
+    return !parts[2].empty() ? from_local(text, shown) : start_of_local_day(shown);
 }
 
 }  // namespace

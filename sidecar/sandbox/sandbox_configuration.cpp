@@ -1,5 +1,6 @@
 #include "sidecar/sandbox/sandbox_configuration.hpp"
 
+#include "sidecar/base/pattern.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
 #include "sidecar/rabbitmq/erlang_text.hpp"
@@ -10,7 +11,6 @@
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
-#include <regex>
 #include <set>
 #include <system_error>
 #include <vector>
@@ -61,12 +61,10 @@ std::string taken_over_from(const std::optional<Path>& configuration) {
 
 // The same of the other format.
 std::string advanced_taken_over_from(const std::optional<Path>& configuration) {
-    static const std::regex version(R"(\{\s*classic_queue_default_version\s*,\s*([12])\s*\})");
-    std::smatch found;
+    const Pattern version(R"(\{\s*classic_queue_default_version\s*,\s*([12])\s*\})", {});
     const auto text = configuration ? read_file(*configuration / "advanced.config") : "";
-    return std::regex_search(text, found, version)
-               ? ",{classic_queue_default_version," + found[1].str() + "}"
-               : "";
+    const auto found = version.find_all(text);
+    return found.empty() ? "" : ",{classic_queue_default_version," + found[0][1] + "}";
 }
 
 // Who reads a queue of the sandbox may have to wait for hours for the broker that the messages go
