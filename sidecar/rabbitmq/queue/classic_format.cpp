@@ -49,12 +49,16 @@ bool is_queue_store_record(std::string_view record, std::uint32_t size) {
                                 (crc32_of(record.substr(queue_store_header)) & 0xFFFFU);
 }
 
-std::optional<V1Entry> v1_entry_at(std::string_view bytes, bool is_journal) {
+V1Entry::Kind v1_kind_of(char first_byte, bool is_journal) {
     using Kind = V1Entry::Kind;
     constexpr std::array in_journal{Kind::publication, Kind::publication, Kind::delivery,
                                     Kind::acknowledgement};
     constexpr std::array in_segment{Kind::invalid, Kind::mark, Kind::publication,
                                     Kind::publication};
+    return (is_journal ? in_journal : in_segment).at(static_cast<unsigned char>(first_byte) / 64U);
+}
+
+std::optional<V1Entry> v1_entry_at(std::string_view bytes, bool is_journal) {
     constexpr std::size_t publication_size = 32;
     V1Entry entry{.header_size = is_journal ? std::size_t{8} : std::size_t{2}};
     if (bytes.size() < entry.header_size) {
@@ -63,9 +67,9 @@ std::optional<V1Entry> v1_entry_at(std::string_view bytes, bool is_journal) {
     const std::uint64_t head = from_big_endian(bytes.substr(0, entry.header_size));
     const std::size_t sequence_bits = entry.header_size * 8 - 2;
     const std::uint64_t prefix = head >> sequence_bits;
-    entry.kind = (is_journal ? in_journal : in_segment).at(prefix);
+    entry.kind = v1_kind_of(bytes.front(), is_journal);
     entry.sequence = head - (prefix << sequence_bits);
-    if (entry.kind != Kind::publication) {
+    if (entry.kind != V1Entry::Kind::publication) {
         return entry;
     }
     bytes.remove_prefix(entry.header_size);
@@ -78,6 +82,10 @@ std::optional<V1Entry> v1_entry_at(std::string_view bytes, bool is_journal) {
     entry.expiry = load_big_endian<8>(&bytes[16]);
     entry.term_size = static_cast<std::uint32_t>(load_big_endian<4>(&bytes[28]));
     return entry;
+}
+
+std::string v1_journal_delivery(std::uint64_t sequence) {
+    return to_big_endian(std::uint64_t{2} << 62U | sequence, 8);
 }
 
 }  // namespace hot_backup

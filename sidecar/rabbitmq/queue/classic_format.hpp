@@ -76,8 +76,11 @@ struct V1Entry {
     std::uint64_t size() const { return header_size + std::uint64_t{term_size}; }
 };
 
+V1Entry::Kind v1_kind_of(char first_byte, bool is_journal);
 // None: `bytes` end within the fixed part.
 std::optional<V1Entry> v1_entry_at(std::string_view bytes, bool is_journal);
+// The journal entry that marks a message as delivered.
+std::string v1_journal_delivery(std::uint64_t sequence);
 
 // The number of entries in a segment where the vhost's `.config` does not set it.
 inline constexpr std::uint64_t v1_legacy_segment_entries = 16384;
