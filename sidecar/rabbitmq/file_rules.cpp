@@ -1,6 +1,6 @@
 #include "sidecar/rabbitmq/file_rules.hpp"
 
-#include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/ra_segment.hpp"
 
 #include <algorithm>
 #include <array>
@@ -153,17 +153,13 @@ std::optional<std::uint64_t> message_store_number(std::string_view image_path) {
 }
 
 std::optional<std::uint64_t> raft_index_end(std::string_view header) {
-    constexpr std::string_view magic = "RASG";
-    // Of version 2. Those of version 1 have 28 bytes; to take them for longer does no harm.
-    constexpr std::uint64_t record_size = 32;
-    if (header.size() < raft_header_size || !header.starts_with(magic)) {
+    static_assert(raft_header_size == ra_segment_header);
+    const auto parsed = parse_ra_segment_header(header);
+    if (!parsed || !parsed->is_supported()) {
         return {};
     }
-    const std::uint64_t version = from_big_endian(header.substr(4, 2));
-    if (version != 1 && version != 2) {
-        return {};
-    }
-    return raft_header_size + from_big_endian(header.substr(6, 2)) * record_size;
+    // The slots of version 1 are shorter, but an overestimate is harmless.
+    return ra_segment_header + parsed->slots * ra_slot_size(2);
 }
 
 }  // namespace hot_backup

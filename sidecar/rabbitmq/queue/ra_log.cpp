@@ -5,6 +5,7 @@
 #include "sidecar/rabbitmq/queue/known_files.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
+#include "sidecar/rabbitmq/ra_segment.hpp"
 #include "sidecar/rabbitmq/wal_record.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
@@ -82,12 +83,6 @@ std::optional<RaSnapshot> parse_ra_snapshot(const DataFile& file, std::string_vi
 
 std::string_view state_in_ra_snapshot(std::string_view content) {
     return content.substr(ra_snapshot_header + ra_number(content, 9, 4));
-}
-
-RaSlot parse_ra_slot(std::string_view bytes) {
-    const auto offset_size = bytes.size() - 24;
-    return {ra_number(bytes, 0, 8), ra_number(bytes, 8, 8), ra_number(bytes, 16, offset_size),
-            ra_number(bytes, 16 + offset_size, 4), ra_number(bytes, 20 + offset_size, 4)};
 }
 
 std::vector<DataFile> ra_write_ahead_logs(const DataDirectory& data, const std::string& directory) {
@@ -173,16 +168,16 @@ MessageLocation RaLog::locate(std::uint64_t index) const {
 
 // An entry that is not whole was being written: the write-ahead log still has it.
 void RaLog::add_segment(const DataFile& file) {
-    const auto header = data_->read(file, 0, ra_segment_header);
-    if (header.size() < ra_segment_header) {
+    const auto bytes = data_->read(file, 0, ra_segment_header);
+    if (bytes.size() < ra_segment_header) {
         return;
     }
-    const auto version = ra_number(header, 4, 2);
-    if (!header.starts_with("RASG") || version < 1 || version > 2) {
+    const auto header = parse_ra_segment_header(bytes);
+    if (!header || !header->is_supported()) {
         unknown_ra_format(file);
     }
-    const auto slot_size = ra_slot_size(version);
-    auto slots = data_->read(file, ra_segment_header, ra_number(header, 6, 2) * slot_size);
+    const auto slot_size = ra_slot_size(header->version);
+    auto slots = data_->read(file, ra_segment_header, header->slots * slot_size);
     for (; slots.size() >= slot_size; slots.remove_prefix(slot_size)) {
         const auto slot = parse_ra_slot(slots.substr(0, slot_size));
         if (slot.offset == 0 || slot.offset > file.size || slot.size > file.size - slot.offset) {

@@ -1,8 +1,7 @@
 // Ra's files: the Raft logs of a node's quorum queues. Integers are big-endian.
 //
 //     N.wal          see wal_record.hpp; shared by all queues
-//     UID/N.segment  "RASG" Version:16 Slots:16, then Index:64 Term:64 Offset:64 Size:32 Crc32:32
-//                    for each slot (version 1: Offset:32), then the entries
+//     UID/N.segment  see ra_segment.hpp
 //     UID/*/*/snapshot.dat  "RASN" 1:8 Crc32:32 Size:32 Metadata State
 #pragma once
 
@@ -59,21 +58,6 @@ std::vector<DataFile> ra_snapshot_files(const DataDirectory& data, const std::st
 std::optional<RaSnapshot> parse_ra_snapshot(const DataFile& file, std::string_view content);
 // The external term of the state, in content that parse_ra_snapshot() has accepted.
 std::string_view state_in_ra_snapshot(std::string_view content);
-
-inline constexpr std::uint64_t ra_segment_header = 8;
-
-struct RaSlot {
-    std::uint64_t index = 0;
-    std::uint64_t term = 0;
-    std::uint64_t offset = 0;  // 0: the slot is unused
-    std::uint64_t size = 0;
-    std::uint64_t crc32 = 0;
-};
-constexpr std::size_t ra_slot_size(std::uint64_t segment_version) {
-    return segment_version == 1 ? 28 : 32;
-}
-// `bytes` are exactly one slot.
-RaSlot parse_ra_slot(std::string_view bytes);
 
 // Of the Ra system in `directory`, such as "quorum/NODE", in the order in which they were written.
 std::vector<DataFile> ra_write_ahead_logs(const DataDirectory& data, const std::string& directory);

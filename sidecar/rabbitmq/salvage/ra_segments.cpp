@@ -160,18 +160,17 @@ private:
 }  // namespace
 
 ScannedSegment scan_ra_segment(DataDirectory& data, const DataFile& file) {
-    std::string header(data.read(file, 0, ra_segment_header));
-    header.resize(ra_segment_header);
-    const auto version = load_big_endian<2>(&header[4]);
-    const bool has_magic = header.starts_with("RASG");
-    if (has_magic && (version == 1 || version == 2)) {
-        return RaSegmentScanner(data, file, version).scan(load_big_endian<2>(&header[6]));
+    std::string bytes(data.read(file, 0, ra_segment_header));
+    bytes.resize(ra_segment_header);
+    const auto header = parse_ra_segment_header(bytes);
+    if (header && header->is_supported()) {
+        return RaSegmentScanner(data, file, header->version).scan(header->slots);
     }
     auto segment = RaSegmentScanner(data, file, 2).scan(std::nullopt);
     if (segment.readable.empty()) {
         segment = RaSegmentScanner(data, file, 1).scan(std::nullopt);
     }
-    segment.unknown_format = has_magic && version > 2 && version < 16;
+    segment.unknown_format = header && header->version > 2 && header->version < 16;
     segment.damage.push_back(
         {file.path, 0, file.size == 0 ? "the file is empty" : "invalid header", {}});
     return segment;
@@ -205,7 +204,8 @@ void RaLogWriter::append(const std::string& before, const FileRange& range,
 
 std::uint64_t RaLogWriter::finish() {
     if (!slots_.empty()) {
-        auto table = "RASG" + to_big_endian(2, 2) + to_big_endian(slots_.size(), 2);
+        auto table =
+            std::string(ra_segment_magic) + to_big_endian(2, 2) + to_big_endian(slots_.size(), 2);
         auto offset = ra_segment_header + slots_.size() * ra_slot_size(2);
         for (const auto& slot : std::exchange(slots_, {})) {
             table += to_big_endian(slot.index, 8) + to_big_endian(slot.term, 8) +

@@ -1,9 +1,10 @@
-// Reads Ra's segment files (ra_log.hpp) past any damage, and writes new ones.
+// Reads Ra's segment files (ra_segment.hpp) past any damage, and writes new ones.
 //
 // A slot's checksum covers the entry, but nothing in the slot.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/ra_log.hpp"
+#include "sidecar/rabbitmq/ra_segment.hpp"
 #include "sidecar/rabbitmq/salvage/findings.hpp"
 #include "sidecar/rabbitmq/salvage/repaired_directory.hpp"
 
