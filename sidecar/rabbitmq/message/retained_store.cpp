@@ -1,27 +1,16 @@
 #include "sidecar/rabbitmq/message/retained_store.hpp"
 
 #include "erlang_port/external_term.hpp"
-#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/rabbitmq/dets.hpp"
 
 namespace hot_backup {
 namespace {
 
 [[noreturn]] void refuse_retained(const std::string& why) {
     throw Error(ErrorCode::failed, why);
-}
-
-std::string_view store_bytes(std::string_view file, std::uint64_t offset, std::uint64_t size) {
-    if (offset > file.size() || size > file.size() - offset) {
-        refuse_retained("it is truncated, or a pointer is out of range");
-    }
-    return file.substr(offset, size);
-}
-
-std::uint64_t store_word(std::string_view file, std::uint64_t offset) {
-    return from_big_endian(store_bytes(file, offset, 4));
 }
 
 // A payload is iodata.
@@ -77,39 +66,6 @@ std::string retained_store_name(std::string_view vhost) {
     return "mqtt_retained_0000" + to_hex(md5(vhost));
 }
 
-// The header is followed by pointers to parts, each with 512 pointers to segments, each with 256
-// slots of `Size:32 Pointer:32`. A slot leads to `Size:32 Status:32` and its objects, each after a
-// size that includes itself.
-std::vector<std::string_view> objects_of_dets_set(std::string_view file) {
-    constexpr std::uint64_t header_size = 312;
-    constexpr std::uint64_t segment_slots = 256;
-    constexpr std::uint64_t part_segments = 512;
-    std::vector<std::string_view> found;
-    const auto slots = store_word(file, 24);
-    if (store_word(file, 4) != 0x0abcdef || store_word(file, 16) != 9 || slots > file.size() / 8) {
-        refuse_retained("it is not a version 9 Dets file");
-    }
-    std::uint64_t bytes_read = 0;
-    for (std::uint64_t slot = 0; slot < slots; ++slot) {
-        const auto segment = slot / segment_slots;
-        const auto part = store_word(file, header_size + 4 * (segment / part_segments));
-        const auto entry =
-            store_word(file, part + 4 * (segment % part_segments)) + 8 * (slot % segment_slots);
-        auto objects = store_bytes(file, store_word(file, entry + 4), store_word(file, entry));
-        bytes_read += objects.size();
-        if (bytes_read > file.size()) {
-            refuse_retained("its slots overlap");
-        }
-        for (std::uint64_t at = 8; at < objects.size();) {
-            const auto size = store_word(objects, at);
-            // A size below 4 wraps around, and is refused.
-            found.push_back(store_bytes(objects, at + 4, size - 4));
-            at += size;
-        }
-    }
-    return found;
-}
-
 std::vector<RetainedMessage> read_retained_dets(std::string_view file) {
     std::vector<RetainedMessage> messages;
     // A table in memory has not been written yet.
@@ -119,10 +75,10 @@ std::vector<RetainedMessage> read_retained_dets(std::string_view file) {
     for (const auto object : objects_of_dets_set(file)) {
         messages.push_back(retained_message_of(erlang::decode_message(object)));
     }
-    if (messages.size() != store_word(file, 32)) {
+    if (messages.size() != dets_object_count(file)) {
         refuse_retained("it has " + std::to_string(messages.size()) +
                         " messages, but its header declares " +
-                        std::to_string(store_word(file, 32)));
+                        std::to_string(dets_object_count(file)));
     }
     return messages;
 }
@@ -134,12 +90,12 @@ std::vector<RetainedMessage> read_retained_ets(std::string_view file) {
     std::vector<RetainedMessage> messages;
     for (std::uint64_t at = 8;;) {
         const bool first = at == 8;
-        const auto size = store_word(file, at);
-        if (store_bytes(file, at + 4, 4) != "bWLA") {
+        const auto size = table_word(file, at);
+        if (table_bytes(file, at + 4, 4) != "bWLA") {
             refuse_retained("it is not an ETS table dump");
         }
         at += size < large ? 8U : 24U;
-        const auto term = erlang::decode_message(store_bytes(file, at, size));
+        const auto term = erlang::decode_message(table_bytes(file, at, size));
         at += size;
         if (term.as<erlang::List>() != nullptr) {
             return messages;

@@ -31,8 +31,6 @@ struct RetainedMessage {
 std::string retained_store_name(std::string_view vhost);
 
 // All throw Error (failed) for bytes that are no such file.
-// The external terms in any Dets set that was closed.
-std::vector<std::string_view> objects_of_dets_set(std::string_view file);
 std::vector<RetainedMessage> read_retained_dets(std::string_view file);
 std::vector<RetainedMessage> read_retained_ets(std::string_view file);
 
