@@ -187,19 +187,24 @@ TEST_CASE("no stop is of use while the message store combines files") {
     std::uint64_t stops = 0;
     auto behaviour = well_behaved();
     behaviour.data_dir = node.path();
+    MemoryFileSystem files;
+    const auto record = std::make_shared<Record>();
+    // A compaction begins at every other stop, and lasts until the engine has waited five times.
+    int compactions = 1;
+    int waits_left = 0;
+    behaviour.before_stop = [&] {
+        if (++stops % 2 == 1 && compactions-- > 0) {
+            harness::write_file(combining, "tail");
+            waits_left = 5;
+        }
+    };
+    const auto compact = [&] {
+        if (--waits_left == 0) {
+            std::filesystem::remove(combining);
+        }
+    };
+    behaviour.on_wait = compact;
     SECTION("for a while") {
-        std::jthread combine;
-        behaviour.before_stop = [&] {
-            if (++stops == 1) {
-                harness::write_file(combining, "tail");
-                combine = std::jthread([&] {
-                    std::this_thread::sleep_for(std::chrono::milliseconds(50));
-                    std::filesystem::remove(combining);
-                });
-            }
-        };
-        MemoryFileSystem files;
-        const auto record = std::make_shared<Record>();
         const auto result = back_up_with(behaviour, files, record);
         // The node is not stopped again to find out what is known already.
         CHECK(result.summary.cut->attempts == 2);
@@ -208,36 +213,19 @@ TEST_CASE("no stop is of use while the message store combines files") {
         CHECK(count_of(record->operations, "checkpoint_begin") == 1);
     }
     SECTION("again and again, and metadata is changed in between") {
-        std::jthread combine;
-        behaviour.before_stop = [&] {
-            if (++stops % 2 == 1 && stops < 12) {
-                harness::write_file(combining, "tail");
-                combine = std::jthread([&] {
-                    std::this_thread::sleep_for(std::chrono::milliseconds(700));
-                    std::filesystem::remove(combining);
-                });
-            }
-        };
-        for (int time = 0; time < 6; ++time) {
+        compactions = 6;
+        for (int time = 0; time < compactions; ++time) {
             behaviour.stops.insert(behaviour.stops.end(), {"refused", "committed"});
         }
-        MemoryFileSystem files;
-        const auto result = back_up_with(behaviour, files, std::make_shared<Record>());
-        CHECK(result.summary.cut->attempts == 13);
+        CHECK(back_up_with(behaviour, files, record).summary.cut->attempts == 13);
     }
-    SECTION("for many seconds, during which no checkpoint is held") {
-        std::jthread combine;
-        behaviour.before_stop = [&] {
-            if (++stops == 1) {
-                harness::write_file(combining, "tail");
-                combine = std::jthread([&] {
-                    std::this_thread::sleep_for(std::chrono::seconds(6));
-                    std::filesystem::remove(combining);
-                });
+    SECTION("for so long that the checkpoint is released, and no other is held meanwhile") {
+        behaviour.on_wait = [&] {
+            if (waits_left > 0 && count_of(record->operations, "checkpoint_end") > 0) {
+                CHECK(count_of(record->operations, "checkpoint_begin") == 1);
+                compact();
             }
         };
-        MemoryFileSystem files;
-        const auto record = std::make_shared<Record>();
         CHECK(back_up_with(behaviour, files, record).summary.cut->attempts == 2);
         CHECK(count_of(record->operations, "checkpoint_begin") == 2);
     }

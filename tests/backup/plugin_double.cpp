@@ -202,6 +202,9 @@ erlang::Channel::Received PluginDouble::receive(erlang::Clock::time_point deadli
         return {Received::What::closed, {}};
     }
     if (to_engine_.empty()) {
+        if (behaviour_.on_wait && deadline > erlang::Clock::now()) {
+            behaviour_.on_wait();
+        }
         std::this_thread::sleep_until(deadline);
         return {Received::What::timeout, {}};
     }

@@ -55,6 +55,7 @@ struct Behaviour {
     std::vector<std::string> stops;     // outcomes of the first stops in the place of the true ones
     bool committed_unseen = false;      // Mnesia's log has grown since the checkpoint
     std::function<void()> before_stop;  // what the node does up to the moment it is held
+    std::function<void()> on_wait;      // called whenever the engine sleeps
     std::vector<std::string> statistics;  // payloads of that stream
     std::string refuse;                   // the operation that is answered with an error
     std::string refuse_code = "failed";

@@ -7,6 +7,7 @@
 
 #include <sys/stat.h>
 #include <atomic>
+#include <latch>
 #include <thread>
 
 namespace live_copy_errors_cases {
@@ -122,23 +123,31 @@ TEST_CASE("who listens may end a pass, and the next one makes up for it") {
     for (int number = 0; number < 200; ++number) {
         node.write(std::to_string(number), bytes_of(5000));
     }
-    CopyOptions options = Copy::small_blocks();
-    options.rate_limit = 1'000'000;
-    Copy copy(node, options);
+    // The readers cannot store a block until the listener interrupts the pass.
+    std::latch interruption(1);
+    MemoryStore blocks;
+    std::atomic<std::size_t> stored = 0;
+    const auto store = [&](std::string_view bytes) {
+        interruption.wait();
+        stored += bytes.size();
+        return blocks.store(bytes);
+    };
+    LiveCopy copy(node.roots(), {}, store, Copy::small_blocks());
     struct Interrupted {};
     std::uint64_t calls = 0;
-    const auto started = LiveCopy::Clock::now();
-    CHECK_THROWS_AS(copy->pass([&](const PassProgress& progress) {
+    CHECK_THROWS_AS(copy.pass([&](const PassProgress& progress) {
         CHECK(progress.total == 1'000'000);
         CHECK(progress.done <= progress.total);
         if (++calls == 2) {
+            interruption.count_down();
             throw Interrupted();
         }
     }),
                     Interrupted);
-    CHECK(LiveCopy::Clock::now() - started < 800ms);
-    CHECK(copy.cut().outcome == Outcome::captured);
-    CHECK(difference(node.image(), copy.finish()) == "");
+    CHECK(stored < 500'000);
+    CHECK(copy.cut(LiveCopy::Clock::now() + 60s).outcome == Outcome::captured);
+    copy.finish([](const PassProgress&) {});
+    CHECK(difference(node.image(), image_of(copy.take_entries(), reader_of(blocks))) == "");
 }
 
 TEST_CASE("what the repository says ends a pass, and no thread goes on") {

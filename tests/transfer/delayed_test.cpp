@@ -53,6 +53,16 @@ void stop_delaying(const Broker& broker) {
     }
 }
 
+// The request to suspend is queued before the message's timer starts, so it is handled first.
+void suspend_after_next_message(const Broker& broker) {
+    broker.eval(R"(ok = sys:install(rabbit_delayed_message, {
+        fun(_, {in, {'$gen_call', _, {delay_message, _, _, _}}}, _) ->
+               self() ! {system, {spawn(fun() -> ok end), ignored}, suspend},
+               done;
+           (State, _, _) -> State
+        end, none}).)");
+}
+
 struct Waiting {
     std::uint64_t messages = 0;
     std::uint64_t first = 0;  // when they are due, in milliseconds
@@ -127,7 +137,7 @@ TEST_CASE("a delayed message comes when it is due, with all that it was publishe
     client.bind_exchange("soon", "front", "");
     harness::PublishOptions options{
         .priority = 3,
-        .headers = {{"x-delay", {std::int64_t{-5000}}},
+        .headers = {{"x-delay", {std::int64_t{-50}}},
                     {"BCC", {harness::AmqpArray{{std::string("hidden")}}}},
                     {"number", {std::int32_t{7}}}},
         .content_type = "text/plain",
@@ -138,13 +148,15 @@ TEST_CASE("a delayed message comes when it is due, with all that it was publishe
         .user_id = "guest"};
     // One that is not delayed shows how it is to look.
     client.send("front", "due", "a message", options);
-    options.headers[0].value = {std::int64_t{5000}};
+    options.headers[0].value = {std::int64_t{50}};
+    suspend_after_next_message(source_broker());
     client.send("front", "due", "a message", options);
     wait_for_confirms(client, 2);
-    source_broker().eval("sys:suspend(rabbit_delayed_message).");
     const auto expected = consume_all(source_broker(), "/", "due").at(0);
     // Its time comes before the transfer does.
-    source_broker().eval("timer:sleep(5000).");
+    harness::wait_for("the due time", 60s, [due = waiting(source_broker(), "soon").first] {
+        return source_broker().eval("erlang:system_time(millisecond).").as_unsigned() > due;
+    });
 
     const auto done = transfer({"//due", "//hidden"}, {.delayed = true});
     source_broker().eval("sys:resume(rabbit_delayed_message).");
@@ -157,8 +169,8 @@ TEST_CASE("a delayed message comes when it is due, with all that it was publishe
     CHECK(found.body == expected.body);
     CHECK(found.exchange == expected.exchange);
     CHECK(found.routing_key == expected.routing_key);
-    // The plugin writes the header anew: -5000, in four bytes or in eight.
-    CHECK_THAT(found.properties, Catch::Contains("x-delay") && Catch::Contains("\xFF\xFF\xEC\x78"));
+    // The plugin writes the header anew: -50, in four bytes or in eight.
+    CHECK_THAT(found.properties, Catch::Contains("x-delay") && Catch::Contains("\xFF\xFF\xFF\xCE"));
     CHECK(hot_backup::without_headers(found.properties, {"x-delay"}) ==
           hot_backup::without_headers(expected.properties, {"x-delay"}));
     // Nobody sees BCC, and yet it counts: beside the one that the queue had, there is this one.
