@@ -63,7 +63,6 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(HOT_BACKUP_SANITIZE "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
-option(HOT_BACKUP_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(HOT_BACKUP_STATIC "Executables that need no shared library, not even libc: built once, they run on every Linux" OFF)
 
 if(HOT_BACKUP_STATIC)

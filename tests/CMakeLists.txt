@@ -77,16 +77,27 @@ function(add_hot_backup_test name)
     endif()
 endfunction()
 
-# add_fuzzer(NAME SOURCE...): the libFuzzer target NAME.cpp. The sources under test are compiled once
-# more, with the instrumentation that leads the fuzzer to new paths.
-function(add_fuzzer name)
-    if(HOT_BACKUP_FUZZ)
-        list(TRANSFORM ARGN PREPEND ${PROJECT_SOURCE_DIR}/)
-        add_executable(${name} ${name}.cpp ${ARGN})
-        target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
-        # A library's unity object may bring these sources again. The instrumented ones come first, and win.
-        target_link_options(${name} PRIVATE -fsanitize=fuzzer LINKER:--allow-multiple-definition)
-        target_link_libraries(${name} PRIVATE hot_backup_flags nlohmann_json::nlohmann_json)
+find_program(ESCRIPT_EXECUTABLE escript REQUIRED)
+add_custom_command(OUTPUT fuzz_seeds.stamp
+    COMMAND ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tools/fuzz_seeds.escript ${PROJECT_BINARY_DIR}/corpus
+    COMMAND ${CMAKE_COMMAND} -E touch fuzz_seeds.stamp
+    DEPENDS tools/fuzz_seeds.escript)
+add_custom_target(fuzz_seeds DEPENDS fuzz_seeds.stamp)
+add_custom_target(fuzzers)
+add_dependencies(unit_tests fuzzers)
+
+# add_fuzzer(NAME LIBRARY): the libFuzzer target NAME.cpp, and a unit test FOLDER.NAME that replays its seeds and fails if it has none.
+# Only the preset `fuzz` adds the instrumentation that leads a fuzzer to new paths.
+function(add_fuzzer name library)
+    if(HOT_BACKUP_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+        add_executable(${name} ${name}.cpp)
+        target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+        target_link_libraries(${name} PRIVATE ${library})
+        add_dependencies(${name} fuzz_seeds)
+        add_dependencies(fuzzers ${name})
+        get_filename_component(folder ${CMAKE_CURRENT_SOURCE_DIR} NAME)
+        add_custom_target(${folder}.${name} DEPENDS ${name})
+        add_watched_test(${folder}.${name} unit 300 sh -c [[exec "$0" "$1"/*]] $<TARGET_FILE:${name}> ${PROJECT_BINARY_DIR}/corpus/${name})
     endif()
 endfunction()
 

@@ -2,4 +2,4 @@
 foreach(name IN ITEMS big_endian crypto json_value rabbitmq_version text timestamp)
     add_hot_backup_test(base.${name} LABEL unit SOURCES ${name}_test.cpp LIBRARIES hot_backup_base)
 endforeach()
-add_fuzzer(fuzz_json_value sidecar/base/json_value.cpp)
+add_fuzzer(fuzz_json_value hot_backup_base)

@@ -12,7 +12,4 @@ add_hot_backup_test(clouds.schedule
     LABEL integration
     SOURCES schedule_test.cpp
     LIBRARIES schedule_support test_azure_server)
-add_fuzzer(fuzz_cloud_settings sidecar/storage/azure/connection_string.cpp sidecar/storage/store_address.cpp)
-if(HOT_BACKUP_FUZZ)
-    target_link_libraries(fuzz_cloud_settings PRIVATE hot_backup_object_storage)
-endif()
+add_fuzzer(fuzz_cloud_settings hot_backup_object_storage)

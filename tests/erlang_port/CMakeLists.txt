@@ -36,7 +36,4 @@ add_custom_command(
 target_sources(erlang_port_unit PRIVATE
     ${fake_plugin_dir}/rabbit_hot_backup_session.beam)
 
-get_target_property(term_sources erlang_port SOURCES)
-list(FILTER term_sources INCLUDE REGEX "^(external|term)")
-list(TRANSFORM term_sources PREPEND erlang_port/)
-add_fuzzer(fuzz_external_term ${term_sources} sidecar/base/text.cpp)
+add_fuzzer(fuzz_external_term erlang_port)

@@ -11,4 +11,4 @@ add_hot_backup_test(s3.server
     LABEL server
     SOURCES server_test.cpp stand_in.cpp
     LIBRARIES hot_backup_object_storage)
-add_fuzzer(fuzz_xml sidecar/storage/http/xml.cpp sidecar/base/text.cpp)
+add_fuzzer(fuzz_xml hot_backup_object_storage)

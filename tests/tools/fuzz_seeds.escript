@@ -1,12 +1,15 @@
 #!/usr/bin/env escript
-%% Writes valid inputs for the fuzzers of this folder, to DIRECTORY/TARGET/. Without them a fuzzer
+%% Writes valid inputs for every fuzzer, to DIRECTORY/TARGET/. Without them a fuzzer
 %% seldom gets past the atoms and magic numbers of a format. Each target describes its input.
 -mode(compile).
 
 -spec main([string()]) -> ok.
 main([Directory]) ->
     Targets = [{fuzz_classic_queue, classic_queues()}, {fuzz_quorum_queue, quorum_queues()},
-               {fuzz_stored_form, stored_forms()}, {fuzz_stream_queue, streams()}],
+               {fuzz_stored_form, stored_forms()}, {fuzz_stream_queue, streams()},
+               {fuzz_cloud_settings, cloud_settings()}, {fuzz_external_term, external_terms()},
+               {fuzz_json_value, json_texts()}, {fuzz_message_input, json_texts()},
+               {fuzz_xml, xml_documents()}],
     [write(filename:join([Directory, Target, integer_to_list(erlang:phash2(Seed))]), Seed)
      || {Target, Seeds} <- Targets, Seed <- Seeds],
     ok.
@@ -14,6 +17,28 @@ main([Directory]) ->
 write(Path, Bytes) ->
     ok = filelib:ensure_dir(Path),
     ok = file:write_file(Path, Bytes).
+
+%% ---- Texts and terms
+
+cloud_settings() ->
+    ["DefaultEndpointsProtocol=https;AccountName=a;AccountKey=a2V5;EndpointSuffix=example",
+     "BlobEndpoint=http://127.0.0.1/a;SharedAccessSignature=sv=1&sig=a%2B", "?sv=1&sp=rw&sig=a%2B",
+     json("{'access_token': 't', 'expires_in': 3600}"), "s3://bucket/a/b", "gs://bucket"].
+
+external_terms() ->
+    [term_to_binary(Term) || Term <- [state(9), stored_terms(), [-1, 0.5, "text" | tail]]].
+
+json_texts() ->
+    [json("{'body': 'a\\n\\u00e9\\ud83d\\ude00', 'exchange': '', 'routing_key': 'k', 'properties': "
+          "{'priority': 5, 'headers': {'a': [-1, 2.5e3, true, null, {'b': 'c'}]}}}"),
+     json("{'body': {'$base64': 'AP8='}}\n{'body': ''}\n"),
+     json("[{'payload': 'AP8=', 'payload_encoding': 'base64', 'properties': []}]")].
+
+json(Text) -> string:replace(Text, "'", "\"", all).
+
+xml_documents() ->
+    ["<?xml version=\"1.0\"?><List xmlns=\"n\"><Key>a&amp;&#233;&#x41;</Key><Prefix/></List>",
+     "<Error><!-- comment --><Code><![CDATA[<x>]]></Code></Error>"].
 
 %% ---- Classic queues: index version 2, then 1
 

@@ -25,11 +25,7 @@ add_hot_backup_test(transfer.parts
         selection_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
     LIBRARIES hot_backup_transfer)
-add_fuzzer(fuzz_message_input sidecar/transfer/messages/field_json.cpp sidecar/transfer/messages/foreign_properties.cpp
-    sidecar/transfer/messages/json_splitter.cpp sidecar/transfer/messages/message_json.cpp sidecar/transfer/messages/properties_json.cpp)
-if(HOT_BACKUP_FUZZ)
-    target_link_libraries(fuzz_message_input PRIVATE hot_backup_transfer)
-endif()
+add_fuzzer(fuzz_message_input hot_backup_transfer)
 add_hot_backup_test(transfer.messages
     LABEL integration
     SOURCES transfer_test.cpp
