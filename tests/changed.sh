@@ -29,7 +29,7 @@ tests_of() {
     case $1 in sidecar/*.[ch]pp | erlang_port/*.[ch]pp | docs/internals/architecture.md) echo 'tools[.]layers' ;; esac
     case $1 in *.md) echo 'tools[.]manual' ;; esac
     case $1 in
-        LICENSE | .gitignore | .clang-format | tests/lint.sh | docs/images/*) ;;
+        LICENSE | .gitignore | .clang-* | .github/* | tests/lint.sh | tests/tidy.sh | docs/images/*) ;;
         tests/bench/* | tests/matrix/*) ;; # run by hand
         erlang_port/*) echo erlang_port backup 'integration[.](backup|session)' ;;
         sidecar/base/*) echo base repository cli ;;

@@ -36,6 +36,8 @@ check '[.](c|cpp)$' cppcheck --quiet --error-exitcode=1 --std=c++20 -I . -j "$(n
     --suppress=returnDanglingLifetime --suppress=invalidLifetime \
     --suppress=syntaxError --suppress=cppcheckError --suppress=passedByValue
 
+check '[.](cpp|hpp)$' tests/tidy.sh
+
 page='^(plugin/page|tests/ui|tests/transfer)/[^/]*[.]js$'
 if echo "$files" | grep -Eq "$page"; then
     mkdir -p build/lint

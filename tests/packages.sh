@@ -111,7 +111,7 @@ case ${1:-} in
         packages="$packages rabbitmq-server erlang-eunit erlang-tools erlang-dialyzer
             clang-19 libclang-rt-19-dev ccache lld catch2 xxhash openssl chromium-headless-shell curl iproute2 jq yq zsh fish
             python3-celery python3-paho-mqtt python3-qpid-proton python3-stomp
-            clang-format cppcheck shellcheck lintian git skopeo tzdata umoci $for_release $*"
+            clang-format clang-tidy-19 cppcheck shellcheck lintian git skopeo tzdata umoci $for_release $*"
         # For the tests of the management page. Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"
         # For the test of the alerting rules. Debian 12 has promtool only in the package of the server.

@@ -143,5 +143,6 @@ if [ -n "$linters" ] && ! wait "$linters"; then
     cat build/lint.log >&2
     exit 1
 fi
+[ -z "$linters" ] || cat build/lint.log
 [ "$fast" = yes ] || run_tests release "all tests/all" -LE '^unit$' ${repetitions:+-E "$repetitions"}
 finish 0

@@ -10,7 +10,7 @@ ctest --test-dir "$work" -N | sed -n 's/^ *Test *#[0-9]*: //p' > "$work/tests"
 
 cd "$(dirname "$0")/../.."
 find README.md CMakeLists.txt docs erlang_port plugin sidecar tests -type f |
-    grep -Ev '^(docs/images/|tests/(bench/|matrix/|lint.sh))' |
+    grep -Ev '^(docs/images/|tests/(bench/|matrix/|lint.sh|tidy.sh))' |
     # One source file stands for the others in its folder.
     awk '{ key = $0 } !/_test[.]cpp$/ { sub(/[^\/]*[.](cpp|hpp|erl|ejs)$/, "", key) } !seen[key]++' > "$work/files"
 
