@@ -47,4 +47,15 @@ if echo "$files" | grep -Eq "$page"; then
     check "$page" "$NODE_PATH/.bin/eslint" --config tests/ui/eslint.config.js
 fi
 
+workflow='^[.]github/workflows/'
+if echo "$files" | grep -Eq "$workflow"; then
+    if directory=$(sh tests/packages.sh actionlint); then
+        check "$workflow" "$directory/bin/actionlint"
+    else
+        echo "lint.sh: left out: actionlint, which is not installed" >&2
+        # Like everything from conda-forge, it is optional on a machine without micromamba.
+        ! command -v micromamba > /dev/null || failed=1
+    fi
+fi
+
 exit "$failed"

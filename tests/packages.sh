@@ -10,6 +10,7 @@
 #   sh tests/packages.sh rabbitmq [VERSION]  only that RabbitMQ, from conda-forge; default: the one in tests/default_rabbitmq
 #   sh tests/packages.sh erlang RELEASE  only that Erlang/OTP release, from conda-forge; prints its directory
 #   sh tests/packages.sh busybox       only Debian's static BusyBox, unpacked into the cache; prints its directory
+#   sh tests/packages.sh actionlint    only actionlint, from conda-forge; prints its directory
 #   sh tests/packages.sh azurite       only Azurite, from npm
 #   sh tests/packages.sh missing build    only prints those that are not installed; likewise for the others
 #   sh tests/packages.sh libraries        only prints what the program is linked with
@@ -84,6 +85,11 @@ case ${1:-} in
         elif [ ! -e "$cache/erlang-$2/.complete" ]; then
             echo "Erlang/OTP $2"
         fi
+        exit
+        ;;
+    actionlint)
+        from_conda_forge actionlint actionlint >&2
+        echo "$cache/actionlint"
         exit
         ;;
     busybox)
