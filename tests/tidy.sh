@@ -18,7 +18,7 @@ trap 'rm -rf "$work"' EXIT
     git diff -M --diff-filter=R --name-status HEAD
     git diff -M --diff-filter=R --name-status "$base"
 } | awk -F '\t' 'NF == 1 || $2 in old { old[$NF]; print $NF }' > "$work/old"
-printf '%s\n' "$@" | grep -Fxv -f "$work/old" > "$work/new" || exit 0
+printf '%s\n' "$@" | grep -Fxv -f "$work/old" > "$work/added" || exit 0
 
 # Library headers take most of the time, so a folder's files are checked together, as they are compiled.
 while read -r file; do
@@ -27,10 +27,10 @@ while read -r file; do
         *) unit=$file ;;
     esac
     echo "#include \"$file\"" >> "$work/$(echo "$unit" | tr / -).cpp"
-done < "$work/new"
+done < "$work/added"
 
 mkdir -p "$work/sidecar/base"
 sed 's/@[A-Z_]*@/0/g' sidecar/base/version.hpp.in > "$work/sidecar/base/version.hpp"
 printf '%s\n' "$work"/*.cpp | xargs -P "$(nproc)" -I {} \
-    clang-tidy-19 --quiet --config-file=.clang-tidy --line-filter="$(jq -Rnc '[{name: inputs}]' "$work/new")" {} -- \
+    clang-tidy-19 --quiet --config-file=.clang-tidy --line-filter="$(jq -Rnc '[{name: inputs}]' "$work/added")" {} -- \
     -std=c++20 -w -fno-caret-diagnostics -I . -I "$work" -isystem /usr/lib/erlang/usr/include -D_REENTRANT
