@@ -29,8 +29,8 @@ while read -r file; do
     echo "#include \"$file\"" >> "$work/$(echo "$unit" | tr / -).cpp"
 done < "$work/added"
 
-mkdir -p "$work/sidecar/base"
-sed 's/@[A-Z_]*@/0/g' sidecar/base/version.hpp.in > "$work/sidecar/base/version.hpp"
+# For the generated headers. tests/run.sh may be configuring build/debug at the same time.
+cmake --preset debug -B "$work/build" > /dev/null
 printf '%s\n' "$work"/*.cpp | xargs -P "$(nproc)" -I {} \
     clang-tidy-19 --quiet --config-file=.clang-tidy --line-filter="$(jq -Rnc '[{name: inputs}]' "$work/added")" {} -- \
-    -std=c++20 -w -fno-caret-diagnostics -I . -I "$work" -isystem /usr/lib/erlang/usr/include -D_REENTRANT
+    -std=c++20 -w -fno-caret-diagnostics -I . -I "$work/build/generated" -isystem /usr/lib/erlang/usr/include -D_REENTRANT
