@@ -106,7 +106,8 @@ KeySource key_source(const Arguments& arguments, Output& output) {
         source.password =
             read_once([file = arguments.password_file] { return read_password_file(file); });
     } else if (!arguments.password_command.empty()) {
-        source.password = read_once(PasswordCommand(arguments.password_command));
+        source.password = read_once(
+            [command = arguments.password_command] { return run_password_command(command); });
     } else if (!arguments.password.empty()) {
         source.password = [password = arguments.password] { return password; };
     }

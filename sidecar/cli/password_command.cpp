@@ -29,10 +29,7 @@ Error password_command_not_started(int error_number) {
 
 }  // namespace
 
-PasswordCommand::PasswordCommand(std::string command)
-    : command_(std::move(command)), environment_(current_environment()) {}
-
-std::string PasswordCommand::operator()() const {
+std::string run_password_command(const std::string& command) {
     std::array<int, 2> ends{};
     if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
         throw password_command_not_started(errno);
@@ -43,8 +40,8 @@ std::string PasswordCommand::operator()() const {
         const Descriptor writer(ends[1]);
         // Input other than a terminal is meant for this program: messages, or the plugin's
         // requests.
-        shell.emplace(SubprocessOptions{.command = shell_command(command_),
-                                        .environment = environment_,
+        shell.emplace(SubprocessOptions{.command = shell_command(command),
+                                        .environment = current_environment(),
                                         .inherits_input = ::isatty(STDIN_FILENO) != 0,
                                         .output = writer.number()});
     } catch (const std::system_error& error) {

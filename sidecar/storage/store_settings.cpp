@@ -1,6 +1,7 @@
 #include "sidecar/storage/store_settings.hpp"
 
 #include "sidecar/base/environment.hpp"
+#include "sidecar/base/subprocess.hpp"
 
 #include <unistd.h>
 
@@ -77,10 +78,7 @@ std::optional<std::string> StoreConfig::own_value(std::string_view name) const {
 }
 
 std::vector<std::string> StoreConfig::environment() const {
-    std::vector<std::string> entries;
-    for (char** entry = ::environ; *entry != nullptr; ++entry) {
-        entries.emplace_back(*entry);
-    }
+    auto entries = current_environment();
     for (const auto& [name, text] : adopted_) {
         entries.push_back(name + '=' + text);
     }
