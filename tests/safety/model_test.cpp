@@ -44,6 +44,11 @@ TEST_CASE("no sequence of commands and faults destroys a backup or publishes one
                });
 }
 
+TEST_CASE("a pack that is corrupt in both repositories does not stop a copy") {
+    Situations coverage;
+    Model(36, Storage::disk, true, coverage).play(50);
+}
+
 TEST_CASE("rollbacks, clones and renames cost no backup") {
     play_seeds(4, {"fork", "renamed", "pruned after a succession", "ambiguous"},
                recoveries({Recovery::timelines}));

@@ -241,17 +241,27 @@ void BackupCopy::copy_pack(PackEditor& editor, const std::string& pack, std::vec
     SourcePack from(source_, pack);
     const PieceSource source{[&](std::span<const Piece> batch) { return from.read(batch); },
                              advance};
-    try {
-        editor.fill(pack, from.size(), pieces, source);
-    } catch (const Error& error) {
-        if (error.code() != ErrorCode::damaged ||
-            dynamic_cast<const DamagedPack*>(&error) != nullptr) {
-            throw;
+    // Returns the error if the target's pack is corrupt.
+    const auto try_to_fill = [&]() -> std::optional<Error> {
+        try {
+            editor.fill(pack, from.size(), pieces, source);
+            return std::nullopt;
+        } catch (const Error& error) {
+            if (error.code() != ErrorCode::damaged ||
+                dynamic_cast<const DamagedPack*>(&error) != nullptr) {
+                throw;
+            }
+            return error;
         }
-        // The target's pack has damage that nobody had found.
-        check_pack(target_, pack, [&] { advance(0); });
-        repair_from_source(pack);
-        editor.fill(pack, from.size(), pieces, source);
+    };
+    if (!try_to_fill()) {
+        return;
+    }
+    check_pack(target_, pack, [&] { advance(0); });
+    repair_from_source(pack);
+    // Corruption that the source cannot repair must not stop the copies of other backups.
+    if (const auto error = try_to_fill()) {
+        throw PackConflict(error->code(), error->what(), error->hint());
     }
 }
 
