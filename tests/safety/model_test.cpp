@@ -44,7 +44,7 @@ TEST_CASE("no sequence of commands and faults destroys a backup or publishes one
                });
 }
 
-TEST_CASE("a pack that is corrupt in both repositories does not stop a copy") {
+TEST_CASE("a pack that is corrupt in both repositories neither stops nor corrupts a copy") {
     Situations coverage;
     Model(36, Storage::disk, true, coverage).play(50);
 }

@@ -224,14 +224,12 @@ void BackupCopy::distrust_damaged(PiecesByPack& packs) {
         if (last == pieces.rend() || usable.is_usable(name, last->end())) {
             continue;
         }
-        const bool reaches = usable.reaches(name, last->end());
-        if (!reaches) {
+        if (!usable.reaches(name, last->end())) {
             repair_from_source(name);
         }
-        const auto recorded = read_damage_record(target_, name).value_or(std::vector<Piece>());
-        for (Piece& piece : pieces) {
-            piece.done = piece.done && reaches && !recorded.empty() && !contains(recorded, piece);
-        }
+        // A damage record lacks the extents of file lists that were unreadable when it was written,
+        // so each piece has to be checked.
+        forget(pieces);
     }
 }
 
