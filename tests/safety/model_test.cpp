@@ -49,6 +49,11 @@ TEST_CASE("a pack that is corrupt in both repositories neither stops nor corrupt
     Model(36, Storage::disk, true, coverage).play(50);
 }
 
+TEST_CASE("a copy does not rewrite a pack on the evidence of one listing") {
+    Situations coverage;
+    Model(39, Storage::cached_objects, true, coverage).play(50);
+}
+
 TEST_CASE("rollbacks, clones and renames cost no backup") {
     play_seeds(4, {"fork", "renamed", "pruned after a succession", "ambiguous"},
                recoveries({Recovery::timelines}));

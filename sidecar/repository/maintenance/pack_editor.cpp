@@ -76,6 +76,14 @@ LivePacks& PackEditor::live() {
     return *live_;
 }
 
+LivePacks& PackEditor::confirmed_live() {
+    const auto known = live().manifests();
+    repository_.file_system().refresh_listing(repository_.manifests());
+    std::vector<std::string> all;
+    std::ranges::set_union(known, repository_.list_manifests(), std::back_inserter(all));
+    return all == known ? live() : live_.emplace(repository_, std::move(all));
+}
+
 bool PackEditor::can_change_in_place(const FileStatus& status) const {
     return repository_.file_system().has_holes() && status.links <= 1;
 }
@@ -186,8 +194,8 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
     NamedExtents named;
     std::vector<Piece>
         present;  // an interrupted copy may have left some that no manifest names yet
+    bool is_current = false;
     if (status.size > 0) {
-        named = std::move(live().extents_of({pack}).at(pack));
         if (!status.archived) {
             old.emplace(repository_.open_pack(pack));
         }
@@ -199,6 +207,9 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
             }
             return is_there;
         });
+        is_current = pieces.empty() && old && old->header_problem().empty() &&
+                     old->size() == length && old->is_complete();
+        named = std::move((is_current ? live() : confirmed_live()).extents_of({pack}).at(pack));
         refuse_conflicts(pack, length, pieces, named, old ? &*old : nullptr);
     }
     lock_.throw_unless_held();
@@ -210,7 +221,7 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
         write_in_place(pack, length, has_header, pieces, source);
         return;
     }
-    if (pieces.empty() && has_header && old->size() == length && old->is_complete()) {
+    if (is_current) {
         return;
     }
     auto kept = pieces_of(named);

@@ -68,6 +68,8 @@ public:
               const PieceSource& source);
 
 private:
+    // As live(), with a second listing: a rewrite would drop the data of an omitted manifest.
+    LivePacks& confirmed_live();
     bool can_change_in_place(const FileStatus& status) const;
     std::uint64_t shrink(const std::string& pack, const NamedExtents& named,
                          std::uint64_t released);
