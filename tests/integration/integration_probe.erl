@@ -212,7 +212,9 @@ holds_metadata(Module) ->
 -spec leftovers() -> [term()].
 leftovers() ->
     [{registered, Name} || Name <- registered(), is_ours(Name)]
-        ++ [{module, Module} || {Module, _} <- code:all_loaded(), is_ours(Module)]
+        ++ [{module, Module} || {Module, _} <- code:all_loaded(), is_ours(Module),
+                                %% The harness loads this one, not the plugin.
+                                atom_to_list(Module) =/= os:getenv("RABBITMQ_BOOT_MODULE")]
         ++ [{process, Pid} || Pid <- processes(), is_ours(module_of(Pid))]
         ++ [{ets, Name} || Table <- ets:all(), Name <- [ets:info(Table, name)], is_ours(Name)]
         ++ [{application, Name} || {Name, _, _} <- application:which_applications(),
