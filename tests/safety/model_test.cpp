@@ -51,7 +51,10 @@ TEST_CASE("a pack that is corrupt in both repositories neither stops nor corrupt
 
 TEST_CASE("a copy does not rewrite a pack on the evidence of one listing") {
     Situations coverage;
-    Model(39, Storage::cached_objects, true, coverage).play(50);
+    for (const unsigned seed : {39U, 199U, 1447U}) {
+        CAPTURE(seed);
+        Model(seed, Storage::cached_objects, true, coverage).play(50);
+    }
 }
 
 TEST_CASE("rollbacks, clones and renames cost no backup") {

@@ -79,8 +79,13 @@ LivePacks& PackEditor::live() {
 LivePacks& PackEditor::confirmed_live() {
     const auto known = live().manifests();
     repository_.file_system().refresh_listing(repository_.manifests());
-    std::vector<std::string> all;
-    std::ranges::set_union(known, repository_.list_manifests(), std::back_inserter(all));
+    auto all = repository_.list_manifests();
+    // Nobody deletes a manifest while we hold the lock, and later reads rely on this listing.
+    for (const std::string& id : known) {
+        if (!std::ranges::binary_search(all, id)) {
+            throw omitted_from_listing(repository_.manifest_path(id));
+        }
+    }
     return all == known ? live() : live_.emplace(repository_, std::move(all));
 }
 
