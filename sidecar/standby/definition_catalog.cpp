@@ -3,8 +3,8 @@
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/definitions/amqp_table.hpp"
+#include "sidecar/definitions/declaration.hpp"
 #include "sidecar/definitions/definitions.hpp"
-#include "sidecar/transfer/definitions/declaration.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -2,10 +2,10 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/definitions/declaration.hpp"
 #include "sidecar/rabbitmq/message/field_bytes.hpp"
 #include "sidecar/transfer/amqp/amqp_declaration.hpp"
 #include "sidecar/transfer/amqp/amqp_delivery.hpp"
-#include "sidecar/transfer/definitions/declaration.hpp"
 
 #include <set>
 

@@ -1,7 +1,7 @@
 #include "sidecar/transfer/definitions/adaptation.hpp"
 
 #include "sidecar/base/text.hpp"
-#include "sidecar/transfer/definitions/declaration.hpp"
+#include "sidecar/definitions/declaration.hpp"
 
 #include <vector>
 

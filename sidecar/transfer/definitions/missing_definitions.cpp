@@ -1,8 +1,8 @@
 #include "sidecar/transfer/definitions/missing_definitions.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/definitions/declaration.hpp"
 #include "sidecar/transfer/definitions/adaptation.hpp"
-#include "sidecar/transfer/definitions/declaration.hpp"
 
 #include <algorithm>
 #include <array>

@@ -8,7 +8,7 @@
 // or exchange is withheld.
 #pragma once
 
-#include "sidecar/transfer/definitions/definition_set.hpp"
+#include "sidecar/definitions/definition_set.hpp"
 
 #include <cstddef>
 #include <set>

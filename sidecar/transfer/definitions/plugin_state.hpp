@@ -2,7 +2,7 @@
 // a live restore therefore has to restore separately or name.
 #pragma once
 
-#include "sidecar/transfer/definitions/definition_set.hpp"
+#include "sidecar/definitions/definition_set.hpp"
 #include "sidecar/transfer/definitions/missing_definitions.hpp"
 
 #include <set>

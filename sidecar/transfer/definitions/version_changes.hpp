@@ -2,7 +2,7 @@
 // had: to be said before it happens.
 #pragma once
 
-#include "sidecar/transfer/definitions/definition_set.hpp"
+#include "sidecar/definitions/definition_set.hpp"
 #include "sidecar/transfer/definitions/queue_notice.hpp"
 
 #include <string>

@@ -1,8 +1,8 @@
-#include "sidecar/transfer/definitions/definition_set.hpp"
+#include "sidecar/definitions/definition_set.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/definitions/declaration.hpp"
 #include "sidecar/definitions/definitions.hpp"
-#include "sidecar/transfer/definitions/declaration.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "sidecar/transfer/definitions/declaration.hpp"
+#include "sidecar/definitions/declaration.hpp"
 
 #include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
