@@ -1,9 +1,8 @@
 #include "sidecar/definitions/declaration.hpp"
 
 #include "sidecar/base/text.hpp"
-#include "sidecar/definitions/records.hpp"
 
-#include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
@@ -16,24 +15,24 @@ using erlang::Term;
 using erlang::tuple;
 
 // Places in `{queue, VHost, Name, Type, AutoDelete, Arguments}`.
-constexpr std::size_t vhost_at = 1;
-constexpr std::size_t name_at = 2;
-constexpr std::size_t type_at = 3;
-constexpr std::size_t auto_delete_at = 4;
-constexpr std::size_t arguments_at = 5;
+constexpr std::size_t declared_vhost_at = 1;
+constexpr std::size_t declared_name_at = 2;
+constexpr std::size_t declared_type_at = 3;
+constexpr std::size_t declared_auto_delete_at = 4;
+constexpr std::size_t declared_arguments_at = 5;
 // And in `{parameter, VHost, Component, Name, Value}`.
-constexpr std::size_t value_at = 4;
+constexpr std::size_t declared_value_at = 4;
 
-Term boolean(bool value) {
+Term boolean_atom(bool value) {
     return atom(value ? "true" : "false");
 }
 
 // An empty map is what some releases have for no arguments.
-Term table(const Term& arguments) {
+Term argument_table(const Term& arguments) {
     return arguments.as<erlang::List>() != nullptr ? arguments : erlang::list({});
 }
 
-Term vhost(const Term& record) {
+Term vhost_declaration(const Term& record) {
     const auto vhost = vhost_of(record);
     erlang::Map metadata;
     if (const auto* known =
@@ -48,7 +47,7 @@ Term vhost(const Term& record) {
     return tuple({atom("vhost"), binary(vhost.name), std::move(metadata)});
 }
 
-Term user(const Term& record) {
+Term user_declaration(const Term& record) {
     const auto user = user_of(record);
     std::string tags;
     for (const auto tag : user.tags) {
@@ -63,55 +62,56 @@ Term user(const Term& record) {
     return tuple({atom("user"), binary(user.name), std::move(properties)});
 }
 
-Term permission(const Term& record) {
+Term permission_declaration(const Term& record) {
     const auto permission = permission_of(record);
     return tuple({atom("permission"), binary(permission.vhost), binary(permission.user),
                   binary(permission.configure), binary(permission.write), binary(permission.read)});
 }
 
-Term topic_permission(const Term& record) {
+Term topic_permission_declaration(const Term& record) {
     const auto permission = topic_permission_of(record);
     return tuple({atom("topic_permission"), binary(permission.vhost), binary(permission.user),
                   binary(permission.exchange), binary(permission.write), binary(permission.read)});
 }
 
-Term parameter(const Term& record) {
+Term parameter_declaration(const Term& record) {
     const auto parameter = parameter_of(record);
     return tuple({atom("parameter"), binary(parameter.vhost), binary(parameter.component),
                   binary(parameter.name), *parameter.value});
 }
 
-Term global_parameter(const Term& record) {
+Term global_parameter_declaration(const Term& record) {
     const auto parameter = global_parameter_of(record);
     return tuple({atom("global_parameter"), binary(parameter.name), *parameter.value});
 }
 
-Term queue(const Term& record) {
+Term queue_declaration(const Term& record) {
     const auto queue = queue_of(record);
     return tuple({atom("queue"), binary(queue.resource.vhost), binary(queue.resource.name),
-                  binary(queue.type), boolean(queue.auto_delete), table(*queue.arguments)});
+                  binary(queue.type), boolean_atom(queue.auto_delete),
+                  argument_table(*queue.arguments)});
 }
 
-Term exchange(const Term& record) {
+Term exchange_declaration(const Term& record) {
     const auto exchange = exchange_of(record);
     return tuple({atom("exchange"), binary(exchange.resource.vhost), binary(exchange.resource.name),
-                  binary(exchange.type), boolean(exchange.auto_delete), boolean(exchange.internal),
-                  table(*exchange.arguments)});
+                  binary(exchange.type), boolean_atom(exchange.auto_delete),
+                  boolean_atom(exchange.internal), argument_table(*exchange.arguments)});
 }
 
-Term binding(const Term& record) {
+Term binding_declaration(const Term& record) {
     const auto binding = binding_of(record);
     return tuple({atom("binding"), binary(binding.source.vhost), binary(binding.source.name),
                   atom(binding.destination.kind), binary(binding.destination.name),
-                  binary(binding.routing_key), table(*binding.arguments)});
+                  binary(binding.routing_key), argument_table(*binding.arguments)});
 }
 
-Term& element(Term& declaration, std::size_t number) {
+Term& tuple_field(Term& declaration, std::size_t number) {
     return std::get<erlang::Tuple>(declaration.value()).elements.at(number);
 }
 
 // Removes the refused keys from a map, or from a list of tuples that begin with their key.
-void take_out(Term& list, const std::function<bool(const std::string& key)>& refused) {
+void erase_keys(Term& list, const std::function<bool(const std::string& key)>& refused) {
     if (auto* map = std::get_if<erlang::Map>(&list.value())) {
         std::erase_if(map->pairs, [&](const std::pair<Term, Term>& pair) {
             const auto* key = pair.first.as<erlang::Binary>();
@@ -130,57 +130,51 @@ void take_out(Term& list, const std::function<bool(const std::string& key)>& ref
 
 }  // namespace
 
-Term declaration_of(std::string_view section, const Term& record) {
-    static const std::vector<std::pair<std::string_view, Term (*)(const Term&)>> makers{
-        {"users", user},
-        {"vhosts", vhost},
-        {"permissions", permission},
-        {"topic_permissions", topic_permission},
-        {"parameters", parameter},
-        {"global_parameters", global_parameter},
-        {"policies", parameter},
-        {"queues", queue},
-        {"exchanges", exchange},
-        {"bindings", binding}};
-    const auto found = std::ranges::find(makers, section, &decltype(makers)::value_type::first);
-    return found->second(record);
+Term declaration_of(Category category, const Term& record) {
+    // In the order of Category. A policy is declared as a parameter.
+    constexpr std::array converters{user_declaration,       vhost_declaration,
+                                    permission_declaration, topic_permission_declaration,
+                                    parameter_declaration,  global_parameter_declaration,
+                                    parameter_declaration,  queue_declaration,
+                                    exchange_declaration,   binding_declaration};
+    return converters.at(static_cast<std::size_t>(category))(record);
 }
 
 void move_declaration(Term& declaration, std::string_view to_vhost) {
-    element(declaration, vhost_at) = binary(to_vhost);
+    tuple_field(declaration, declared_vhost_at) = binary(to_vhost);
 }
 
 void rename_queue(Term& declaration, std::string_view name) {
-    element(declaration, name_at) = binary(name);
+    tuple_field(declaration, declared_name_at) = binary(name);
 }
 
 void leave_out(Term& declaration, const std::function<bool(const std::string& key)>& refused) {
-    if (element(declaration, 0).is_atom("queue")) {
-        take_out(element(declaration, arguments_at), refused);
+    if (tuple_field(declaration, 0).is_atom("queue")) {
+        erase_keys(tuple_field(declaration, declared_arguments_at), refused);
         return;
     }
     // A policy is a property list or a map, and so is what it defines.
-    auto& policy = element(declaration, value_at).value();
+    auto& policy = tuple_field(declaration, declared_value_at).value();
     if (auto* map = std::get_if<erlang::Map>(&policy)) {
         for (auto& [key, value] : map->pairs) {
             if (key == binary("definition")) {
-                take_out(value, refused);
+                erase_keys(value, refused);
             }
         }
         return;
     }
     for (auto& property : std::get<erlang::List>(policy).elements) {
-        if (element(property, 0) == binary("definition")) {
-            take_out(element(property, 1), refused);
+        if (tuple_field(property, 0) == binary("definition")) {
+            erase_keys(tuple_field(property, 1), refused);
         }
     }
 }
 
 void make_quorum(Term& declaration) {
-    element(declaration, type_at) = binary("quorum");
-    element(declaration, auto_delete_at) = boolean(false);
-    take_out(element(declaration, arguments_at),
-             [](const std::string& key) { return key == "x-queue-type"; });
+    tuple_field(declaration, declared_type_at) = binary("quorum");
+    tuple_field(declaration, declared_auto_delete_at) = boolean_atom(false);
+    erase_keys(tuple_field(declaration, declared_arguments_at),
+               [](const std::string& key) { return key == "x-queue-type"; });
 }
 
 }  // namespace hot_backup

@@ -3,15 +3,16 @@
 // for.
 #pragma once
 
+#include "sidecar/definitions/records.hpp"
+
 #include <functional>
 #include <string>
 #include <string_view>
-#include "erlang_port/term.hpp"
 
 namespace hot_backup {
 
-// Of a record of a section of the definitions ("queues").
-erlang::Term declaration_of(std::string_view section, const erlang::Term& record);
+// `category` is that of the record, and must not be `other`.
+erlang::Term declaration_of(Category category, const erlang::Term& record);
 
 // The changes that a declaration may need before it is sent.
 

@@ -1,16 +1,65 @@
 #include "sidecar/definitions/definition.hpp"
 
+#include "erlang_port/external_term.hpp"
+#include "sidecar/base/text.hpp"
+
+#include <utility>
+
 namespace hot_backup {
 namespace {
 
-// RabbitMQ adds x-queue-type to some declarations, and `type` has the same value.
-Json comparable_arguments(const Json& definition) {
-    auto arguments = part_of(definition, "arguments");
-    arguments.erase("x-queue-type");
-    return arguments;
+const std::string& declared_name(const erlang::Term& declaration, std::size_t number) {
+    return declaration.element(number)->as<erlang::Binary>()->bytes;
 }
 
 }  // namespace
+
+// The shapes of the declarations are in docs/internals/protocol.md.
+DefinitionKey key_of(Category category, const erlang::Term& declaration) {
+    const auto at = [&](std::size_t number) { return declared_name(declaration, number); };
+    switch (category) {
+        case Category::permissions:
+            return {category, at(1), at(2), at(2)};
+        case Category::topic_permissions:
+        case Category::parameters:
+            return {category, at(1), at(2) + ' ' + at(3), at(2)};
+        case Category::policies:
+            return {category, at(1), at(3)};
+        case Category::queues:
+        case Category::exchanges:
+            return {category, at(1), at(2)};
+        case Category::bindings: {
+            std::string encoded;
+            erlang::encode_item(declaration, encoded);
+            const auto& kind = declaration.element(3)->as<erlang::Atom>()->name;
+            return {category, at(1), at(2) + " -> " + kind + ' ' + at(4) + " (" + at(5) + ')',
+                    std::move(encoded)};
+        }
+        default:
+            return {category, {}, at(1)};
+    }
+}
+
+DefinitionKey binding_source(const erlang::Term& binding) {
+    return {Category::exchanges, declared_name(binding, 1), declared_name(binding, 2)};
+}
+
+DefinitionKey binding_destination(const erlang::Term& binding) {
+    return {binding.element(3)->is_atom("queue") ? Category::queues : Category::exchanges,
+            declared_name(binding, 1), declared_name(binding, 4)};
+}
+
+DefinitionKey as_exported(DefinitionKey key) {
+    key.vhost = replace_invalid_utf8(key.vhost);
+    key.name = replace_invalid_utf8(key.name);
+    return key;
+}
+
+std::string describe(const DefinitionKey& key) {
+    return replace_invalid_utf8(std::string(singular_of(key.category)) +
+                                (is_permission(key.category) ? " of " : " ") + key.name +
+                                (key.vhost.empty() ? "" : " in vhost " + key.vhost));
+}
 
 std::string text_of(const Json& definition, const char* key) {
     const auto found = definition.find(key);
@@ -20,35 +69,6 @@ std::string text_of(const Json& definition, const char* key) {
 
 Json part_of(const Json& definition, const char* key) {
     return definition.value(key, Json::object());
-}
-
-Category category_named(std::string_view section) {
-    auto category = Category::users;
-    while (name_of(category) != section) {
-        category = static_cast<Category>(static_cast<std::size_t>(category) + 1);
-    }
-    return category;
-}
-
-std::string binding_title(const Json& binding) {
-    return text_of(binding, "source") + " -> " + text_of(binding, "destination_type") + " " +
-           text_of(binding, "destination") + " (" + text_of(binding, "routing_key") + ")";
-}
-
-std::string resource_difference(const Json& backup, const Json& target) {
-    std::string text;
-    const auto compare = [&](const std::string& key, const Json& ours, const Json& theirs) {
-        if (ours != theirs) {
-            text += (text.empty() ? "" : "; ") + key + " is " + to_line(theirs) +
-                    ", in the backup " + to_line(ours);
-        }
-    };
-    for (const auto* key : {"type", "durable", "auto_delete"}) {
-        compare(key, backup.value(key, Json()), target.value(key, Json()));
-    }
-    compare("internal", backup.value("internal", false), target.value("internal", false));
-    compare("arguments", comparable_arguments(backup), comparable_arguments(target));
-    return text;
 }
 
 }  // namespace hot_backup

@@ -1,14 +1,52 @@
-// Definition: one vhost, user, policy, queue or other object, and the comparison rules that
-// restores, standbys and drills share.
+// Definition: one vhost, user, policy, queue or other object, and the key that identifies it.
 #pragma once
 
 #include "sidecar/base/json.hpp"
 #include "sidecar/definitions/records.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <optional>
 #include <string>
 
 namespace hot_backup {
+
+struct DefinitionKey {
+    Category category = Category::other;
+    // Same format as in SkippedRecord. Vhosts, users and global parameters have no vhost.
+    std::string vhost = {};
+    std::string name = {};
+    // A parameter's component, the user of a permission, or a binding's encoded declaration.
+    std::string qualifier = {};
+
+    auto operator<=>(const DefinitionKey&) const = default;
+
+    QueueName resource() const { return {vhost, name}; }
+    bool is_parameter(std::string_view component) const {
+        return category == Category::parameters && qualifier == component;
+    }
+    // RabbitMQ declares the amq.* exchanges itself, and reserves their names.
+    bool is_predeclared() const {
+        return category == Category::exchanges && name.starts_with("amq.");
+    }
+    bool is_policy() const {
+        return category == Category::policies || is_parameter("operator_policy");
+    }
+};
+
+DefinitionKey key_of(Category category, const erlang::Term& declaration);
+inline DefinitionKey queue_key(const QueueName& queue) {
+    return {Category::queues, queue.vhost, queue.name};
+}
+inline DefinitionKey exchange_key(const QueueName& exchange) {
+    return {Category::exchanges, exchange.vhost, exchange.name};
+}
+// Both take the declaration of a binding.
+DefinitionKey binding_source(const erlang::Term& binding);
+DefinitionKey binding_destination(const erlang::Term& binding);
+// Spells the vhost and the name as definitions JSON does: invalid UTF-8 becomes U+FFFD.
+DefinitionKey as_exported(DefinitionKey key);
+// "policy ttl in vhost /": for messages.
+std::string describe(const DefinitionKey& key);
 
 // A broker's own comparison with the backup, for a definition that it cannot list.
 struct DefinitionVerdict {
@@ -20,19 +58,12 @@ struct Definition {
     Json text;                 // as definitions have it: to compare and to show
     erlang::Term declaration;  // as a broker is asked to declare it
     std::optional<DefinitionVerdict> verdict = {};
+    std::size_t position = 0;  // orders definitions as in their snapshot
 };
 
 // Returns a string field, or an empty string.
 std::string text_of(const Json& definition, const char* key);
 // Returns an object field such as "arguments", or an empty object.
 Json part_of(const Json& definition, const char* key);
-
-// `section` must be a result of name_of(Category).
-Category category_named(std::string_view section);
-// "events -> queue orders (key)"
-std::string binding_title(const Json& binding);
-// Describes how two queues or two exchanges differ, ignoring their names. Empty: they are
-// equivalent.
-std::string resource_difference(const Json& backup, const Json& target);
 
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
 #include "sidecar/definitions/definition_differences.hpp"
 
-#include "sidecar/definitions/definition.hpp"
+#include "sidecar/definitions/declaration.hpp"
+#include "sidecar/definitions/definition_comparison.hpp"
 #include "sidecar/definitions/definitions.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
 
@@ -11,57 +12,26 @@
 namespace hot_backup {
 namespace {
 
-// What tells a definition from the others of its section and vhost. A binding is nothing but that.
-std::string name_of(std::string_view section, const Json& definition) {
-    if (section == "permissions") {
-        return text_of(definition, "user");
+// The name that is reported must identify the definition, so it replaces the qualifier.
+DefinitionKey reported_key(Category category, const Json& text, const erlang::Term& record) {
+    auto key = as_exported(key_of(category, declaration_of(category, record)));
+    if (category == Category::topic_permissions) {
+        key.name = text_of(text, "user") + " on " + text_of(text, "exchange");
+    } else if (category == Category::bindings && !text.at("arguments").empty()) {
+        key.name += " " + to_line(text.at("arguments"));
     }
-    if (section == "topic_permissions") {
-        return text_of(definition, "user") + " on " + text_of(definition, "exchange");
-    }
-    if (section == "parameters") {
-        return text_of(definition, "component") + " " + text_of(definition, "name");
-    }
-    if (section == "bindings") {
-        const auto arguments = definition.value("arguments", Json::object());
-        return binding_title(definition) + (arguments.empty() ? "" : " " + to_line(arguments));
-    }
-    return text_of(definition, "name");
+    return {category, std::move(key.vhost), std::move(key.name)};
 }
 
-struct Key {
-    std::string section;
-    std::string vhost;
-    std::string name;
-    auto operator<=>(const Key&) const = default;
+// Missing definitions are reported in alphabetical order.
+struct BySectionName {
+    bool operator()(const DefinitionKey& a, const DefinitionKey& b) const {
+        return a.category == b.category ? a < b : name_of(a.category) < name_of(b.category);
+    }
 };
 
-Key key_of(std::string_view section, const Json& definition) {
-    return {std::string(section), text_of(definition, "vhost"), name_of(section, definition)};
-}
-
-// Of both, the fields that are not the same.
-std::pair<Json, Json> changed_fields(const Json& expected, const Json& found) {
-    Json before = Json::object();
-    Json after = Json::object();
-    for (const auto& [key, value] : expected.items()) {
-        if (!found.contains(key)) {
-            before[key] = value;
-        } else if (found.at(key) != value) {
-            before[key] = value;
-            after[key] = found.at(key);
-        }
-    }
-    for (const auto& [key, value] : found.items()) {
-        if (!expected.contains(key)) {
-            after[key] = value;
-        }
-    }
-    return {before, after};
-}
-
-Difference make_difference(const Key& key, Json expected, Json found) {
-    return {std::string(singular_of(category_named(key.section))),
+Difference make_difference(const DefinitionKey& key, Json expected, Json found) {
+    return {std::string(singular_of(key.category)),
             key.vhost,
             key.name,
             "definition",
@@ -79,8 +49,8 @@ bool is_stray(const Json& binding, const std::vector<StrayBinding>& strays) {
 
 // RabbitMQ declares its log exchange at each boot if the default virtual host exists by then. A
 // node whose virtual host came from `load_definitions` does not have it until its second boot.
-bool is_declared_at_boot(const Key& key) {
-    return key.section == "exchanges" && key.name == "amq.rabbitmq.log";
+bool is_declared_at_boot(const DefinitionKey& key) {
+    return key.category == Category::exchanges && key.name == "amq.rabbitmq.log";
 }
 
 }  // namespace
@@ -91,16 +61,17 @@ DefinitionCounts find_definition_differences(Snapshot& expected, Snapshot& found
     const DefinitionsHeader header{rabbitmq_version};
     const auto strays = find_stray_bindings(expected, rabbitmq_version);
     DefinitionCounts counts;
-    std::map<Key, std::string> missing;
+    std::map<DefinitionKey, std::string, BySectionName> missing;
     for_each_definition(expected, header,
-                        [&](std::string_view section, std::string_view text, const auto&) {
-                            ++counts[std::string(section)];
-                            missing.emplace(key_of(section, Json::parse(text)), text);
+                        [&](Category category, std::string_view text, const erlang::Term& record) {
+                            ++counts[std::string(name_of(category))];
+                            missing.emplace(reported_key(category, Json::parse(text), record),
+                                            text);
                         });
     for_each_definition(
-        found, header, [&](std::string_view section, std::string_view text, const auto&) {
+        found, header, [&](Category category, std::string_view text, const erlang::Term& record) {
             auto definition = Json::parse(text);
-            const auto key = key_of(section, definition);
+            const auto key = reported_key(category, definition, record);
             const auto known = missing.find(key);
             if (known == missing.end()) {
                 if (!is_declared_at_boot(key)) {
@@ -118,7 +89,7 @@ DefinitionCounts find_definition_differences(Snapshot& expected, Snapshot& found
         });
     for (const auto& [key, text] : missing) {
         auto difference = make_difference(key, Json::parse(text), nullptr);
-        if (key.section == "bindings" && is_stray(difference.expected, strays)) {
+        if (key.category == Category::bindings && is_stray(difference.expected, strays)) {
             difference.excuse = "its exchange no longer exists, so a restore skips it";
         }
         report(std::move(difference));

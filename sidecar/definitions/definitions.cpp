@@ -46,6 +46,7 @@ public:
     explicit DefinitionsWriter(const DefinitionsHeader& header)
         : json_(text_),
           tags_as_string_(header.rabbitmq_version.starts_with("3.8.")),
+          with_internal_exchanges_(header.internal_exchanges),
           with_log_exchange_(RabbitmqVersion::of(header.rabbitmq_version) >=
                              RabbitmqVersion{4, 2, 4}) {}
 
@@ -199,7 +200,8 @@ private:
         }
         // rabbit_definitions:list_exchanges/0. Their bindings are exported all the same.
         const auto& name = exchange.resource.name;
-        if ((exchange.internal || name.empty() || name.starts_with("amq.")) &&
+        const bool hidden = exchange.internal && !with_internal_exchanges_;
+        if ((hidden || name.empty() || name.starts_with("amq.")) &&
             !(with_log_exchange_ && name == "amq.rabbitmq.log")) {
             return;
         }
@@ -209,6 +211,9 @@ private:
         member("type", exchange.type);
         member("durable", exchange.durable);
         member("auto_delete", exchange.auto_delete);
+        if (with_internal_exchanges_) {
+            member("internal", exchange.internal);
+        }
         arguments(*exchange.arguments);
         json_.end_object();
     }
@@ -264,6 +269,7 @@ private:
     std::string text_;  // of the definition at hand; empty when it is left out
     JsonWriter json_;
     const bool tags_as_string_;
+    const bool with_internal_exchanges_;
     const bool with_log_exchange_;
     std::unordered_set<std::string> left_out_;
     bool has_backup_settings_ = false;
@@ -274,10 +280,7 @@ void throw_if_dangling(const Term& record, const SkippedRecords& skipped) {
     const auto binding = binding_of(record);
     for (const auto& end : {binding.source, binding.destination}) {
         const auto category = end.kind == "queue" ? Category::queues : Category::exchanges;
-        const SkippedRecord first{category, std::string(end.vhost), std::string(end.name), {}, {}};
-        const auto found = skipped.lower_bound(first);
-        if (found != skipped.end() && found->category == category && found->vhost == first.vhost &&
-            found->name == first.name) {
+        if (contains_record(skipped, category, std::string(end.vhost), std::string(end.name))) {
             throw UnknownShape("its " + std::string(end.kind) + " is skipped");
         }
     }
@@ -331,7 +334,7 @@ void for_each_definition(Snapshot& snapshot, const DefinitionsHeader& header,
     for (const auto& section : DefinitionsWriter::sections()) {
         snapshot.for_each(section.category, [&](const Term& record) {
             if (const auto definition = writer.write(section, record); !definition.empty()) {
-                consume(name_of(section.category), definition, record);
+                consume(section.category, definition, record);
             }
         });
     }

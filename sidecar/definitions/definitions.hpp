@@ -26,8 +26,9 @@
 namespace hot_backup {
 
 struct DefinitionsHeader {
-    std::string rabbitmq_version;  // of the node
-    bool for_rabbitmq_4 = false;   // write_definitions() leaves out the removed settings
+    std::string rabbitmq_version;     // of the node
+    bool for_rabbitmq_4 = false;      // write_definitions() leaves out the removed settings
+    bool internal_exchanges = false;  // RabbitMQ's own export omits them
 };
 
 struct DefinitionsReport {
@@ -47,10 +48,10 @@ DefinitionsReport write_definitions(Snapshot& snapshot, const DefinitionsHeader&
                                     std::ostream& out);
 
 // The same for those who look at the definitions rather than write them down: hands out each as its
-// JSON object, with the name of its section ("queues") and the record that it was made from.
+// JSON object, with its category and the record that it was made from.
 // Memory: a definition. What `consume` throws passes through.
-using ConsumeDefinition = std::function<void(std::string_view section, std::string_view definition,
-                                             const erlang::Term& record)>;
+using ConsumeDefinition =
+    std::function<void(Category category, std::string_view definition, const erlang::Term& record)>;
 void for_each_definition(Snapshot& snapshot, const DefinitionsHeader& header,
                          const ConsumeDefinition& consume);
 

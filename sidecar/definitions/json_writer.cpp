@@ -22,7 +22,7 @@ using erlang::Tuple;
 constexpr std::size_t longest_integer = 4096;  // bytes of its magnitude
 
 // The text of an atom or binary, or nullptr.
-const std::string* text_of(const Term& term) noexcept {
+const std::string* atom_or_binary_text(const Term& term) noexcept {
     if (const auto* atom = term.as<Atom>()) {
         return &atom->name;
     }
@@ -33,7 +33,7 @@ const std::string* text_of(const Term& term) noexcept {
 bool is_pair(const Term& term) noexcept {
     const auto* tuple = term.as<Tuple>();
     return tuple != nullptr && tuple->elements.size() == 2 &&
-           text_of(tuple->elements[0]) != nullptr;
+           atom_or_binary_text(tuple->elements[0]) != nullptr;
 }
 
 bool is_property_list(const List& list) noexcept {
@@ -41,7 +41,7 @@ bool is_property_list(const List& list) noexcept {
 }
 
 const std::string& member_name(const Term& term) {
-    const auto* name = text_of(term);
+    const auto* name = atom_or_binary_text(term);
     if (name == nullptr) {
         throw UnknownShape("cannot represent the key " + to_string(term) + " in JSON");
     }

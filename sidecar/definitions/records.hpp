@@ -47,6 +47,10 @@ std::string_view name_of(Category category) noexcept;
 // What one of its records is called: "topic permission".
 std::string_view singular_of(Category category) noexcept;
 
+constexpr bool is_permission(Category category) noexcept {
+    return category == Category::permissions || category == Category::topic_permissions;
+}
+
 struct User {
     std::string_view name;
     std::string_view password_hash;  // raw bytes

@@ -23,10 +23,8 @@ void name_by_key(const erlang::Term& key, SkippedRecord& skipped) {
     if (const auto* atom = key.as<erlang::Atom>()) {
         names.push_back(atom->name);
     }
-    const bool user_first = skipped.category == Category::permissions ||
-                            skipped.category == Category::topic_permissions;
     if (names.size() > 1) {
-        const auto vhost = names.begin() + (user_first ? 1 : 0);
+        const auto vhost = names.begin() + (is_permission(skipped.category) ? 1 : 0);
         skipped.vhost = *vhost;
         names.erase(vhost);
     }
@@ -63,6 +61,13 @@ SkippedRecord skipped_record(Category category, const erlang::Term& record,
         name_by_key(*key, skipped);
     }
     return skipped;
+}
+
+bool contains_record(const SkippedRecords& records, Category category, const std::string& vhost,
+                     const std::string& name) {
+    const auto found = records.lower_bound({category, vhost, name, {}, {}});
+    return found != records.end() && found->category == category && found->vhost == vhost &&
+           found->name == name;
 }
 
 std::string describe(const SkippedRecord& record) {

@@ -27,6 +27,9 @@ using SkippedRecords = std::set<SkippedRecord>;
 SkippedRecord skipped_record(Category category, const erlang::Term& record,
                              const UnknownShape& error);
 
+bool contains_record(const SkippedRecords& records, Category category, const std::string& vhost,
+                     const std::string& name);
+
 // `binding "amq.topic -> queue q (k)" in vhost "/" cannot be interpreted: REASON`.
 std::string describe(const SkippedRecord& record);
 

@@ -1,5 +1,8 @@
 #include "sidecar/standby/definition_plan.hpp"
 
+#include "sidecar/definitions/definition_comparison.hpp"
+#include "sidecar/definitions/policy_matching.hpp"
+
 #include <algorithm>
 #include <map>
 #include <tuple>
@@ -21,34 +24,15 @@ int declaration_stage(const DefinitionKey& key) {
     return static_cast<int>(key.category == Category::parameters ? Category::other : key.category);
 }
 
-// With the defaults that releases and tools differ in spelling out.
-Json comparable_metadata(const Definition& vhost) {
-    auto metadata = part_of(vhost.text, "metadata");
-    const auto description = text_of(metadata, "description");
-    const auto tags = metadata.value("tags", Json());
-    return {{"description", description == "undefined" ? "" : description},
-            {"tags", tags.is_array() && !tags.empty() ? tags : Json()},
-            {"protected", metadata.value("protected_from_deletion", Json()) == true}};
-}
-
 // Empty if the vhost names none.
 std::string default_queue_type_of(const Definition& vhost) {
     const auto type = text_of(part_of(vhost.text, "metadata"), "default_queue_type");
     return type == "undefined" ? "" : type;
 }
 
-// RabbitMQ 3.8 has a string of tags, and may have no limits.
-Json comparable_user(const Definition& user) {
-    auto text = user.text;
-    const auto* tags = user.declaration.element(2)->as<erlang::Map>()->find("tags");
-    text["tags"] = tags->as<erlang::Binary>()->bytes;
-    text["limits"] = part_of(text, "limits");
-    return text;
-}
-
 class DefinitionPlanner {
 public:
-    DefinitionPlanner(const DefinitionCatalog& backup, const DefinitionCatalog& standby,
+    DefinitionPlanner(const BrokerMetadata& backup, const BrokerMetadata& standby,
                       const StandbyRules& rules, const StandbyWishes& wishes)
         : backup_(backup),
           standby_(standby),
@@ -87,15 +71,11 @@ private:
             compare_vhost(key, ours, theirs);
             return;
         }
-        const bool is_resource =
-            key.category == Category::queues || key.category == Category::exchanges;
-        if (ours.text == theirs.text ||
-            (is_resource && resource_difference(ours.text, theirs.text).empty()) ||
-            (key.category == Category::users && comparable_user(ours) == comparable_user(theirs))) {
+        if (are_equivalent(key.category, ours, theirs)) {
             return;
         }
         PlannedChange change{Action::change, key, {}, ours.declaration};
-        if (is_resource) {
+        if (key.category == Category::queues || key.category == Category::exchanges) {
             change.removal = theirs.declaration;
         } else if (key.category == Category::users && has_other_limits(ours, theirs)) {
             change.removal = erlang::tuple({erlang::atom("user_limits"), erlang::binary(key.name)});
@@ -116,7 +96,7 @@ private:
         const auto their_type = default_queue_type_of(theirs);
         const bool keeps_type = type.empty() || type == their_type ||
                                 (wishes_.quorum && type == "classic" && their_type == "quorum");
-        if (keeps_type && comparable_metadata(ours) == comparable_metadata(theirs)) {
+        if (keeps_type && are_equivalent(key.category, ours, theirs)) {
             return;
         }
         auto metadata = *ours.declaration.element(2)->as<erlang::Map>();
@@ -192,9 +172,7 @@ private:
         const auto& key = change.key;
         if (key.is_policy()) {
             const auto& all = change.declaration ? plan_.wanted.definitions : standby_.definitions;
-            const auto& text = all.at(key).text;
-            const auto priority = text.value("value", text).value("priority", Json());
-            return priority.is_number() ? ~priority.get<std::int64_t>() : 0;
+            return ~policy_priority(all.at(key));
         }
         if (key.category != Category::bindings || !change.declaration) {
             return 0;
@@ -228,7 +206,7 @@ private:
 
     void compare_rings() {
         for (const auto& [exchange, ring] : backup_.rings) {
-            const DefinitionKey key{Category::exchanges, exchange.vhost, exchange.name};
+            const auto key = exchange_key(exchange);
             const auto theirs = standby_.rings.find(exchange);
             if (!plan_.wanted.definitions.contains(key) || theirs == standby_.rings.end() ||
                 theirs->second == ring) {
@@ -246,8 +224,8 @@ private:
         }
     }
 
-    const DefinitionCatalog& backup_;
-    const DefinitionCatalog& standby_;
+    const BrokerMetadata& backup_;
+    const BrokerMetadata& standby_;
     const StandbyRules& rules_;
     const StandbyWishes& wishes_;
     DefinitionPlan plan_;
@@ -255,13 +233,12 @@ private:
 
 }  // namespace
 
-DefinitionPlan plan_definitions(const DefinitionCatalog& backup, const DefinitionCatalog& standby,
+DefinitionPlan plan_definitions(const BrokerMetadata& backup, const BrokerMetadata& standby,
                                 const StandbyRules& rules, const StandbyWishes& wishes) {
     return DefinitionPlanner(backup, standby, rules, wishes).run();
 }
 
-std::vector<std::string> find_occupants(const DefinitionCatalog& broker,
-                                        const StandbyRules& rules) {
+std::vector<std::string> find_occupants(const BrokerMetadata& broker, const StandbyRules& rules) {
     std::vector<DefinitionKey> keys;
     for (const auto& [key, definition] : broker.definitions) {
         keys.push_back(key);

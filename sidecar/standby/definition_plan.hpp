@@ -33,10 +33,10 @@ struct DefinitionPlan {
     WantedDefinitions wanted;
 };
 
-DefinitionPlan plan_definitions(const DefinitionCatalog& backup, const DefinitionCatalog& standby,
+DefinitionPlan plan_definitions(const BrokerMetadata& backup, const BrokerMetadata& standby,
                                 const StandbyRules& rules, const StandbyWishes& wishes);
 
 // The definitions that keep a broker from becoming a standby, described.
-std::vector<std::string> find_occupants(const DefinitionCatalog& broker, const StandbyRules& rules);
+std::vector<std::string> find_occupants(const BrokerMetadata& broker, const StandbyRules& rules);
 
 }  // namespace hot_backup

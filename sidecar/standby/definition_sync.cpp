@@ -38,15 +38,15 @@ StandbyRules read_standby_rules(PluginTarget& target) {
 
 // The standby as it is now, and what is left to do there.
 struct StandbyComparison {
-    DefinitionCatalog standby;
+    BrokerMetadata standby;
     DefinitionPlan plan;
 };
 
-StandbyComparison compare_with_standby(PluginTarget& target, const DefinitionCatalog& backup,
+StandbyComparison compare_with_standby(PluginTarget& target, const BrokerMetadata& backup,
                                        const StandbyWishes& wishes) {
     BrokerSnapshot stored(*target.plugin());
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    auto standby = read_catalog(snapshot, target.identity().rabbitmq_version);
+    auto standby = read_broker_metadata(snapshot, target.identity().rabbitmq_version);
     auto plan = plan_definitions(backup, standby, read_standby_rules(target), wishes);
     return {std::move(standby), std::move(plan)};
 }
@@ -92,14 +92,13 @@ std::set<QueueName> declare_planned(PluginTarget& target, const DefinitionPlan& 
         if (change.declaration && !change.removal && selected(change.key)) {
             batch.add(change.key, *change.declaration);
             if (change.key.category == Category::queues) {
-                queues.insert({change.key.vhost, change.key.name});
+                queues.insert(change.key.resource());
             }
         }
     }
     batch.submit(target, "declare", refused);
-    std::erase_if(queues, [&](const QueueName& queue) {
-        return refused.contains({Category::queues, queue.vhost, queue.name});
-    });
+    std::erase_if(queues,
+                  [&](const QueueName& queue) { return refused.contains(queue_key(queue)); });
     return queues;
 }
 
@@ -116,12 +115,12 @@ std::map<QueueName, StandbyQueue> queues_in_place(const StandbyComparison& now) 
                     ? quorum_priorities
                     : type == "classic" &&
                           part_of(definition.text, "arguments").contains("x-max-priority");
-            queues[{key.vhost, key.name}] = {type, prioritized};
+            queues[key.resource()] = {type, prioritized};
         }
     }
     for (const auto& change : now.plan.changes) {
         if (change.key.category == Category::queues) {
-            queues.erase({change.key.vhost, change.key.name});
+            queues.erase(change.key.resource());
         }
     }
     return queues;
@@ -159,13 +158,12 @@ void report_outcome(const std::vector<PlannedChange>& planned,
 }
 
 // They are in no queue, and the standby would publish them when they are due.
-void report_delayed_messages(const DefinitionCatalog& backup, Snapshot& snapshot,
+void report_delayed_messages(const BrokerMetadata& backup, Snapshot& snapshot,
                              std::vector<std::string>& problems) {
     std::vector<DelayedMessages> delayed;
-    for (const auto& [key, definition] : backup.definitions) {
-        if (key.category == Category::exchanges &&
-            text_of(definition.text, "type") == delaying_type) {
-            delayed.push_back({.exchange = {{key.vhost, key.name}, {key.vhost, key.name}}});
+    for (const auto& [key, definition] : in_category(backup.definitions, Category::exchanges)) {
+        if (text_of(definition.text, "type") == delaying_type) {
+            delayed.push_back({.exchange = {key.resource(), key.resource()}});
         }
     }
     count_in_metadata(delayed, snapshot, backup.rabbitmq_version);
@@ -196,7 +194,7 @@ void cap_report(std::vector<std::string>& lines) {
 OwnDefinitions survey_empty_broker(PluginTarget& target) {
     BrokerSnapshot stored(*target.plugin());
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    const auto broker = read_catalog(snapshot, target.identity().rabbitmq_version);
+    const auto broker = read_broker_metadata(snapshot, target.identity().rabbitmq_version);
     const auto rules = read_standby_rules(target);
     auto occupants = find_occupants(broker, rules);
     snapshot.for_each(Category::queues, [&](const erlang::Term& record) {
@@ -232,13 +230,13 @@ DefinitionSync::DefinitionSync(PluginTarget& target, OwnDefinitions own, bool qu
 
 DefinitionChanges DefinitionSync::apply(Snapshot& backup, const std::string& rabbitmq_version,
                                         Mode mode, const std::function<void()>& before_change) {
-    auto catalog = read_catalog(backup, rabbitmq_version);
+    auto metadata = read_broker_metadata(backup, rabbitmq_version);
     DefinitionChanges changes;
-    if (mode == Mode::follow && settled_ && !wishes_.promoted && catalog == backup_) {
+    if (mode == Mode::follow && settled_ && !wishes_.promoted && metadata == backup_) {
         changes = *settled_;
     } else {
         settled_.reset();
-        backup_ = std::move(catalog);
+        backup_ = std::move(metadata);
         wishes_.promoted = mode == Mode::promote;
         if (converge(before_change, changes)) {
             settled_.emplace();
@@ -291,7 +289,7 @@ bool DefinitionSync::converge(const std::function<void()>& before_change,
 }
 
 void DefinitionSync::recreate_queue(const QueueName& queue) {
-    const DefinitionKey key{Category::queues, queue.vhost, queue.name};
+    const auto key = queue_key(queue);
     // An interruption from here on leaves the standby without the queue.
     auto settled = std::exchange(settled_, std::nullopt);
     RefusedChanges refused;

@@ -53,7 +53,7 @@ private:
 
     PluginTarget& target_;
     StandbyWishes wishes_;
-    DefinitionCatalog backup_;  // of the last call
+    BrokerMetadata backup_;  // of the last call
     // What the last call has reported, without its changes. None: it has to be repeated.
     std::optional<DefinitionChanges> settled_;
     std::map<QueueName, StandbyQueue> queues_;

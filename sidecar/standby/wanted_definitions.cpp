@@ -33,8 +33,8 @@ Json policy_text(const DefinitionKey& key, const Definition& policy) {
 
 class Wanting {
 public:
-    Wanting(const DefinitionCatalog& backup, const DefinitionCatalog& standby,
-            const StandbyRules& rules, const StandbyWishes& wishes)
+    Wanting(const BrokerMetadata& backup, const BrokerMetadata& standby, const StandbyRules& rules,
+            const StandbyWishes& wishes)
         : backup_(backup), standby_(standby), rules_(rules), wishes_(wishes) {}
 
     WantedDefinitions run() {
@@ -186,9 +186,7 @@ private:
     bool wants_binding(const DefinitionKey& key, const erlang::Term& binding) {
         const auto source = binding_source(binding);
         for (const auto& end : {source, binding_destination(binding)}) {
-            const bool predeclared =
-                end.category == Category::exchanges && end.name.starts_with("amq.");
-            if (predeclared || result_.definitions.contains(end)) {
+            if (end.is_predeclared() || result_.definitions.contains(end)) {
                 continue;
             }
             // What has been left out is a problem already.
@@ -204,32 +202,17 @@ private:
     }
 
     void notice_version_changes() {
-        DefinitionSet set;
-        std::vector<QueueName> queues;
-        for (const auto& [key, definition] : result_.definitions) {
-            if (key.category == Category::queues) {
-                queues.push_back({key.vhost, key.name});
-                set.queues.emplace(queues.back(), definition);
-            } else if (key.category == Category::policies) {
-                try {
-                    set.policies.emplace(QueueName{key.vhost, key.name}, definition);
-                } catch (const UnknownShape&) {
-                    // Only RabbitMQ reads its pattern. At worst, a notice names too many queues.
-                    continue;
-                }
-            }
-        }
-        match_policies(set);
-        for (const auto& change : find_version_changes(set, queues, backup_.rabbitmq_version,
-                                                       standby_.rabbitmq_version)) {
+        const auto queues = match_policies(result_.definitions);
+        for (const auto& change :
+             find_version_changes(queues, backup_.rabbitmq_version, standby_.rabbitmq_version)) {
             for (const auto& queue : change.queues) {
-                notice({Category::queues, queue.vhost, queue.name}, change.what);
+                notice(queue_key(queue), change.what);
             }
         }
     }
 
-    const DefinitionCatalog& backup_;
-    const DefinitionCatalog& standby_;
+    const BrokerMetadata& backup_;
+    const BrokerMetadata& standby_;
     const StandbyRules& rules_;
     const StandbyWishes& wishes_;
     // By what is said, the definitions that it is said of.
@@ -239,6 +222,25 @@ private:
 };
 
 }  // namespace
+
+bool BrokerMetadata::may_have_skipped(const DefinitionKey& key) const {
+    // A record without a readable name can be any of its category.
+    return contains_record(skipped, key.category, key.vhost, key.name) ||
+           contains_record(skipped, key.category, {}, {});
+}
+
+bool BrokerMetadata::operator==(const BrokerMetadata& other) const {
+    return rabbitmq_version == other.rabbitmq_version && rings == other.rings &&
+           skipped == other.skipped &&
+           std::ranges::equal(definitions, other.definitions, [](const auto& a, const auto& b) {
+               return a.second.declaration == b.second.declaration;
+           });
+}
+
+BrokerMetadata read_broker_metadata(Snapshot& snapshot, const std::string& rabbitmq_version) {
+    return {rabbitmq_version, read_all_definitions(snapshot, rabbitmq_version),
+            read_hash_rings(snapshot), snapshot.skipped()};
+}
 
 bool belongs_to_standby(const DefinitionKey& key, const StandbyRules& rules,
                         const OwnDefinitions& own) {
@@ -251,9 +253,8 @@ bool belongs_to_standby(const DefinitionKey& key, const StandbyRules& rules,
             key.name.starts_with("hot_backup_"));
 }
 
-WantedDefinitions want_definitions(const DefinitionCatalog& backup,
-                                   const DefinitionCatalog& standby, const StandbyRules& rules,
-                                   const StandbyWishes& wishes) {
+WantedDefinitions want_definitions(const BrokerMetadata& backup, const BrokerMetadata& standby,
+                                   const StandbyRules& rules, const StandbyWishes& wishes) {
     return Wanting(backup, standby, rules, wishes).run();
 }
 

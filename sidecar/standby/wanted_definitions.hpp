@@ -2,15 +2,32 @@
 // RabbitMQ, and lack what is its own and what is held back until a promotion.
 #pragma once
 
-#include "sidecar/standby/definition_catalog.hpp"
+#include "sidecar/definitions/definition_set.hpp"
 #include "sidecar/standby/standby_state.hpp"
+#include "sidecar/transfer/target/hash_rings.hpp"
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
 
 namespace hot_backup {
+
+// One side of the comparison: the backup or the standby.
+struct BrokerMetadata {
+    std::string rabbitmq_version = {};
+    DefinitionSet definitions = {};
+    std::map<QueueName, HashRing> rings = {};
+    SkippedRecords skipped = {};
+
+    // Whether one of the records that cannot be interpreted may have this key.
+    bool may_have_skipped(const DefinitionKey& key) const;
+    bool operator==(const BrokerMetadata& other) const;
+};
+
+// Throws Error as write_definitions() does.
+BrokerMetadata read_broker_metadata(Snapshot& snapshot, const std::string& rabbitmq_version);
 
 // What the standby accepts, and what it declares by itself.
 struct StandbyRules : DefinitionRules {
@@ -26,7 +43,7 @@ struct StandbyWishes {
 };
 
 struct WantedDefinitions {
-    Definitions definitions;
+    DefinitionSet definitions;
     std::uint64_t held_back = 0;
     std::vector<std::string> problems;  // something is lost
     std::vector<std::string> notices;   // nothing is
@@ -36,9 +53,8 @@ struct WantedDefinitions {
 bool belongs_to_standby(const DefinitionKey& key, const StandbyRules& rules,
                         const OwnDefinitions& own);
 
-WantedDefinitions want_definitions(const DefinitionCatalog& backup,
-                                   const DefinitionCatalog& standby, const StandbyRules& rules,
-                                   const StandbyWishes& wishes);
+WantedDefinitions want_definitions(const BrokerMetadata& backup, const BrokerMetadata& standby,
+                                   const StandbyRules& rules, const StandbyWishes& wishes);
 
 // The first few of `names`, and the number of the others.
 std::string abridged(const std::vector<std::string>& names);

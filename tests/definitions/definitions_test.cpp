@@ -105,11 +105,12 @@ TEST_CASE("definitions are handed out one by one, without those that are left ou
                                durable_exchange(exchange("v", "amq.topic"))}));
     Snapshot snapshot(source, SnapshotIndex::scan(source));
     std::vector<std::string> found;
-    for_each_definition(snapshot, {.rabbitmq_version = "3.10.8"},
-                        [&](std::string_view section, std::string_view definition, const auto&) {
-                            const std::string name = json::parse(definition).at("name");
-                            found.push_back(std::string(section) + " " + name);
-                        });
+    for_each_definition(
+        snapshot, {.rabbitmq_version = "3.10.8"},
+        [&](hot_backup::Category category, std::string_view definition, const auto&) {
+            const std::string name = json::parse(definition).at("name");
+            found.push_back(std::string(name_of(category)) + " " + name);
+        });
     CHECK(found == std::vector<std::string>{"vhosts v", "queues q"});
 }
 

@@ -84,10 +84,10 @@ Term ring(const char* name, const std::vector<const char*>& buckets) {
                   sb::resource("/", "exchange", name), members, integer(buckets.size())});
 }
 
-hot_backup::DefinitionCatalog catalog(const Records& records, const char* version) {
+hot_backup::BrokerMetadata metadata_of(const Records& records, const char* version) {
     sb::MemorySource source(sb::chunk(records));
     hot_backup::Snapshot snapshot(source, hot_backup::SnapshotIndex::scan(source));
-    return hot_backup::read_catalog(snapshot, version);
+    return hot_backup::read_broker_metadata(snapshot, version);
 }
 
 const hot_backup::StandbyRules rules{
@@ -104,7 +104,8 @@ const hot_backup::StandbyWishes following{{{"admin"}, {"site"}, {"/"}}};
 
 hot_backup::DefinitionPlan plan(const Records& backup, const Records& standby,
                                 const hot_backup::StandbyWishes& wishes = following) {
-    return plan_definitions(catalog(backup, "3.13.7"), catalog(standby, "4.2.5"), rules, wishes);
+    return plan_definitions(metadata_of(backup, "3.13.7"), metadata_of(standby, "4.2.5"), rules,
+                            wishes);
 }
 
 // "-" for a removal and "+" for a declaration, then what it concerns.
@@ -347,17 +348,18 @@ TEST_CASE("a hash ring gets the order of the backup") {
 }
 
 TEST_CASE("an empty broker may have users and vhosts, and nothing that carries messages") {
-    CHECK(find_occupants(catalog({user("u"), vhost("v"), permission("u", ".*"), global("g", "1"),
-                                  exchange("amq.topic"), parameter("vhost-limits", "limits"),
-                                  policy("seeded", {"max-length"}, 0, "operator_policy")},
-                                 "4.2.5"),
-                         rules)
-              .empty());
+    CHECK(
+        find_occupants(metadata_of({user("u"), vhost("v"), permission("u", ".*"), global("g", "1"),
+                                    exchange("amq.topic"), parameter("vhost-limits", "limits"),
+                                    policy("seeded", {"max-length"}, 0, "operator_policy")},
+                                   "4.2.5"),
+                       rules)
+            .empty());
     for (const auto& record :
          {queue("q"), sb::with(queue("q"), 2, atom("maybe")), exchange("x", "topic", true),
           binding("amq.topic", "q", "k"), policy("p", {"max-length"}), parameter("shovel", "s")}) {
         INFO(erlang::to_string(record));
-        CHECK(find_occupants(catalog({record}, "4.2.5"), rules).size() == 1);
+        CHECK(find_occupants(metadata_of({record}, "4.2.5"), rules).size() == 1);
     }
 }
 

@@ -15,6 +15,7 @@ namespace missing_definitions_cases {
 
 namespace {
 
+using hot_backup::Category;
 using hot_backup::compare_definitions;
 using hot_backup::DefinitionFinding;
 using hot_backup::DefinitionSet;
@@ -48,13 +49,14 @@ erlang::Term text(const std::string& value) {
 class Builder {
 public:
     Builder() {
-        set.vhosts["v"] = {{{"name", "v"}, {"limits", Json::object()}},
-                           erlang::tuple({erlang::atom("vhost"), text("v"), erlang::map({})})};
+        set[{Category::vhosts, "", "v"}] = {
+            {{"name", "v"}, {"limits", Json::object()}},
+            erlang::tuple({erlang::atom("vhost"), text("v"), erlang::map({})})};
     }
 
     Builder& queue(const std::string& name, const std::string& type = "classic",
                    const Json& arguments = Json::object()) {
-        put(set.queues, name,
+        put(Category::queues,
             {resource(name, type, arguments),
              erlang::tuple({erlang::atom("queue"), text("v"), text(name), text(type),
                             erlang::atom("false"), table(arguments)})});
@@ -62,7 +64,7 @@ public:
     }
     Builder& exchange(const std::string& name, const Json& arguments = Json::object(),
                       const std::string& type = "topic") {
-        put(set.exchanges, name,
+        put(Category::exchanges,
             {resource(name, type, arguments),
              erlang::tuple({erlang::atom("exchange"), text("v"), text(name), text(type),
                             erlang::atom("false"), erlang::atom("false"), table(arguments)})});
@@ -70,7 +72,7 @@ public:
     }
     Builder& binding(const std::string& source, const std::string& destination,
                      const std::string& type = "queue") {
-        set.bindings.push_back(
+        put(Category::bindings,
             {{{"vhost", "v"},
               {"source", source},
               {"destination", destination},
@@ -87,7 +89,7 @@ public:
         for (const auto& [key, value] : definition.items()) {
             defined.push_back(erlang::tuple({text(key), text(value.dump())}));
         }
-        put(set.policies, name,
+        put(Category::policies,
             {{{"vhost", "v"},
               {"name", name},
               {"pattern", pattern},
@@ -99,14 +101,9 @@ public:
                   erlang::list({erlang::tuple({text("definition"), erlang::list(defined)})})})});
         return *this;
     }
-    Builder& other(const std::string& kind, const hot_backup::QueueName& name, const Json& what) {
-        set.others[kind][name] = {what, erlang::tuple({erlang::atom(kind), text(name.name)})};
+    Builder& other(const hot_backup::DefinitionKey& key, const Json& what) {
+        set[key] = {what, erlang::tuple({erlang::atom(singular_of(key.category)), text(key.name)})};
         return *this;
-    }
-
-    const DefinitionSet& matched() {
-        match_policies(set);
-        return set;
     }
 
     DefinitionSet set;
@@ -118,9 +115,9 @@ private:
                 {"durable", true}, {"auto_delete", false}, {"arguments", arguments}};
     }
 
-    template <class Map>
-    static void put(Map& map, const std::string& name, hot_backup::Definition definition) {
-        map.insert_or_assign({"v", name}, typename Map::mapped_type(std::move(definition)));
+    void put(Category category, hot_backup::Definition definition) {
+        definition.position = set.size();
+        set[key_of(category, definition.declaration)] = definition;
     }
 };
 
@@ -140,7 +137,7 @@ std::vector<std::string> lines_of(const hot_backup::DefinitionDifference& differ
 
 std::vector<std::string> compare(Builder& backup, const Builder& target, const std::string& queue,
                                  const std::string& as = {}) {
-    return lines_of(compare_definitions(backup.matched(), target.set,
+    return lines_of(compare_definitions(backup.set, target.set,
                                         {{{"v", queue}, {"v", as.empty() ? queue : as}}}, rules));
 }
 
@@ -149,7 +146,7 @@ std::string declaration(Builder& backup, const std::string& queue, const std::st
                         const hot_backup::DefinitionWishes& wishes = {},
                         const std::string& as = {}) {
     const auto difference = compare_definitions(
-        backup.matched(), {}, {{{"v", queue}, {"v", as.empty() ? queue : as}}}, rules, wishes);
+        backup.set, {}, {{{"v", queue}, {"v", as.empty() ? queue : as}}}, rules, wishes);
     for (const auto& missing : difference.missing) {
         if (difference.findings[missing.finding].kind == kind) {
             return erlang::to_string(missing.declaration, 1000);
@@ -225,7 +222,7 @@ TEST_CASE("a queue of another type is refused, all of them by name") {
     backup.queue("a", "quorum").queue("b", "stream").queue("c");
     target.queue("a").queue("b").queue("c");
     CHECK_THROWS_WITH(
-        compare_definitions(backup.matched(), target.set,
+        compare_definitions(backup.set, target.set,
                             {{{"v", "a"}, {"v", "a"}}, {{"v", "b"}, {"v", "b"}}}, rules),
         "queue a in vhost v is a classic queue, but in the backup it is a quorum queue; queue b in "
         "vhost v is a classic queue, but in the backup it is a stream queue");
@@ -312,11 +309,7 @@ TEST_CASE("what becomes of queues in a later RabbitMQ is said of those that it c
     backup.policy("mirrors", "^mirrored$", "queues", {{"ha-mode", "all"}});
     backup.policy("limits", "^by policy$", "queues", {{"delivery-limit", 3}});
     const auto find = [&](const std::string& from, const std::string& to) {
-        std::vector<hot_backup::QueueName> all;
-        for (const auto& [name, queue] : backup.set.queues) {
-            all.push_back(name);
-        }
-        return find_version_changes(backup.matched(), all, from, to);
+        return find_version_changes(match_policies(backup.set), from, to);
     };
     const auto changes = find("3.13.7", "4.0.0");
     REQUIRE(changes.size() == 2);
@@ -385,10 +378,9 @@ TEST_CASE("a classic queue can become a quorum queue, without what such a queue 
     CHECK(declaration(backup, "q", "queue", {.quorum = true}) ==
           R"({queue,<<"v">>,<<"q">>,<<"quorum">>,false,[{<<"x-max-length">>,long,5}]})");
     target.queue("q", "quorum");
-    CHECK_THROWS(
-        compare_definitions(backup.matched(), target.set, {{{"v", "q"}, {"v", "q"}}}, rules));
-    CHECK_NOTHROW(compare_definitions(backup.matched(), target.set, {{{"v", "q"}, {"v", "q"}}},
-                                      rules, {.quorum = true}));
+    CHECK_THROWS(compare_definitions(backup.set, target.set, {{{"v", "q"}, {"v", "q"}}}, rules));
+    CHECK_NOTHROW(compare_definitions(backup.set, target.set, {{{"v", "q"}, {"v", "q"}}}, rules,
+                                      {.quorum = true}));
 }
 
 TEST_CASE("users, permissions and parameters come on request") {
@@ -396,13 +388,14 @@ TEST_CASE("users, permissions and parameters come on request") {
     Builder target;
     backup.queue("q").exchange("apart").policy("none", "^nothing$", "all", {{"max-length", 1}});
     for (const auto* user : {"ann", "bob", "eve"}) {
-        backup.other("user", {"", user}, {{"name", user}, {"password_hash", "secret"}});
-        backup.other("permission", {"v", std::string("of ") + user}, {{"user", user}});
+        backup.other({Category::users, "", user}, {{"name", user}, {"password_hash", "secret"}});
+        backup.other({Category::permissions, "v", user, user}, {{"user", user}});
     }
-    target.other("user", {"", "ann"}, {{"name", "ann"}, {"password_hash", "other secret"}});
+    target.other({Category::users, "", "ann"},
+                 {{"name", "ann"}, {"password_hash", "other secret"}});
     const auto compare_with = [&](const hot_backup::DefinitionWishes& wishes) {
-        return lines_of(compare_definitions(backup.matched(), target.set,
-                                            {{{"v", "q"}, {"v", "q"}}}, rules, wishes));
+        return lines_of(
+            compare_definitions(backup.set, target.set, {{{"v", "q"}, {"v", "q"}}}, rules, wishes));
     };
     CHECK(compare_with({}) == Lines{"same vhost v", "missing queue q"});
     CHECK(compare_with({.permissions = true}) ==
@@ -420,17 +413,16 @@ TEST_CASE("a topic permission is declared after its exchange") {
     Builder backup;
     const Builder target;
     backup.queue("q").exchange("restricted").exchange("apart");
-    backup.other("user", {"", "ann"}, {{"name", "ann"}});
-    backup.other("topic permission", {"v", "of ann"},
+    backup.other({Category::users, "", "ann"}, {{"name", "ann"}});
+    backup.other({Category::topic_permissions, "v", "ann restricted", "ann"},
                  {{"user", "ann"}, {"exchange", "restricted"}});
-    const auto difference =
-        compare_definitions(backup.matched(), target.set, {{{"v", "q"}, {"v", "q"}}}, rules,
-                            {.users = true, .permissions = true});
+    const auto difference = compare_definitions(backup.set, target.set, {{{"v", "q"}, {"v", "q"}}},
+                                                rules, {.users = true, .permissions = true});
     Lines order;
     for (const auto& missing : difference.missing) {
         order.push_back(difference.findings[missing.finding].name);
     }
-    CHECK(order == Lines{"ann", "restricted", "of ann", "q"});
+    CHECK(order == Lines{"ann", "restricted", "of ann for exchange restricted", "q"});
 }
 
 TEST_CASE("state of plugins that a restore leaves behind is named") {
@@ -438,11 +430,12 @@ TEST_CASE("state of plugins that a restore leaves behind is named") {
     Builder backup;
     backup.queue(shard).queue("mqtt-will-meter").queue("plain");
     backup.exchange("images", Json::object(), "x-modulus-hash").binding("images", shard);
-    backup.other("parameter", {"v", "shovel s"}, {{"component", "shovel"}});
+    backup.other({Category::parameters, "v", "shovel s", "shovel"}, {{"component", "shovel"}});
     auto with_sharding = rules;
     with_sharding.exchange_types.insert("x-modulus-hash");
     std::vector<hot_backup::QueueMove> queues;
-    for (const auto& [name, definition] : backup.matched().queues) {
+    const auto matched = match_policies(backup.set);
+    for (const auto& [name, definition] : matched) {
         queues.push_back({name, name});
     }
     const auto kinds = [&](const Builder& target, const hot_backup::DefinitionWishes& wishes) {
@@ -466,7 +459,8 @@ TEST_CASE("queues that will not last are named, with the shorter of two times") 
     backup.queue("fleeting", "classic", {{"x-message-ttl", 500}});
     backup.policy("p", "^brief$", "queues", {{"expires", 30000}});
     std::vector<hot_backup::RestoredQueue> queues;
-    for (const auto& [name, definition] : backup.matched().queues) {
+    const auto matched = match_policies(backup.set);
+    for (const auto& [name, definition] : matched) {
         queues.push_back({name, &definition});
     }
     const auto notices = find_lifetimes(queues);

@@ -47,23 +47,24 @@ public:
         DefinitionSet found;
         for (const auto& vhost : scope.vhosts) {
             channel_in(vhost);
-            found.vhosts[vhost] = {};
+            found[{Category::vhosts, {}, vhost}] = {};
         }
         // Any type may be there: the broker tells only when one is declared.
-        for (const auto& [name, exchange] : backup.exchanges) {
+        for (const auto& [key, exchange] : in_category(backup, Category::exchanges)) {
             exchange_types_.insert(text_of(exchange.text, "type"));
         }
         const auto rules = definition_rules();
         for (const auto& needed : compare_definitions(backup, found, queues, rules).findings) {
-            const auto ours = backup.exchanges.find({needed.vhost, needed.name});
-            if (needed.kind == "exchange" && ours != backup.exchanges.end() &&
-                has_exchange(ours->first)) {
-                found.exchanges.emplace(ours->first, compared(ours->second));
+            const auto ours = backup.find({Category::exchanges, needed.vhost, needed.name});
+            if (needed.kind == "exchange" && ours != backup.end() &&
+                has_exchange(ours->first.resource())) {
+                found.emplace(ours->first, compared(ours->second));
             }
         }
         for (const auto& [from, to] : queues) {
             if (has_queue(to)) {
-                found.queues.emplace(to, compared_queue(backup.queues.at(from), to.name, rules));
+                found.emplace(queue_key(to),
+                              compared_queue(backup.at(queue_key(from)), to.name, rules));
             }
         }
         return found;

@@ -2,7 +2,7 @@
 // before anybody looks.
 #pragma once
 
-#include "sidecar/definitions/definition_set.hpp"
+#include "sidecar/definitions/policy_matching.hpp"
 #include "sidecar/transfer/definitions/queue_notice.hpp"
 
 #include <chrono>

@@ -1,7 +1,9 @@
 #include "sidecar/transfer/definitions/missing_definitions.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/definitions/declaration.hpp"
+#include "sidecar/definitions/definition_comparison.hpp"
 #include "sidecar/transfer/definitions/adaptation.hpp"
 
 #include <algorithm>
@@ -16,7 +18,7 @@ namespace {
 using State = DefinitionFinding::State;
 
 // The plugin that brings an exchange type, where it is one of RabbitMQ's own or widely used.
-std::string_view plugin_of(std::string_view exchange_type) {
+std::string_view exchange_type_plugin(std::string_view exchange_type) {
     constexpr std::array<std::pair<std::string_view, std::string_view>, 8> plugins{
         {{"x-consistent-hash", "rabbitmq_consistent_hash_exchange"},
          {"x-delayed-message", "rabbitmq_delayed_message_exchange"},
@@ -31,15 +33,42 @@ std::string_view plugin_of(std::string_view exchange_type) {
     return found == plugins.end() ? std::string_view() : found->second;
 }
 
-class Comparison {
-public:
-    Comparison(const DefinitionSet& backup, const DefinitionSet& target,
-               const DefinitionRules& rules, const DefinitionWishes& wishes)
-        : backup_(backup), target_(target), rules_(rules), wishes_(wishes) {
-        for (const auto& binding : backup.bindings) {
-            bindings_to_[destination_of(binding.text)].push_back(&binding);
+DefinitionFinding finding_for(const DefinitionKey& key, State state, const std::string& detail) {
+    DefinitionFinding finding{state, std::string(singular_of(key.category)), key.vhost, key.name,
+                              detail};
+    if (key.category == Category::vhosts) {
+        finding.vhost = key.name;
+    } else if (key.is_parameter("vhost-limits")) {
+        finding.kind = "limits";
+        finding.name = key.vhost;
+    } else if (is_permission(key.category)) {
+        if (key.category == Category::topic_permissions) {
+            finding.name.insert(replace_invalid_utf8(key.qualifier).size(), " for exchange");
         }
-        for (const auto& binding : target.bindings) {
+        finding.name = "of " + finding.name;
+    }
+    return finding;
+}
+
+// A cluster keeps its own name, tags and backup settings.
+bool is_cluster_setting(const DefinitionKey& key) {
+    return key.category == Category::global_parameters &&
+           (key.name.starts_with("cluster_") || key.name == "hot_backup");
+}
+
+class MissingDefinitionFinder {
+public:
+    MissingDefinitionFinder(const DefinitionSet& backup, const DefinitionSet& target,
+                            const DefinitionRules& rules, const DefinitionWishes& wishes)
+        : backup_(backup),
+          target_(target),
+          rules_(rules),
+          wishes_(wishes),
+          queues_(match_policies(backup)) {
+        for (const auto& binding : in_category(backup, Category::bindings)) {
+            bindings_to_[destination_of(binding)].emplace(binding.second.position, &binding);
+        }
+        for (const auto& [key, binding] : in_category(target, Category::bindings)) {
             known_bindings_.insert(to_line(binding.text));
         }
     }
@@ -63,40 +92,40 @@ public:
         bindings();
         limits();
         if (wishes_.users) {
-            others("user");
+            others(Category::users);
         }
         if (wishes_.permissions) {
-            others("permission");
-            others("topic permission");
+            others(Category::permissions);
+            others(Category::topic_permissions);
         }
         if (wishes_.parameters) {
-            others("parameter");
-            others("global parameter");
+            others(Category::parameters);
+            others(Category::global_parameters);
         }
         sort_missing();
         return std::move(result_);
     }
 
 private:
-    // The name of an exchange or a policy, with its vhost.
-    using Name = QueueName;
-    // "queue" or "exchange", and its name.
-    using Destination = std::pair<std::string, Name>;
+    using Key = DefinitionKey;
+    using Entry = DefinitionSet::value_type;
 
-    static Destination destination_of(const Json& binding) {
-        return {text_of(binding, "destination_type"),
-                {text_of(binding, "vhost"), text_of(binding, "destination")}};
+    static Key source_of(const Entry& binding) {
+        return as_exported(binding_source(binding.second.declaration));
+    }
+    static Key destination_of(const Entry& binding) {
+        return as_exported(binding_destination(binding.second.declaration));
     }
 
     void check_types(const std::vector<QueueMove>& queues) const {
         std::string wrong;
         for (const auto& move : queues) {
-            const auto found = target_.queues.find(move.to);
-            if (found == target_.queues.end()) {
+            const auto found = target_.find(queue_key(move.to));
+            if (found == target_.end()) {
                 continue;
             }
-            const auto& ours = backup_.queues.at(move.from);
-            const auto& theirs = found->second.type;
+            const auto& ours = queues_.at(move.from);
+            const auto theirs = text_of(found->second.text, "type");
             if (ours.type != theirs && !(theirs == "quorum" && may_be_quorum(ours, wishes_))) {
                 wrong += (wrong.empty() ? "" : "; ") + describe(move.to) + " is a " + theirs +
                          " queue, but in the backup it is a " + ours.type + " queue";
@@ -119,66 +148,75 @@ private:
         });
     }
 
-    void find(State state, const std::string& kind, const std::string& vhost,
-              const std::string& name, const std::string& detail = {}) {
-        result_.findings.push_back({state, kind, vhost, name, detail});
+    void find(State state, const Key& key, const std::string& detail = {}) {
+        result_.findings.push_back(finding_for(key, state, detail));
     }
 
-    void find_existing(const std::string& kind, const Name& name, const Json& ours,
-                       const Definition& theirs) {
-        const auto what =
-            theirs.verdict ? theirs.verdict->detail : resource_difference(ours, theirs.text);
-        const bool same = theirs.verdict ? theirs.verdict->same : what.empty();
-        find(same ? State::same : State::differs, kind, name.vhost, name.name, what);
+    // Returns false if the target does not have the definition.
+    bool report_existing(const Key& key, const Definition& ours) {
+        const auto found = target_.find(key);
+        if (found == target_.end()) {
+            return false;
+        }
+        const auto& theirs = found->second;
+        // Users and parameters get no detail, because they may contain passwords.
+        DefinitionVerdict verdict{ours.text == theirs.text, {}};
+        if (theirs.verdict) {
+            verdict = *theirs.verdict;
+        } else if (key.category == Category::queues || key.category == Category::exchanges) {
+            verdict.detail = resource_difference(ours.text, theirs.text);
+            verdict.same = verdict.detail.empty();
+        } else if (key.category == Category::policies && !verdict.same) {
+            verdict.detail = "it is " + to_line(theirs.text);
+        }
+        find(verdict.same ? State::same : State::differs, key, verdict.detail);
+        return true;
     }
 
-    void declare(const std::string& kind, const std::string& vhost, const std::string& name,
-                 erlang::Term declaration, const std::string& detail = {}) {
+    void declare(const Key& key, erlang::Term declaration, const std::string& detail = {}) {
         result_.missing.push_back({result_.findings.size(), std::move(declaration)});
-        find(State::missing, kind, vhost, name, detail);
+        find(State::missing, key, detail);
     }
 
     void vhost(const std::string& name) {
         if (!vhosts_.insert(name).second) {
             return;
         }
-        if (target_.vhosts.contains(name)) {
-            find(State::same, "vhost", name, name);
-        } else if (const auto ours = backup_.vhosts.find(name); ours != backup_.vhosts.end()) {
-            declare("vhost", name, name, ours->second.declaration);
+        const Key key{Category::vhosts, {}, name};
+        if (target_.contains(key)) {
+            find(State::same, key);
+        } else if (backup_.contains(key)) {
+            declare(key, backup_.at(key).declaration);
         }
     }
 
-    // They might keep what comes back from being declared.
+    // Only a vhost that the restore creates gets its limits.
     void limits() {
-        for (const auto& vhost : vhosts_) {
-            const auto found = backup_.limits.find(vhost);
-            if (found != backup_.limits.end() && !target_.vhosts.contains(vhost)) {
-                declare("limits", vhost, vhost, found->second.declaration);
+        for (const auto& [key, ours] : in_category(backup_, Category::parameters)) {
+            if (key.is_parameter("vhost-limits") && vhosts_.contains(key.vhost) &&
+                !target_.contains({Category::vhosts, {}, key.vhost})) {
+                declare(key, ours.declaration);
             }
         }
     }
 
     void queue(const QueueMove& move) {
-        const auto& ours = backup_.queues.at(move.from);
-        Definition adapted{ours.text, ours.declaration};
+        auto adapted = backup_.at(queue_key(move.from));
         const auto refused = drop_settings(adapted, [&](const std::string& key) {
             return rules_.refused_arguments.contains(key);
         });
-        const auto found = target_.queues.find(move.to);
-        if (found != target_.queues.end()) {
-            find_existing("queue", move.to, adapted.text, found->second);
+        if (report_existing(queue_key(move.to), adapted)) {
             return;
         }
         rename_queue(adapted.declaration, move.to.name);
         auto detail = without(refused, "refuses");
-        if (wishes_.quorum && ours.type == "classic") {
+        if (wishes_.quorum && queues_.at(move.from).type == "classic") {
             const auto lost = convert_to_quorum(adapted, rules_);
             detail +=
                 std::string(detail.empty() ? "" : "; ") + "as a quorum queue" +
                 (lost.empty() ? "" : ", without " + lost + ", which quorum queues do not support");
         }
-        declare("queue", move.to.vhost, move.to.name, std::move(adapted.declaration), detail);
+        declare(queue_key(move.to), std::move(adapted.declaration), detail);
     }
 
     // Empty when there are none.
@@ -188,136 +226,124 @@ private:
 
     // What belongs to a queue.
     void collect(const QueueMove& move) {
-        const auto& queue = backup_.queues.at(move.from);
+        const auto& queue = queues_.at(move.from);
         const auto& vhost = move.from.vhost;
         for (const auto* policy : queue.policies) {
-            policies_.insert({vhost, text_of(policy->text, "name")});
+            policies_.insert({Category::policies, vhost, text_of(policy->text, "name")});
             add_exchange(vhost,
                          text_of(part_of(policy->text, "definition"), "dead-letter-exchange"));
         }
         add_exchange(vhost, text_of(part_of(queue.text, "arguments"), "x-dead-letter-exchange"));
         if (move.from == move.to) {
-            collect_bindings({"queue", move.from});
+            collect_bindings(queue_key(move.from));
         }
     }
 
     void collect_everything() {
-        for (const auto& [name, definition] : backup_.vhosts) {
-            vhost(name);
-        }
-        for (const auto& [name, policy] : backup_.policies) {
-            policies_.insert(name);
-        }
-        for (const auto& [name, exchange] : backup_.exchanges) {
-            if (add_exchange(name.vhost, name.name)) {
-                collect_bindings({"exchange", name});
+        for (const auto& [key, definition] : backup_) {
+            if (key.category == Category::vhosts) {
+                vhost(key.name);
+            } else if (key.category == Category::policies) {
+                policies_.insert(key);
+            } else if (key.category == Category::exchanges && exchanges_.insert(key).second) {
+                collect_bindings(key);
             }
         }
     }
 
     // From 4.3.2, RabbitMQ rejects a topic permission for an exchange that does not exist.
     void collect_restricted_exchanges() {
-        const auto permissions = backup_.others.find("topic permission");
-        if (permissions == backup_.others.end()) {
-            return;
-        }
-        for (const auto& [name, permission] : permissions->second) {
-            const auto exchange = text_of(permission.text, "exchange");
-            if (backup_.exchanges.contains({name.vhost, exchange}) &&
-                has_user(text_of(permission.text, "user"))) {
-                add_exchange(name.vhost, exchange);
+        for (const auto& [key, permission] : in_category(backup_, Category::topic_permissions)) {
+            const Key exchange{Category::exchanges, key.vhost,
+                               text_of(permission.text, "exchange")};
+            if (backup_.contains(exchange) && has_user(text_of(permission.text, "user"))) {
+                exchanges_.insert(exchange);
             }
         }
     }
 
     // What leads to a queue or an exchange, directly or through others.
-    void collect_bindings(const Destination& destination) {
-        const auto found = bindings_to_.find(destination);
-        if (found == bindings_to_.end()) {
-            return;
-        }
-        for (const auto* binding : found->second) {
+    void collect_bindings(const Key& destination) {
+        for (const auto& [position, binding] : bindings_to_[destination]) {
             bindings_.push_back(binding);
-            const Name source{destination.second.vhost, text_of(binding->text, "source")};
-            if (add_exchange(source.vhost, source.name)) {
-                collect_bindings({"exchange", source});
+            if (const auto source = source_of(*binding); exchanges_.insert(source).second) {
+                collect_bindings(source);
             }
         }
     }
 
     // Whether it was not known yet.
     bool add_exchange(const std::string& vhost, const std::string& name) {
-        return !name.empty() && exchanges_.insert({vhost, name}).second;
+        return !name.empty() && exchanges_.insert({Category::exchanges, vhost, name}).second;
     }
 
     // Alternate exchanges, and theirs.
     void follow_exchanges() {
-        std::vector<Name> todo(exchanges_.begin(), exchanges_.end());
+        std::vector<Key> todo(exchanges_.begin(), exchanges_.end());
         while (!todo.empty()) {
             const auto name = todo.back();
             todo.pop_back();
-            const auto found = backup_.exchanges.find(name);
-            if (found == backup_.exchanges.end()) {
+            const auto found = backup_.find(name);
+            if (found == backup_.end()) {
                 continue;
             }
             const auto next =
                 text_of(part_of(found->second.text, "arguments"), "alternate-exchange");
             if (add_exchange(name.vhost, next)) {
-                todo.push_back({name.vhost, next});
+                todo.push_back({Category::exchanges, name.vhost, next});
             }
         }
     }
 
     void policies() {
         for (const auto& name : policies_) {
-            const auto& ours = backup_.policies.at(name);
+            const auto& ours = backup_.at(name);
             if (rules_.only_amqp) {
-                find(State::withheld, "policy", name.vhost, name.name,
+                find(State::withheld, name,
                      "AMQP cannot declare policies; it defines " +
                          to_line(part_of(ours.text, "definition")));
                 continue;
             }
-            Definition adapted{ours.text, ours.declaration};
+            auto adapted = ours;
             const auto unknown = drop_settings(
                 adapted, [&](const std::string& key) { return !rules_.policy_keys.contains(key); });
-            const auto found = target_.policies.find(name);
-            if (found != target_.policies.end()) {
-                const bool same = found->second.text == adapted.text;
-                find(same ? State::same : State::differs, "policy", name.vhost, name.name,
-                     same ? "" : "it is " + to_line(found->second.text));
-            } else if (!unknown.empty() && adapted.text["definition"].empty()) {
-                find(State::withheld, "policy", name.vhost, name.name,
+            if (report_existing(name, adapted)) {
+                continue;
+            }
+            if (!unknown.empty() && adapted.text["definition"].empty()) {
+                find(State::withheld, name,
                      rules_.rabbitmq + " does not support " + unknown +
                          (has_weaker(ours) ? "; policies of lower priority may apply in its place"
                                            : ""));
-            } else if (const auto other = existing_match(name.vhost, ours); !other.empty()) {
-                find(State::withheld, "policy", name.vhost, name.name,
-                     "it would change " + other + ", which exists");
+            } else if (const auto other = existing_match(name.vhost, PolicyMatcher(ours));
+                       !other.empty()) {
+                find(State::withheld, name, "it would change " + other + ", which exists");
             } else {
-                declare("policy", name.vhost, name.name, std::move(adapted.declaration),
-                        without(unknown, "does not support"));
+                declare(name, std::move(adapted.declaration), without(unknown, "does not support"));
             }
         }
     }
 
     // Only one policy applies to a queue: one that is not there any more uncovers another.
-    bool has_weaker(const PolicyDefinition& policy) const {
-        return std::ranges::any_of(backup_.queues, [&](const auto& queue) {
+    bool has_weaker(const Definition& policy) const {
+        return std::ranges::any_of(queues_, [&](const auto& queue) {
             const auto& all = queue.second.policies;
             const auto found = std::ranges::find(all, &policy);
             return found != all.end() && all.size() > 1 &&
-                   (std::next(found) != all.end() || all.front()->priority == policy.priority);
+                   (std::next(found) != all.end() ||
+                    policy_priority(*all.front()) == policy_priority(policy));
         });
     }
 
     // What of the target a policy would apply to; empty when nothing.
-    std::string existing_match(const std::string& vhost, const PolicyDefinition& policy) const {
-        for (const auto& [name, queue] : target_.queues) {
-            if (name.vhost == vhost && policy.applies_to_queue(name.name, queue.type)) {
+    std::string existing_match(const std::string& vhost, const PolicyMatcher& policy) const {
+        for (const auto& [name, queue] : in_category(target_, Category::queues)) {
+            if (name.vhost == vhost &&
+                policy.applies_to_queue(name.name, text_of(queue.text, "type"))) {
                 return "queue " + name.name;
             }
         }
-        for (const auto& [name, exchange] : target_.exchanges) {
+        for (const auto& [name, exchange] : in_category(target_, Category::exchanges)) {
             if (name.vhost == vhost && policy.applies_to_exchange(name.name)) {
                 return "exchange " + name.name;
             }
@@ -325,121 +351,100 @@ private:
         return {};
     }
 
-    // Every vhost has those of amq.*.
-    static bool is_own(const Name& exchange) { return exchange.name.starts_with("amq."); }
-
-    bool exists(const Name& exchange) const {
-        return is_own(exchange) || target_.exchanges.contains(exchange);
+    bool exists(const Key& exchange) const {
+        return exchange.is_predeclared() || target_.contains(exchange);
     }
 
     // Internal ones are in no definitions.
-    bool is_unknown(const Name& exchange) const {
-        return !exists(exchange) && !backup_.exchanges.contains(exchange);
+    bool is_unknown(const Key& exchange) const {
+        return !exists(exchange) && !backup_.contains(exchange);
     }
 
     // Whether the target has no exchanges of its type.
-    bool is_foreign(const Name& exchange) const {
-        const auto ours = backup_.exchanges.find(exchange);
-        return !exists(exchange) && ours != backup_.exchanges.end() &&
+    bool is_foreign(const Key& exchange) const {
+        const auto ours = backup_.find(exchange);
+        return !exists(exchange) && ours != backup_.end() &&
                !rules_.exchange_types.contains(text_of(ours->second.text, "type"));
     }
 
     std::string reason_against_type(const std::string& type) const {
-        const auto plugin = plugin_of(type);
+        const auto plugin = exchange_type_plugin(type);
         return rules_.rabbitmq + " has no exchanges of type " + type + ": enable " +
                (plugin.empty() ? "the plugin that provides them" : std::string(plugin)) +
                ", and restore again";
     }
 
     void exchanges() {
-        for (const auto& name : exchanges_) {
-            const auto ours = backup_.exchanges.find(name);
-            const auto theirs = target_.exchanges.find(name);
-            if (is_unknown(name)) {
-                find(State::withheld, "exchange", name.vhost, name.name,
-                     "the backup's definitions do not have it");
-            } else if (is_foreign(name)) {
-                find(State::withheld, "exchange", name.vhost, name.name,
-                     reason_against_type(text_of(ours->second.text, "type")));
-            } else if (ours == backup_.exchanges.end()) {
-                continue;
-            } else if (theirs == target_.exchanges.end()) {
-                declare("exchange", name.vhost, name.name, ours->second.declaration);
-            } else {
-                find_existing("exchange", name, ours->second.text, theirs->second);
+        for (const auto& key : exchanges_) {
+            const auto ours = backup_.find(key);
+            if (is_unknown(key)) {
+                find(State::withheld, key, "the backup's definitions do not have it");
+            } else if (is_foreign(key)) {
+                find(State::withheld, key, reason_against_type(text_of(ours->second.text, "type")));
+            } else if (ours != backup_.end() && !report_existing(key, ours->second)) {
+                declare(key, ours->second.declaration);
             }
         }
     }
 
     void bindings() {
         for (const auto* binding : bindings_) {
-            const auto [type, destination] = destination_of(binding->text);
-            const Name source{destination.vhost, text_of(binding->text, "source")};
-            const auto title = binding_title(binding->text);
-            const bool to_exchange = type == "exchange";
-            if (known_bindings_.contains(to_line(binding->text))) {
-                find(State::same, "binding", destination.vhost, title);
+            const auto& [key, ours] = *binding;
+            const auto source = source_of(*binding);
+            const auto destination = destination_of(*binding);
+            const bool to_exchange = destination.category == Category::exchanges;
+            if (known_bindings_.contains(to_line(ours.text))) {
+                find(State::same, key);
             } else if (is_unknown(source) || (to_exchange && is_unknown(destination))) {
-                find(State::withheld, "binding", destination.vhost, title,
-                     "the backup's definitions do not have its exchange");
+                find(State::withheld, key, "the backup's definitions do not have its exchange");
             } else if (is_foreign(source) || (to_exchange && is_foreign(destination))) {
-                find(State::withheld, "binding", destination.vhost, title,
-                     "its exchange is not declared");
+                find(State::withheld, key, "its exchange is not declared");
             } else if (to_exchange && exists(destination)) {
                 // Live messages would come to whatever else is behind that exchange.
-                find(State::withheld, "binding", destination.vhost, title,
+                find(State::withheld, key,
                      "it would route messages to exchange " + destination.name + ", which exists");
             } else {
                 const bool may_exist =
-                    rules_.only_amqp && exists(source) && target_.queues.contains(destination);
-                declare("binding", destination.vhost, title, binding->declaration,
+                    rules_.only_amqp && exists(source) && target_.contains(destination);
+                declare(key, ours.declaration,
                         may_exist ? "unless it exists, which AMQP cannot tell" : "");
             }
         }
     }
 
-    void others(const std::string& kind) {
-        static const std::map<QueueName, Definition> none;
-        const auto all_of = [&](const DefinitionSet& set) -> const std::map<Name, Definition>& {
-            const auto found = set.others.find(kind);
-            return found == set.others.end() ? none : found->second;
-        };
-        const auto& theirs = all_of(target_);
-        for (const auto& [name, ours] : all_of(backup_)) {
-            const auto found = theirs.find(name);
-            if (found != theirs.end()) {
-                // Not how it differs: passwords are among these.
-                find(found->second.text == ours.text ? State::same : State::differs, kind,
-                     name.vhost, name.name);
-            } else if (const auto user = text_of(ours.text, "user");
-                       kind.ends_with("permission") && !has_user(user)) {
-                find(State::withheld, kind, name.vhost, name.name,
-                     "user " + user + " does not exist");
+    void others(Category category) {
+        for (const auto& [key, ours] : in_category(backup_, category)) {
+            if (key.is_parameter("vhost-limits") || is_cluster_setting(key) ||
+                report_existing(key, ours)) {
+                continue;
+            }
+            if (const auto user = text_of(ours.text, "user");
+                is_permission(category) && !has_user(user)) {
+                find(State::withheld, key, "user " + user + " does not exist");
             } else {
-                declare(kind, name.vhost, name.name, ours.declaration);
+                declare(key, ours.declaration);
             }
         }
     }
 
-    // The target does, or will have.
+    // Whether the target has the user after the restore.
     bool has_user(const std::string& user) const {
-        const auto is_in = [&](const DefinitionSet& set) {
-            const auto users = set.others.find("user");
-            return users != set.others.end() && users->second.contains({"", user});
-        };
-        return is_in(target_) || (wishes_.users && is_in(backup_));
+        const Key key{Category::users, {}, user};
+        return target_.contains(key) || (wishes_.users && backup_.contains(key));
     }
 
     const DefinitionSet& backup_;
     const DefinitionSet& target_;
     const DefinitionRules& rules_;
     const DefinitionWishes& wishes_;
-    std::map<Destination, std::vector<const Definition*>> bindings_to_;
+    const QueueDefinitions queues_;
+    std::map<Key, std::map<std::size_t, const Entry*>> bindings_to_;  // by destination and position
+    // The target's bindings as JSON, which ignores the order and AMQP types of their arguments.
     std::set<std::string> known_bindings_;
     std::set<std::string> vhosts_;
-    std::set<Name> policies_;
-    std::set<Name> exchanges_;
-    std::vector<const Definition*> bindings_;
+    std::set<Key> policies_;
+    std::set<Key> exchanges_;
+    std::vector<const Entry*> bindings_;
     DefinitionDifference result_;
 };
 
@@ -453,7 +458,7 @@ DefinitionDifference compare_definitions(const DefinitionSet& backup, const Defi
                                          const std::vector<QueueMove>& queues,
                                          const DefinitionRules& rules,
                                          const DefinitionWishes& wishes) {
-    return Comparison(backup, target, rules, wishes).compare(queues);
+    return MissingDefinitionFinder(backup, target, rules, wishes).compare(queues);
 }
 
 }  // namespace hot_backup

@@ -8,7 +8,7 @@
 // or exchange is withheld.
 #pragma once
 
-#include "sidecar/definitions/definition_set.hpp"
+#include "sidecar/definitions/policy_matching.hpp"
 
 #include <cstddef>
 #include <set>
@@ -21,9 +21,7 @@ struct DefinitionFinding {
     // `refused`: the broker did not take it.
     enum class State { missing, same, differs, withheld, refused };
     State state = State::missing;
-    // "vhost", "policy", "exchange", "queue", "binding", "limits", and those of
-    // DefinitionSet::others.
-    std::string kind;
+    std::string kind;  // singular_of() its category, or "limits"
     std::string vhost;
     std::string name;
     std::string detail;  // of what differs or is withheld, and of what is declared in part only
@@ -76,8 +74,7 @@ struct QueueMove {
 };
 
 // Error usage: a queue exists with another type than in the backup; it names all of these. One that
-// was mirrored may have become a quorum queue. The policies of the backup are matched
-// (match_policies()).
+// was mirrored may have become a quorum queue.
 DefinitionDifference compare_definitions(const DefinitionSet& backup, const DefinitionSet& target,
                                          const std::vector<QueueMove>& queues,
                                          const DefinitionRules& rules,

@@ -19,11 +19,9 @@ std::set<QueueName> changed_exchanges(const DefinitionDifference& difference) {
 void name_exchange_state(const DefinitionDifference& difference, const DefinitionSet& backup,
                          const DefinitionSet& target, std::vector<StateNotice>& notices) {
     for (const auto& name : changed_exchanges(difference)) {
-        const auto found = backup.exchanges.find(name);
-        const auto type =
-            found == backup.exchanges.end() ? "" : text_of(found->second.text, "type");
+        const auto type = exchange_type_in(backup, name);
         const auto title = "exchange " + name.name + " in vhost " + name.vhost;
-        if (type == "x-recent-history" && !target.exchanges.contains(name)) {
+        if (type == "x-recent-history" && !target.contains(exchange_key(name))) {
             notices.push_back({"recent_history", name.vhost, name.name, false,
                                title + " starts with an empty recent history: the messages that "
                                        "it had cached for new bindings are left behind"});
@@ -57,18 +55,11 @@ void name_queue_state(const DefinitionDifference& difference, std::vector<StateN
 
 void name_parameters(const DefinitionSet& backup, const DefinitionSet& target,
                      const std::set<std::string>& vhosts, std::vector<StateNotice>& notices) {
-    const auto ours = backup.others.find("parameter");
-    const auto theirs = target.others.find("parameter");
-    if (ours == backup.others.end()) {
-        return;
-    }
-    for (const auto& [name, parameter] : ours->second) {
-        const auto component = text_of(parameter.text, "component");
-        if (vhosts.contains(name.vhost) &&
-            (component == "shovel" || component.starts_with("federation-")) &&
-            (theirs == target.others.end() || !theirs->second.contains(name))) {
-            notices.push_back({"parameter", name.vhost, name.name, false,
-                               name.name + " in vhost " + name.vhost +
+    for (const auto& [key, parameter] : in_category(backup, Category::parameters)) {
+        if (vhosts.contains(key.vhost) && !target.contains(key) &&
+            (key.qualifier == "shovel" || key.qualifier.starts_with("federation-"))) {
+            notices.push_back({"parameter", key.vhost, key.name, false,
+                               key.name + " in vhost " + key.vhost +
                                    " is left behind: --parameters restores it"});
         }
     }

@@ -38,8 +38,7 @@ constexpr std::array change_rules{
 
 }  // namespace
 
-std::vector<QueueNotice> find_version_changes(const DefinitionSet& backup,
-                                              const std::vector<QueueName>& queues,
+std::vector<QueueNotice> find_version_changes(const QueueDefinitions& queues,
                                               const std::string& backup_version,
                                               const std::string& target_version) {
     std::vector<QueueNotice> changes;
@@ -49,9 +48,9 @@ std::vector<QueueNotice> find_version_changes(const DefinitionSet& backup,
             continue;
         }
         QueueNotice change{"RabbitMQ " + target_version + rule.what, {}};
-        for (const auto& queue : queues) {
-            if (rule.concerns(backup.queues.at(queue))) {
-                change.queues.push_back(queue);
+        for (const auto& [name, queue] : queues) {
+            if (rule.concerns(queue)) {
+                change.queues.push_back(name);
             }
         }
         if (!change.queues.empty()) {

@@ -2,7 +2,7 @@
 // had: to be said before it happens.
 #pragma once
 
-#include "sidecar/definitions/definition_set.hpp"
+#include "sidecar/definitions/policy_matching.hpp"
 #include "sidecar/transfer/definitions/queue_notice.hpp"
 
 #include <string>
@@ -11,8 +11,7 @@
 namespace hot_backup {
 
 // `queues`: those of the backup that are to be declared.
-std::vector<QueueNotice> find_version_changes(const DefinitionSet& backup,
-                                              const std::vector<QueueName>& queues,
+std::vector<QueueNotice> find_version_changes(const QueueDefinitions& queues,
                                               const std::string& backup_version,
                                               const std::string& target_version);
 

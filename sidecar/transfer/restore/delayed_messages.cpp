@@ -23,9 +23,9 @@ std::string obstacle(const DefinitionFinding& exchange, const DefinitionSet& tar
                " does not run the plugin rabbitmq_delayed_message_exchange: enable it, and "
                "restore again";
     }
-    const auto theirs = target.exchanges.find({exchange.vhost, exchange.name});
-    if (theirs != target.exchanges.end() && text_of(theirs->second.text, "type") != delaying_type) {
-        return "the exchange is of type " + text_of(theirs->second.text, "type") + " on the target";
+    const auto type = exchange_type_in(target, {exchange.vhost, exchange.name});
+    if (!type.empty() && type != delaying_type) {
+        return "the exchange is of type " + type + " on the target";
     }
     return {};
 }
@@ -75,9 +75,7 @@ std::vector<DelayedMessages> find_delaying_exchanges(const DefinitionDifference&
     std::vector<DelayedMessages> delayed;
     for (const auto& finding : difference.findings) {
         const QueueName name{finding.vhost, finding.name};
-        const auto ours =
-            finding.kind == "exchange" ? backup.exchanges.find(name) : backup.exchanges.end();
-        if (ours != backup.exchanges.end() && text_of(ours->second.text, "type") == delaying_type) {
+        if (finding.kind == "exchange" && exchange_type_in(backup, name) == delaying_type) {
             delayed.push_back({.exchange = {name, name},
                                .to_declare = finding.state == DefinitionFinding::State::missing,
                                .obstacle = obstacle(finding, target, rules)});

@@ -134,26 +134,27 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     check_names(chosen.queues, vhosts, request);
 
     const bool others = wishes.users || wishes.permissions || wishes.parameters;
-    auto ours = read_definitions(backup, rabbitmq_version, {vhosts, others, request.to_vhost});
-    match_policies(ours);
+    const auto ours =
+        read_definitions(backup, rabbitmq_version, {vhosts, others, request.to_vhost});
+    const auto our_queues = match_policies(ours);
     std::vector<QueueMove> candidates;
     for (const auto& name : chosen.queues) {
         const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
-        if (ours.queues.contains(moved)) {
+        if (our_queues.contains(moved)) {
             candidates.push_back({moved, {moved.vhost, request.as.value_or(name.name)}});
         }
     }
-    auto theirs = target.read_definitions(
+    const auto theirs = target.read_definitions(
         {request.to_vhost ? std::set{*request.to_vhost} : vhosts, others}, ours, candidates);
-    match_policies(theirs);
+    const auto their_queues = match_policies(theirs);
 
     // By their names in `ours`, and in the target.
     std::vector<QueueMove> moves;
     std::vector<RestoredQueue> all;
-    std::vector<QueueName> to_declare;
+    QueueDefinitions to_declare;
     for (const auto& name : chosen.queues) {
         const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
-        if (!ours.queues.contains(moved)) {
+        if (!our_queues.contains(moved)) {
             plan.uninterpretable.emplace_back(
                 ErrorCode::failed,
                 describe(name) + " is not restored: its definition cannot be interpreted",
@@ -161,7 +162,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
                 "node.");
             continue;
         }
-        const auto& queue = ours.queues.at(moved);
+        const auto& queue = our_queues.at(moved);
         const QueueName to{moved.vhost, request.as.value_or(name.name)};
         if (request.except.contains(name)) {
             continue;
@@ -171,8 +172,8 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
             continue;
         }
         moves.push_back({moved, to});
-        const auto found = theirs.queues.find(to);
-        const bool missing = found == theirs.queues.end();
+        const auto found = their_queues.find(to);
+        const bool missing = found == their_queues.end();
         all.push_back({to, missing ? &queue : &found->second});
         plan.queues.push_back({{name, to},
                                queue.type,
@@ -181,7 +182,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
                                {},
                                expiry_of(*all.back().definition)});
         if (missing) {
-            to_declare.push_back(moved);
+            to_declare.emplace(moved, queue);
         }
     }
     const auto rules = target.definition_rules();
@@ -198,8 +199,8 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     plan_delayed(plan, backup, rabbitmq_version, vhosts, request);
     plan_plugin_state(plan, backup, ours, theirs, vhosts, request);
     look_at_existing(plan, target);
-    plan.changes = find_version_changes(ours, to_declare, rabbitmq_version,
-                                        target.identity().rabbitmq_version);
+    plan.changes =
+        find_version_changes(to_declare, rabbitmq_version, target.identity().rabbitmq_version);
     plan.lifetimes = find_lifetimes(all);
     if (request.delayed_only) {
         plan.queues.clear();

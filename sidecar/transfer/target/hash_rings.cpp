@@ -154,12 +154,10 @@ std::vector<PlannedRing> plan_hash_rings(DefinitionDifference& difference, Snaps
     using State = DefinitionFinding::State;
     std::map<QueueName, std::vector<MissingDefinition*>> bindings;
     for (const auto& finding : difference.findings) {
-        const auto found = finding.kind == "exchange" && finding.state != State::withheld
-                               ? backup.exchanges.find({finding.vhost, finding.name})
-                               : backup.exchanges.end();
-        if (found != backup.exchanges.end() &&
-            text_of(found->second.text, "type") == "x-consistent-hash") {
-            bindings[found->first];
+        const QueueName name{finding.vhost, finding.name};
+        if (finding.kind == "exchange" && finding.state != State::withheld &&
+            exchange_type_in(backup, name) == "x-consistent-hash") {
+            bindings[name];
         }
     }
     if (bindings.empty()) {
