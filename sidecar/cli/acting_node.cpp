@@ -11,9 +11,9 @@
 namespace hot_backup {
 
 NodeState acting_node(const Repository& repository, const std::vector<BackupOrigin>& origins,
-                      const Arguments& arguments) {
-    if (arguments.node_state) {
-        return *arguments.node_state;
+                      const std::optional<NodeState>& from_plugin) {
+    if (from_plugin) {
+        return *from_plugin;
     }
     const auto has_backups = [&](const NodeState& node) {
         return std::ranges::any_of(origins, [&](const BackupOrigin& origin) {
@@ -21,20 +21,21 @@ NodeState acting_node(const Repository& repository, const std::vector<BackupOrig
                    (!node.data.id.empty() && origin.identity == node.data.id);
         });
     };
+    const NodeArguments local;
     try {
-        if (const auto access = local_node_access(arguments.credentials, arguments.node)) {
+        if (const auto access = local_node_access(local.credentials, local.name)) {
             const Broker broker(std::make_unique<erlang::NodeChannel>(*access),
                                 throw_if_interrupted);
             auto node = broker.identity().state.value_or(NodeState{.node = broker.identity().node});
-            if (has_backups(node) || is_same_location(choose_repository(arguments).path,
-                                                      repository.directory().string())) {
+            if (has_backups(node) ||
+                is_same_location(choose_repository(local).path, repository.directory().string())) {
                 return node;
             }
         }
     } catch (const Error&) {
         throw_if_interrupted();  // otherwise it is down, or this user may not connect to it
     }
-    const NodeState stopped{.node = arguments.node};
+    const NodeState stopped{.node = local.name};
     return has_backups(stopped) ? stopped : NodeState();
 }
 

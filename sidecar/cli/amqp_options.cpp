@@ -10,11 +10,6 @@ namespace {
 
 constexpr const char* amqp_password_variable = "RABBITMQ_HOT_BACKUP_AMQP_PASSWORD";
 
-bool was_given(const CLI::App& command, const char* name) {
-    const auto* option = command.get_option_no_throw(name);
-    return option != nullptr && option->count() > 0;
-}
-
 void refuse_options(const CLI::App& command, std::initializer_list<const char*> names,
                     const std::string& reason, const std::string& hint) {
     for (const char* name : names) {
@@ -22,10 +17,6 @@ void refuse_options(const CLI::App& command, std::initializer_list<const char*> 
             throw Error(ErrorCode::usage, name + (" " + reason), hint);
         }
     }
-}
-
-std::string value_of(const CLI::App& command, const char* name) {
-    return was_given(command, name) ? command.get_option(name)->as<std::string>() : std::string();
 }
 
 void choose_amqp_password(AmqpEndpoint& endpoint, const std::string& file) {
@@ -73,10 +64,9 @@ void add_amqp_options(CLI::App& command) {
         ->needs(certificate);
 }
 
-void read_amqp_options(const CLI::App& command, Arguments& arguments) {
-    auto& transfer = arguments.transfer;
-    auto endpoint =
-        is_url(transfer.into) ? std::optional(parse_amqp_url(transfer.into)) : std::nullopt;
+void read_amqp_options(const CLI::App& command, TargetArguments& target, const char* vhost_option,
+                       std::optional<std::string>& vhost) {
+    auto endpoint = is_url(target.into) ? std::optional(parse_amqp_url(target.into)) : std::nullopt;
     if (!endpoint || !endpoint->tls) {
         refuse_options(command, {"--amqp-ca-file", "--amqp-cert-file"}, "requires --into amqps://",
                        "Use an amqps:// URL for TLS.");
@@ -94,17 +84,14 @@ void read_amqp_options(const CLI::App& command, Arguments& arguments) {
                    "users, permissions and policies, import the output of `definitions`.");
     refuse_options(command, {"--tls"}, "is for Erlang distribution, not for AMQP",
                    "Use amqps://, and --amqp-ca-file for a private CA.");
-    endpoint->files = {value_of(command, "--amqp-ca-file"), value_of(command, "--amqp-cert-file"),
-                       value_of(command, "--amqp-key-file")};
-    transfer.password_in_url = endpoint->password.has_value();
-    choose_amqp_password(*endpoint, value_of(command, "--amqp-password-file"));
-    if (arguments.command == Arguments::Command::import) {
-        merge_vhost(*endpoint, "--vhost", arguments.messages.vhost);
-    } else {
-        merge_vhost(*endpoint, "--to-vhost", transfer.to_vhost);
-    }
-    transfer.into = endpoint->name();
-    transfer.amqp = std::move(endpoint);
+    endpoint->files = {given_value(command, "--amqp-ca-file"),
+                       given_value(command, "--amqp-cert-file"),
+                       given_value(command, "--amqp-key-file")};
+    target.password_in_url = endpoint->password.has_value();
+    choose_amqp_password(*endpoint, given_value(command, "--amqp-password-file"));
+    merge_vhost(*endpoint, vhost_option, vhost);
+    target.into = endpoint->name();
+    target.amqp = std::move(endpoint);
 }
 
 }  // namespace hot_backup

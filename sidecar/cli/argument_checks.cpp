@@ -3,9 +3,6 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/base/quantity.hpp"
-#include "sidecar/base/time_zone.hpp"
-
-#include <strings.h>
 
 namespace hot_backup {
 
@@ -60,45 +57,22 @@ std::string text_problem(const std::string& text) {
     return text.size() <= longest ? "" : "the text is longer than 1000 bytes";
 }
 
-void set_time_zone(PruneArguments& prune, const std::string& zone) {
-    prune.utc = ::strcasecmp(zone.c_str(), "utc") == 0;
-    if (!prune.utc && ::strcasecmp(zone.c_str(), "local") != 0) {
-        check_time_zone(zone);
-        prune.named_zone = zone;
+Error moment_and_id_error() {
+    return {ErrorCode::usage, "--at and a backup ID cannot be used together",
+            "Omit the ID: --at selects the backup."};
+}
+
+void check_backup_choice(const BackupArguments& backup) {
+    if (backup.moment && !backup.is_latest()) {
+        throw moment_and_id_error();
     }
 }
 
-void check_prune(const PruneArguments& prune) {
-    if (prune.rules == RetentionRules{}) {
-        throw Error(ErrorCode::usage, "prune needs a rule",
-                    "Specify what to keep, such as --keep-daily 7. Nothing was deleted.");
-    }
-}
-
-void check_period(const Arguments& arguments) {
-    const auto& [since, until, typed] = arguments.period;
+void check_period(const PeriodArguments& period) {
+    const auto& [since, until, typed] = period;
     if (since && until && *since > *until) {
         throw Error(ErrorCode::usage, "the period ends before it begins: " + typed,
                     "--since must be earlier than --until.");
-    }
-    if (since && arguments.backups != std::vector<std::string>{"latest"}) {
-        throw Error(ErrorCode::usage, "--since cannot be combined with a backup ID",
-                    "Omit the ID: the period selects the backups.");
-    }
-}
-
-void check_restore(const Arguments& arguments) {
-    const auto& transfer = arguments.transfer;
-    if (arguments.target_dir.empty() && transfer.into.empty()) {
-        throw Error(
-            ErrorCode::usage, "restore needs --target-dir or --into",
-            "--target-dir restores a node's data directory; --into restores queues into a running "
-            "node: see rabbitmq-hot-backup restore --help.");
-    }
-    if (!transfer.into.empty() && transfer.queues.empty() && transfer.vhosts.empty() &&
-        !arguments.all && !transfer.everything) {
-        throw Error(ErrorCode::usage, "restore --into needs a selection of queues",
-                    "Select them with --queue VHOST/NAME, --vhost VHOST, --all or --everything.");
     }
 }
 

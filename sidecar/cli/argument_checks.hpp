@@ -1,6 +1,7 @@
 // What has to be said of the command line's values besides what CLI11 has words for.
 #pragma once
 
+#include "sidecar/base/error.hpp"
 #include "sidecar/cli/arguments.hpp"
 
 #include <chrono>
@@ -29,12 +30,10 @@ std::string numbers_problem(const std::string& text);
 // Of what becomes a line of JSON and of a table.
 std::string text_problem(const std::string& text);
 
-// From local, UTC or a name such as Europe/Berlin. Error usage.
-void set_time_zone(PruneArguments& prune, const std::string& zone);
+Error moment_and_id_error();
 
 // Options that only make sense together. Error usage.
-void check_prune(const PruneArguments& prune);
-void check_period(const Arguments& arguments);
-void check_restore(const Arguments& arguments);
+void check_backup_choice(const BackupArguments& backup);
+void check_period(const PeriodArguments& period);
 
 }  // namespace hot_backup

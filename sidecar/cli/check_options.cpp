@@ -3,48 +3,44 @@
 namespace hot_backup {
 namespace {
 
-void add_inspected_node(Parser& parser, CLI::App& command) {
-    command
-        .add_option("-n,--node", parser.arguments.node,
-                    "The node to connect to (environment: RABBITMQ_NODENAME).")
-        ->type_name("NODE")
-        ->each([&parser](const std::string&) { parser.arguments.check.node_given = true; });
-    parser.add_connection(command);
+CLI::Option* add_inspected_node(CLI::App& command, NodeArguments& node) {
+    auto* option = command.add_option("-n,--node", node.name,
+                                      "The node to connect to (environment: RABBITMQ_NODENAME).");
+    add_connection(command, node.credentials);
+    return option->type_name("NODE");
 }
 
 }  // namespace
 
-void add_check(Parser& parser) {
+void bind_check(CLI::App& command, CheckArguments& arguments) {
     using namespace std::chrono_literals;
-    auto& arguments = parser.arguments;
-    auto* check = parser.add("check", "Check the node, settings, repository and last backup.",
-                             Arguments::Command::check);
-    add_inspected_node(parser, *check);
-    check->add_flag("--offline", arguments.check.offline,
-                    "Do not contact the node. Settings are read from the configuration files.");
-    Parser::add_duration(
-        *check, "--max-age", {0ms, 1s, 3650 * 24h, "1s to 3650d", "90min or 2d"},
+    add_repository(command, arguments.repository);
+    add_inspected_node(command, arguments.node)->each([&arguments](const std::string&) {
+        arguments.node_given = true;
+    });
+    command.add_flag("--offline", arguments.offline,
+                     "Do not contact the node. Settings are read from the configuration files.");
+    add_duration(
+        command, "--max-age", {0ms, 1s, 3650 * 24h, "1s to 3650d", "90min or 2d"},
         [&arguments](std::chrono::milliseconds age) {
-            arguments.check.max_age = std::chrono::ceil<std::chrono::seconds>(age);
+            arguments.max_age = std::chrono::ceil<std::chrono::seconds>(age);
         },
         "Fail if the last good backup or copy is older than this. Default: 26h, or the "
         "schedule's interval plus 2h if that is longer.");
-    check
-        ->add_option("--rabbitmq-home", arguments.sandbox.rabbitmq_home,
-                     "The RabbitMQ installation that checks the configuration files. Default: the "
-                     "one on this machine.")
+    command
+        .add_option("--rabbitmq-home", arguments.rabbitmq_home,
+                    "The RabbitMQ installation that checks the configuration files. Default: the "
+                    "one on this machine.")
         ->type_name("DIR");
 }
 
-void add_status(Parser& parser) {
-    add_inspected_node(parser,
-                       *parser.add("status", "Show the repository, last backup and schedule.",
-                                   Arguments::Command::status));
+void bind_status(CLI::App& command, StatusArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_inspected_node(command, arguments.node);
 }
 
-void add_unlock(Parser& parser) {
-    parser.add("unlock", "Remove stale locks. Never removes a lock that may be in use.",
-               Arguments::Command::unlock);
+void bind_unlock(CLI::App& command, UnlockArguments& arguments) {
+    add_repository(command, arguments.repository);
 }
 
 }  // namespace hot_backup

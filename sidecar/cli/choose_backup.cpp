@@ -112,7 +112,7 @@ std::string choose_backup(const Repository& repository, const std::string& text,
 }
 
 std::string choose_backup_to_change(const Repository& repository, const std::string& text,
-                                    const Arguments& arguments, Output& output) {
+                                    const BackupsToChange& arguments, Output& output) {
     if (text != "latest") {
         return arguments.source.empty() ? repository.resolve(text)
                                         : named_backup(repository, text, arguments.source).id;
@@ -123,8 +123,9 @@ std::string choose_backup_to_change(const Repository& repository, const std::str
     if (readable.empty() && !arguments.moment) {
         return repository.resolve(text);
     }
-    const auto node =
-        arguments.source.empty() ? acting_node(repository, readable, arguments) : NodeState();
+    const auto node = arguments.source.empty()
+                          ? acting_node(repository, readable, arguments.node_state)
+                          : NodeState();
     assign_lineages(repository, readable, 0, node);
     const auto [chosen, candidates] =
         choose_to_change(readable, {arguments.moment, arguments.source}, node);
@@ -163,16 +164,17 @@ std::string choose_backup_at(const Repository& repository, Timestamp moment, Out
     return found.id;
 }
 
-BackupOrigin choose_backup_to_restore(const Repository& repository, const Arguments& arguments,
+BackupOrigin choose_backup_to_restore(const Repository& repository,
+                                      const BackupArguments& arguments,
                                       const std::function<RestoreDestination()>& destination,
                                       Output& output) {
-    if (arguments.backups.front() != "latest") {
-        return named_backup(repository, arguments.backups.front(), arguments.source);
+    if (arguments.id() != "latest") {
+        return named_backup(repository, arguments.id(), arguments.source);
     }
     auto origins = read_origins(repository);
     const auto& readable = origins.readable;
     if (readable.empty() && !arguments.moment) {
-        return named_backup(repository, arguments.backups.front(), arguments.source);
+        return named_backup(repository, arguments.id(), arguments.source);
     }
     require_source(repository, readable, arguments.source);
     const auto choice = choose_for_restore(
@@ -190,15 +192,15 @@ BackupOrigin choose_backup_to_restore(const Repository& repository, const Argume
     return *choice.chosen;
 }
 
-Period choose_period(const Repository& repository, const Arguments& arguments,
+Period choose_period(const Repository& repository, const PeriodArguments& arguments,
+                     const std::string& source,
                      const std::function<RestoreDestination()>& destination, Output& output) {
     const auto origins = read_origins(repository);
     const auto& readable = origins.readable;
-    require_source(repository, readable, arguments.source);
-    Period period{arguments.period.since, arguments.period.until};
+    require_source(repository, readable, source);
+    Period period{arguments.since, arguments.until};
     const bool several = has_several_sources(readable);
-    ChoiceRequest request{period.until, arguments.source,
-                          several ? destination() : RestoreDestination()};
+    ChoiceRequest request{period.until, source, several ? destination() : RestoreDestination()};
     auto choice = choose_for_restore(readable, request);
     if (choice.chosen == nullptr && choice.candidates.empty()) {
         request.moment.reset();
@@ -210,7 +212,7 @@ Period choose_period(const Repository& repository, const Arguments& arguments,
     std::map<std::string, Timestamp> instants;
     for (const auto& origin : readable) {
         if (choice.chosen != nullptr && origin.lineage == choice.chosen->lineage &&
-            is_in_history_of(origin, *choice.chosen) && origin.matches(arguments.source)) {
+            is_in_history_of(origin, *choice.chosen) && origin.matches(source)) {
             instants[origin.id] = origin.instant;
         }
     }
@@ -242,9 +244,9 @@ Period choose_period(const Repository& repository, const Arguments& arguments,
     return period;
 }
 
-std::vector<Repository> open_repositories(const Arguments& arguments) {
-    std::vector<Repository> repositories{open_repository(arguments.repository)};
-    for (const auto& path : arguments.cluster.with) {
+std::vector<Repository> open_repositories(const RepositoryArguments& arguments) {
+    std::vector<Repository> repositories{open_repository(arguments.path)};
+    for (const auto& path : arguments.with) {
         repositories.push_back(open_repository(path));
     }
     return repositories;

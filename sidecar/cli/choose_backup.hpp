@@ -28,7 +28,7 @@ std::string choose_backup(const Repository& repository, const std::string& text,
 // For a command that deletes or annotates: `latest` and --at select a backup of --source, or of
 // acting_node(). Errors as of choose_backup_to_restore().
 std::string choose_backup_to_change(const Repository& repository, const std::string& text,
-                                    const Arguments& arguments, Output& output);
+                                    const BackupsToChange& arguments, Output& output);
 
 // The last backup whose instant is not after the moment; it says which one that is, and warns of
 // each that cannot be read and may be a later one. Error not_found: there is none.
@@ -37,19 +37,21 @@ std::string choose_backup_at(const Repository& repository, Timestamp moment, Out
 // The backup of a restore: an ID, or what choose_for_restore() takes for `latest` or a moment.
 // `destination` is called only where it matters. Error usage: the choice is ambiguous, and the hint
 // lists the candidates; not_found: there is no such backup.
-BackupOrigin choose_backup_to_restore(const Repository& repository, const Arguments& arguments,
+BackupOrigin choose_backup_to_restore(const Repository& repository,
+                                      const BackupArguments& arguments,
                                       const std::function<RestoreDestination()>& destination,
                                       Output& output);
 
 // The backups that --since and --until stand for. All are of the lineage from which a restore at
 // the end of the period would take its backup. Those that cannot be read may be of it, and are
 // included. Errors as of choose_backup_to_restore().
-Period choose_period(const Repository& repository, const Arguments& arguments,
+Period choose_period(const Repository& repository, const PeriodArguments& arguments,
+                     const std::string& source,
                      const std::function<RestoreDestination()>& destination, Output& output);
 
 // The repository of a command, and those that --with names.
 // Errors as of Repository::open().
-std::vector<Repository> open_repositories(const Arguments& arguments);
+std::vector<Repository> open_repositories(const RepositoryArguments& arguments);
 
 // For a command that is about the files of one node: the backup itself, or, of a cluster's, the
 // part of `node`; without a node, the part that has the metadata. Error usage: it has no such

@@ -6,8 +6,11 @@
 #include "sidecar/broker/setting_table.hpp"
 #include "sidecar/broker/store_environment.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/store_address.hpp"
 #include "sidecar/storage/store_settings.hpp"
+
+#include <algorithm>
 
 namespace hot_backup {
 namespace {
@@ -30,11 +33,9 @@ StoreVariables store_variables(const erlang::Term& answer) {
     return variables;
 }
 
-std::optional<ChosenRepository> ask_node_here(const Arguments& arguments) {
-    const auto& into = arguments.transfer.into;
+std::optional<ChosenRepository> ask_node_here(const NodeArguments& node) {
     try {
-        const auto access = local_node_access(
-            arguments.credentials, into.empty() || arguments.transfer.amqp ? arguments.node : into);
+        const auto access = local_node_access(node.credentials, node.name);
         return access ? ask_for_repository(*access) : std::nullopt;
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted) {
@@ -98,14 +99,22 @@ ChosenRepository choose_configured_repository() {
             configured.key_file};
 }
 
+void configure_object_storage(const RepositoryArguments& repository,
+                              const std::string& copy_destination) {
+    if (is_in_store(repository.path) || is_in_store(copy_destination) ||
+        std::ranges::any_of(repository.with, is_in_store)) {
+        adopt_store_variables(configured_repository().store, program_store_config());
+    }
+}
+
 void use_key_of(const ChosenRepository& chosen) {
     if (!keys_at_hand().is_given()) {
         keys_at_hand().key_file = chosen.key_file;
     }
 }
 
-ChosenRepository choose_repository(const Arguments& arguments) {
-    auto answer = ask_node_here(arguments);
+ChosenRepository choose_repository(const NodeArguments& node) {
+    auto answer = ask_node_here(node);
     return answer ? std::move(*answer) : choose_configured_repository();
 }
 

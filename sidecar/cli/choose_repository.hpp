@@ -26,10 +26,14 @@ struct ChosenRepository {
 std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& node);
 
 // Asks the node only where it is on this machine, and not for long.
-ChosenRepository choose_repository(const Arguments& arguments);
+ChosenRepository choose_repository(const NodeArguments& node);
 
 // The same without asking it.
 ChosenRepository choose_configured_repository();
+
+// Loads the node's storage settings if any of these locations is in object storage.
+void configure_object_storage(const RepositoryArguments& repository,
+                              const std::string& copy_destination = {});
 
 // Opens what is encrypted with the node's key, unless another one was given.
 void use_key_of(const ChosenRepository& chosen);

@@ -76,18 +76,18 @@ std::string ask_terminal(const std::string& question) {
     return line;
 }
 
-bool names_key(const Arguments& arguments) {
-    return !arguments.key_file.empty() || !arguments.password_file.empty() ||
-           !arguments.password_command.empty() || !arguments.password.empty();
+bool names_key(const GivenKeys& keys) {
+    return !keys.key_file.empty() || !keys.password_file.empty() ||
+           !keys.password_command.empty() || !keys.password.empty();
 }
 
-void take_key_from_environment(Arguments& arguments) {
-    arguments.key_file = environment_value("RABBITMQ_HOT_BACKUP_KEY_FILE").value_or("");
-    arguments.password_file = environment_value("RABBITMQ_HOT_BACKUP_PASSWORD_FILE").value_or("");
-    arguments.password_command = environment_value(password_command_variable).value_or("");
-    arguments.password = environment_value("RABBITMQ_HOT_BACKUP_PASSWORD").value_or("");
-    const std::array unset{arguments.password.empty(), arguments.password_file.empty(),
-                           arguments.password_command.empty()};
+void take_key_from_environment(GivenKeys& keys) {
+    keys.key_file = environment_value("RABBITMQ_HOT_BACKUP_KEY_FILE").value_or("");
+    keys.password_file = environment_value("RABBITMQ_HOT_BACKUP_PASSWORD_FILE").value_or("");
+    keys.password_command = environment_value(password_command_variable).value_or("");
+    keys.password = environment_value("RABBITMQ_HOT_BACKUP_PASSWORD").value_or("");
+    const std::array unset{keys.password.empty(), keys.password_file.empty(),
+                           keys.password_command.empty()};
     if (std::ranges::count(unset, false) > 1) {
         throw Error(ErrorCode::usage,
                     std::string("more than one of RABBITMQ_HOT_BACKUP_PASSWORD, "
@@ -97,22 +97,22 @@ void take_key_from_environment(Arguments& arguments) {
     }
 }
 
-KeySource key_source(const Arguments& arguments, Output& output) {
+KeySource key_source(const GivenKeys& keys, bool json, Output& output) {
     KeySource source;
-    source.key_file = arguments.key_file;
-    source.allow_unencrypted = arguments.allow_unencrypted;
+    source.key_file = keys.key_file;
+    source.allow_unencrypted = keys.allow_unencrypted;
     source.warn = [&output](const std::string& text) { output.warning(text); };
-    if (!arguments.password_file.empty()) {
+    if (!keys.password_file.empty()) {
         source.password =
-            read_once([file = arguments.password_file] { return read_password_file(file); });
-    } else if (!arguments.password_command.empty()) {
-        source.password = read_once(
-            [command = arguments.password_command] { return run_password_command(command); });
-    } else if (!arguments.password.empty()) {
-        source.password = [password = arguments.password] { return password; };
+            read_once([file = keys.password_file] { return read_password_file(file); });
+    } else if (!keys.password_command.empty()) {
+        source.password =
+            read_once([command = keys.password_command] { return run_password_command(command); });
+    } else if (!keys.password.empty()) {
+        source.password = [password = keys.password] { return password; };
     }
     // Whoever reads JSON, or feeds the program, is no person who could answer.
-    if (arguments.json || ::isatty(STDIN_FILENO) == 0) {
+    if (json || ::isatty(STDIN_FILENO) == 0) {
         return source;
     }
     const auto known = std::make_shared<std::map<Path, std::string>>();

@@ -8,10 +8,10 @@
 
 namespace hot_backup {
 
-// Examples and the exit codes. `command`: empty for the program itself.
-std::string help_footer(std::string_view command);
+// The examples, followed by the exit codes.
+std::string help_footer(std::string_view examples);
 
-std::string program_help(const CommandTree& tree);
-std::string command_help(const KnownCommand& command);
+// The help of a command, or of the program if `name` is empty. Error usage: unknown command.
+std::string help_for(const CommandTree& tree, const std::string& name);
 
 }  // namespace hot_backup

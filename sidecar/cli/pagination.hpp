@@ -5,16 +5,26 @@
 #pragma once
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/text_filter.hpp"
 
 #include <algorithm>
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace hot_backup {
+
+struct PageArguments {
+    std::string filter;  // empty: everything
+    bool regex = false;  // whether the filter is one
+    std::string sort;    // a column; empty: as the list is
+    bool reverse = false;
+    std::uint64_t offset = 0;
+    std::optional<std::uint64_t> limit;  // none: to the end
+};
 
 template <class Item>
 struct Column {
@@ -34,7 +44,7 @@ Error unknown_column(const std::string& column, const std::string& known);
 
 template <class Item>
 void sort_by(std::vector<Item>& items, std::span<const Column<Item>> columns,
-             const ListArguments& wanted) {
+             const PageArguments& wanted) {
     const auto column =
         std::find_if(columns.begin(), columns.end(),
                      [&](const Column<Item>& known) { return known.name == wanted.sort; });
@@ -52,7 +62,7 @@ void sort_by(std::vector<Item>& items, std::span<const Column<Item>> columns,
 
 // `name_of` gives what the filter is compared with.
 template <class Item, class NameOf>
-void apply_filter(std::vector<Item>& items, NameOf&& name_of, const ListArguments& wanted) {
+void apply_filter(std::vector<Item>& items, NameOf&& name_of, const PageArguments& wanted) {
     if (!wanted.filter.empty()) {
         const TextFilter filter(
             wanted.filter, wanted.regex ? TextFilter::Syntax::regex : TextFilter::Syntax::text);
@@ -63,7 +73,7 @@ void apply_filter(std::vector<Item>& items, NameOf&& name_of, const ListArgument
 // `name_of` is as for apply_filter(). What is equal in the column keeps its order.
 template <class Item, class NameOf>
 Page<Item> part_of(std::vector<Item> items, std::span<const Column<Item>> columns, NameOf&& name_of,
-                   const ListArguments& wanted) {
+                   const PageArguments& wanted) {
     Page<Item> part;
     part.total = items.size();
     apply_filter(items, name_of, wanted);

@@ -2,132 +2,146 @@
 
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/cli/argument_checks.hpp"
-#include "sidecar/cli/help_text.hpp"
 #include "sidecar/cli/moment.hpp"
+#include "sidecar/repository/tags.hpp"
 
 namespace hot_backup {
 
 using namespace std::chrono_literals;
 
-CLI::App* Parser::add(const char* name, const char* description, Arguments::Command command) {
-    auto* subcommand = app.add_subcommand(name, description);
-    subcommand->callback([this, command] { arguments.command = command; });
-    subcommand
-        ->add_option("-r,--repository", arguments.repository,
-                     "The repository. A directory, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or "
-                     "gs://BUCKET/PREFIX. Default: $RABBITMQ_HOT_BACKUP_REPOSITORY, then the "
-                     "node's hot_backup.repository, then /var/backups/rabbitmq.")
+bool was_given(const CLI::App& command, const char* name) {
+    const auto* option = command.get_option_no_throw(name);
+    return option != nullptr && option->count() > 0;
+}
+
+std::string given_value(const CLI::App& command, const char* name) {
+    return was_given(command, name) ? command.get_option(name)->as<std::string>() : std::string();
+}
+
+void add_json(CLI::App& command, const std::string& description) {
+    // Without a callback, CLI11 would accept any value in --json=VALUE.
+    command.add_flag_callback(
+        "--json", [] {}, description);
+}
+
+bool wants_json(const CLI::App& command) {
+    return was_given(command, "--json") && command.get_option("--json")->as<bool>();
+}
+
+void add_repository(CLI::App& command, RepositoryArguments& repository, AllowUnencrypted flag) {
+    auto& keys = repository.keys;
+    command
+        .add_option("-r,--repository", repository.path,
+                    "The repository. A directory, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or "
+                    "gs://BUCKET/PREFIX. Default: $RABBITMQ_HOT_BACKUP_REPOSITORY, then the "
+                    "node's hot_backup.repository, then /var/backups/rabbitmq.")
         ->type_name("DIR")
-        ->each([this](const std::string&) { arguments.repository_given = true; });
+        ->each([&repository](const std::string&) { repository.given = true; });
     auto* key_file =
-        subcommand->add_option("--key-file", arguments.key_file,
-                               "Key of an encrypted repository. A new repository is encrypted with "
-                               "it. Default: $RABBITMQ_HOT_BACKUP_KEY_FILE, then the node's "
-                               "hot_backup.encryption.key_file.");
+        command.add_option("--key-file", keys.key_file,
+                           "Key of an encrypted repository. A new repository is encrypted with "
+                           "it. Default: $RABBITMQ_HOT_BACKUP_KEY_FILE, then the node's "
+                           "hot_backup.encryption.key_file.");
     key_file->type_name("FILE");
-    auto* password_file = subcommand->add_option(
-        "--password-file", arguments.password_file,
+    auto* password_file = command.add_option(
+        "--password-file", keys.password_file,
         "Read the repository password from the first line of a file or pipe. - is standard input. "
         "Default: $RABBITMQ_HOT_BACKUP_PASSWORD_FILE, or prompt on a terminal.");
     password_file->type_name("FILE")->excludes(key_file);
-    subcommand
-        ->add_option("--password-command", arguments.password_command,
-                     "Shell command that prints the repository password. Default: "
-                     "$RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND.")
+    command
+        .add_option("--password-command", keys.password_command,
+                    "Shell command that prints the repository password. Default: "
+                    "$RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND.")
         ->type_name("COMMAND")
         ->excludes(key_file)
         ->excludes(password_file);
-    if (command != Arguments::Command::create && command != Arguments::Command::key) {
-        subcommand->add_flag("--allow-unencrypted", arguments.allow_unencrypted,
-                             "Accept an unencrypted repository although a key is given.");
+    if (flag == AllowUnencrypted::offered) {
+        command.add_flag("--allow-unencrypted", keys.allow_unencrypted,
+                         "Accept an unencrypted repository although a key is given.");
     }
-    subcommand->add_flag("--json", arguments.json, "Print JSON, one object per line.");
-    subcommand->footer(help_footer(name));
-    return subcommand;
+    add_json(command, "Print JSON, one object per line.");
 }
 
-void Parser::add_backup(CLI::App& subcommand) {
-    arguments.backups = {"latest"};
-    subcommand.add_option("ID", arguments.backups, "Backup ID, a unique prefix of it, or latest.")
+void add_backup(CLI::App& command, BackupArguments& backup) {
+    command.add_option("ID", backup.ids, "Backup ID, a unique prefix of it, or latest.")
         ->expected(1)
         ->capture_default_str();
-    add_moment(subcommand);
+    add_moment(command, backup);
 }
 
-CLI::App* Parser::add_several(const char* name, const char* description,
-                              Arguments::Command command) {
-    auto* subcommand = add(name, description, command);
-    auto* id = subcommand->add_option("ID", arguments.backups,
-                                      "Backup IDs, unique prefixes of them, or latest.");
-    require_backup(*subcommand, *id, command);
-    return subcommand;
+void add_backups_to_change(CLI::App& command, BackupsToChange& backup) {
+    auto* id =
+        command.add_option("ID", backup.ids, "Backup IDs, unique prefixes of them, or latest.");
+    require_backup(command, *id, backup);
 }
 
-void Parser::add_moment(CLI::App& subcommand) {
-    subcommand
+CLI::Option* add_time(CLI::App& command, const std::string& name, std::optional<Timestamp>& time,
+                      const std::string& description) {
+    return command
         .add_option_function<std::string>(
-            "--at,--before",
-            [this](const std::string& text) { arguments.moment = parse_moment(text, now()); },
-            "Use the last backup at or before this time instead of an ID. For example: "
-            "\"2026-12-18 14:05\", 14:05 or \"2 hours ago\".")
+            name, [&time](const std::string& text) { time = parse_moment(text, now()); },
+            description)
         ->type_name("TIME");
 }
 
-void Parser::require_backup(CLI::App& subcommand, CLI::Option& id, Arguments::Command command) {
-    add_moment(subcommand);
-    add_node_state(subcommand);
-    subcommand
-        .add_option("--source", arguments.source,
+void add_moment(CLI::App& command, BackupArguments& backup) {
+    add_time(command, "--at,--before", backup.moment,
+             "Use the last backup at or before this time instead of an ID. For example: "
+             "\"2026-12-18 14:05\", 14:05 or \"2 hours ago\".");
+}
+
+void require_backup(CLI::App& command, CLI::Option& id, BackupsToChange& backup) {
+    add_moment(command, backup);
+    add_node_state(command, backup.node_state);
+    command
+        .add_option("--source", backup.source,
                     "The node, cluster, identity or timeline that latest and --at refer to. "
                     "Default: the local node.")
         ->type_name("NODE");
-    subcommand.callback([this, command, &id] {
-        arguments.command = command;
-        if (id.count() == 0 && !arguments.moment) {
+    command.callback([&backup, &id] {
+        if (id.count() == 0 && !backup.moment) {
             throw CLI::RequiredError("ID");
         }
     });
 }
 
-void Parser::add_node_state(CLI::App& subcommand) {
-    subcommand
+void add_node_state(CLI::App& command, std::optional<NodeState>& state) {
+    command
         .add_option_function<std::string>(
-            "--node-state",
-            [this](const std::string& json) { arguments.node_state = parse_node_state(json); })
+            "--node-state", [&state](const std::string& json) { state = parse_node_state(json); })
         ->group("");
 }
 
-void Parser::add_connection(CLI::App& subcommand) {
-    subcommand.add_flag("-l,--longnames", arguments.credentials.long_names,
-                        "The node uses long (fully qualified) names.");
-    subcommand
-        .add_option("--cookie-file", arguments.credentials.cookie_file,
+void add_connection(CLI::App& command, NodeCredentials& credentials) {
+    command.add_flag("-l,--longnames", credentials.long_names,
+                     "The node uses long (fully qualified) names.");
+    command
+        .add_option("--cookie-file", credentials.cookie_file,
                     "File with the Erlang cookie. Default: $RABBITMQ_ERLANG_COOKIE, then "
                     "~/.erlang.cookie, then RabbitMQ's "
                     "own.")
         ->type_name("FILE");
-    subcommand
-        .add_option("--tls", arguments.credentials.tls_file,
+    command
+        .add_option("--tls", credentials.tls_file,
                     "The nodes' -ssl_dist_optfile, if they use inter-node TLS. Default: the one in "
                     "rabbitmq-env.conf.")
         ->type_name("FILE");
 }
 
-void Parser::add_rate_limit(CLI::App& subcommand, const std::string& description) {
-    subcommand
+void add_rate_limit(CLI::App& command, const std::function<void(std::uint64_t)>& store,
+                    const std::string& description) {
+    command
         .add_option_function<std::string>(
-            "--rate-limit",
-            [this](const std::string& text) { arguments.rate_limit = parse_size(text); },
+            "--rate-limit", [store](const std::string& text) { store(parse_size(text).value()); },
             description)
         ->type_name("SIZE")
         ->check(size_problem);
 }
 
-CLI::Option* Parser::add_duration(CLI::App& subcommand, const std::string& name,
-                                  const DurationRange& range,
-                                  const std::function<void(std::chrono::milliseconds)>& store,
-                                  const std::string& description) {
-    return subcommand
+CLI::Option* add_duration(CLI::App& command, const std::string& name, const DurationRange& range,
+                          const std::function<void(std::chrono::milliseconds)>& store,
+                          const std::string& description) {
+    return command
         .add_option_function<std::string>(
             name,
             [range, store](const std::string& text) {
@@ -138,33 +152,41 @@ CLI::Option* Parser::add_duration(CLI::App& subcommand, const std::string& name,
         ->check([range](const std::string& text) { return duration_problem(text, range); });
 }
 
-void Parser::add_retry_lock(CLI::App& subcommand) {
+CLI::Option* add_tags(CLI::App& command, const std::string& name, std::vector<std::string>& tags,
+                      const std::string& description) {
+    return command.add_option(name, tags, description)
+        ->type_name("TAG")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->check(tag_problem);
+}
+
+void add_retry_lock(CLI::App& command, std::chrono::seconds& retry_lock) {
     add_duration(
-        subcommand, "--retry-lock", {1s, 0s, 24h, "0s to 1d", "30s or 5min"},
-        [this](std::chrono::milliseconds time) {
-            arguments.retry_lock = std::chrono::ceil<std::chrono::seconds>(time);
+        command, "--retry-lock", {1s, 0s, 24h, "0s to 1d", "30s or 5min"},
+        [&retry_lock](std::chrono::milliseconds time) {
+            retry_lock = std::chrono::ceil<std::chrono::seconds>(time);
         },
         "How long to wait if the repository is locked, such as 30s or 5min. A plain number is "
         "seconds. Default: 0.");
 }
 
-std::vector<CLI::Option*> Parser::add_sandbox(CLI::App& subcommand) {
-    auto& sandbox = arguments.sandbox;
+std::vector<CLI::Option*> add_sandbox(CLI::App& command, SandboxArguments& sandbox) {
     return {
-        subcommand
+        command
             .add_option("--rabbitmq-home", sandbox.rabbitmq_home,
                         "RabbitMQ installation for the temporary broker (the directory with sbin "
                         "and plugins). Default: the installed one.")
             ->type_name("DIR"),
-        subcommand
+        command
             .add_option("--scratch", sandbox.scratch,
                         "Directory for temporary files. Default: $TMPDIR, then /var/tmp.")
             ->type_name("DIR"),
-        subcommand.add_flag(
+        command.add_flag(
             "--any-version", sandbox.any_version,
             "Allow a newer RabbitMQ version than the backup's for the temporary broker."),
         add_duration(
-            subcommand, "--boot-timeout", {1s, 1s, 24h, "1s to 1d", "90s or 10min"},
+            command, "--boot-timeout", {1s, 1s, 24h, "1s to 1d", "90s or 10min"},
             [&sandbox](std::chrono::milliseconds time) {
                 sandbox.boot_timeout = std::chrono::ceil<std::chrono::seconds>(time);
             },

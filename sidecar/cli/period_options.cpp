@@ -19,8 +19,7 @@ CLI::Option* add_limit(CLI::App& command, const char* name, std::optional<Timest
 
 }  // namespace
 
-void add_restore_period(Parser& parser, CLI::App& restore) {
-    auto& period = parser.arguments.period;
+void add_restore_period(CLI::App& restore, PeriodArguments& period) {
     auto* since = add_limit(restore, "--since", period.since, period.typed,
                             "Instead of an ID: restore each message found in any backup since this "
                             "time, once. For a stream: the messages written since then.");
@@ -32,45 +31,41 @@ void add_restore_period(Parser& parser, CLI::App& restore) {
         ->needs(since);
 }
 
-void add_search(Parser& parser) {
-    auto& arguments = parser.arguments;
-    auto* search = parser.add("search", "Search messages for a string, across queues and backups.",
-                              Arguments::Command::search);
-    search
-        ->add_option("TEXT", arguments.messages.text,
-                     "String to find in the body, properties or headers. Case-sensitive.")
+void bind_search(CLI::App& command, SearchArguments& arguments) {
+    add_repository(command, arguments.repository);
+    command
+        .add_option("TEXT", arguments.text,
+                    "String to find in the body, properties or headers. Case-sensitive.")
         ->required()
         ->check([](const std::string& text) {
             return text.empty() ? "the search string is empty" : "";
         });
-    search
-        ->add_option(
-            "--queue", arguments.transfer.queues,
-            "Search only this queue: NAME, VHOST/NAME or a shell pattern. Can be repeated.")
+    command
+        .add_option("--queue", arguments.queues,
+                    "Search only this queue: NAME, VHOST/NAME or a shell pattern. Can be repeated.")
         ->type_name("PATTERN")
         ->expected(1)
         ->allow_extra_args(false)
         ->take_all();
-    search
-        ->add_option_function<std::string>(
-            "--vhost",
-            [&arguments](const std::string& vhost) { arguments.transfer.vhosts = {vhost}; },
+    command
+        .add_option_function<std::string>(
+            "--vhost", [&arguments](const std::string& vhost) { arguments.vhosts = {vhost}; },
             "Virtual host of --queue NAME. Without --queue: search all its queues.")
         ->type_name("VHOST");
     auto& period = arguments.period;
-    add_limit(*search, "--since", period.since, period.typed,
+    add_limit(command, "--since", period.since, period.typed,
               "Search only backups since this time, such as 14:05 or \"2 hours ago\". For a "
               "stream: messages written since then.");
-    add_limit(*search, "--until", period.until, period.typed,
+    add_limit(command, "--until", period.until, period.typed,
               "Search only backups up to this time.");
-    search
-        ->add_option("--source", arguments.source,
-                     "Node, cluster, identity or timeline whose backups to search, if the "
-                     "repository has several.")
+    command
+        .add_option("--source", arguments.source,
+                    "Node, cluster, identity or timeline whose backups to search, if the "
+                    "repository has several.")
         ->type_name("NODE");
-    search
-        ->add_option("--with", arguments.cluster.with,
-                     "Another repository that holds parts of a cluster's backups. Can be repeated.")
+    command
+        .add_option("--with", arguments.repository.with,
+                    "Another repository that holds parts of a cluster's backups. Can be repeated.")
         ->type_name("DIR")
         ->allow_extra_args(false);
 }

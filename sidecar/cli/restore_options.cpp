@@ -4,32 +4,32 @@ namespace hot_backup {
 namespace {
 
 // What comes besides the queues and what they need, and as what.
-void add_scope(Parser& parser, CLI::App& restore, CLI::Option* into) {
-    auto& transfer = parser.arguments.transfer;
+void add_scope(CLI::App& restore, TransferRequest& scope, CLI::Option* into) {
     restore
-        .add_option("--to-vhost", transfer.to_vhost,
+        .add_option("--to-vhost", scope.to_vhost,
                     "Restore the queues of one vhost into this vhost, which is created if needed.")
         ->type_name("VHOST")
         ->needs(into);
     restore
         .add_option_function<std::string>(
-            "--queue-type", [&transfer](const std::string&) { transfer.quorum = true; },
+            "--queue-type", [&scope](const std::string&) { scope.definitions.quorum = true; },
             "Create missing classic queues as quorum queues.")
         ->check(CLI::IsMember({"quorum"}))
         ->type_name("quorum")
         ->needs(into);
-    restore.add_flag("--users", transfer.users, "Also restore missing users.")->needs(into);
+    restore.add_flag("--users", scope.definitions.users, "Also restore missing users.")
+        ->needs(into);
     restore
-        .add_flag("--permissions", transfer.permissions,
+        .add_flag("--permissions", scope.definitions.permissions,
                   "Also restore user permissions in the queues' vhosts.")
         ->needs(into);
     restore
-        .add_flag("--parameters", transfer.parameters,
+        .add_flag("--parameters", scope.definitions.parameters,
                   "Also restore runtime parameters: shovels, federation, operator policies. They "
                   "take effect immediately.")
         ->needs(into);
     auto* everything =
-        restore.add_flag("--everything", transfer.everything,
+        restore.add_flag("--everything", scope.definitions.everything,
                          "Restore all queues, exchanges, policies, users, permissions, "
                          "parameters and retained MQTT messages.");
     everything->needs(into);
@@ -39,8 +39,7 @@ void add_scope(Parser& parser, CLI::App& restore, CLI::Option* into) {
 }
 
 // A part of one queue.
-void add_choice(Parser& parser, CLI::App& restore, CLI::Option* into) {
-    auto& choice = parser.arguments.transfer.messages;
+void add_choice(CLI::App& restore, MessageChoice& choice, CLI::Option* into) {
     auto* numbers = restore.add_option_function<std::string>(
         "--message",
         [&choice](const std::string& text) { choice.numbers = parse_numbers(text).value(); },
@@ -60,10 +59,11 @@ void add_choice(Parser& parser, CLI::App& restore, CLI::Option* into) {
     }
 }
 
-void add_restore_into(Parser& parser, CLI::App& restore) {
-    auto& transfer = parser.arguments.transfer;
+void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
+    auto& request = arguments.request;
+    auto& scope = request.scope;
     auto* into = restore.add_option(
-        "--into", transfer.into,
+        "--into", arguments.target.into,
         "Restore queues and messages into this running broker. Either a node with the plugin, or "
         "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue: the local node.");
     into->type_name("NODE|URL")->excludes("--target-dir")->excludes("--force");
@@ -71,12 +71,11 @@ void add_restore_into(Parser& parser, CLI::App& restore) {
     into->excludes("--beside-cluster");
     const auto with_into = [&](CLI::Option* option) { option->needs(into); };
     // The parser calls this before it checks which options need others.
-    const auto take_queues = [&parser, &restore, into](const std::vector<std::string>& queues) {
-        auto& arguments = parser.arguments;
-        arguments.transfer.queues = queues;
+    const auto take_queues = [&arguments, &restore, into](const std::vector<std::string>& queues) {
+        arguments.request.scope.selection.queues = queues;
         if (into->count() == 0 && restore.count("--target-dir") == 0) {
-            arguments.transfer.into = arguments.node;
-            into->add_result(arguments.node);
+            arguments.target.into = default_node();
+            into->add_result(arguments.target.into);
         }
     };
     with_into(restore
@@ -88,99 +87,121 @@ void add_restore_into(Parser& parser, CLI::App& restore) {
                   ->expected(1)
                   ->take_all());
     with_into(restore
-                  .add_option("--vhost", transfer.vhosts,
+                  .add_option("--vhost", scope.selection.vhosts,
                               "The vhost of --queue NAME. Without --queue, restore all its queues. "
                               "May be repeated.")
                   ->type_name("VHOST")
                   ->expected(1)
                   ->take_all());
-    with_into(restore.add_flag("--all", parser.arguments.all, "Restore all queues."));
+    with_into(restore.add_flag("--all", scope.selection.all, "Restore all queues."));
     with_into(restore
-                  .add_option("--as", transfer.as,
+                  .add_option("--as", scope.as,
                               "Restore a single queue under this name, without bindings.")
                   ->type_name("NAME"));
-    add_scope(parser, restore, into);
+    add_scope(restore, scope, into);
     with_into(restore
-                  .add_option("--with", parser.arguments.cluster.with,
+                  .add_option("--with", arguments.repository.with,
                               "Additional repositories that hold parts of a cluster backup.")
                   ->type_name("DIR"));
-    with_into(restore.add_flag("--delayed", transfer.delayed,
+    with_into(restore.add_flag("--delayed", scope.delayed,
                                "Also restore messages waiting in delayed message exchanges. "
                                "Implied by --all, --vhost and --everything."));
-    with_into(restore.add_flag("--delayed-only", transfer.delayed_only,
+    with_into(restore.add_flag("--delayed-only", scope.delayed_only,
                                "Restore only the delayed messages of the queues' exchanges, not "
                                "the messages in the queues."));
-    with_into(restore.add_flag("--if-empty", transfer.if_empty,
-                               "Fail if a target queue already contains messages."));
-    with_into(restore.add_flag("--definitions-only", transfer.definitions_only,
+    with_into(restore.add_flag_callback(
+        "--if-empty", [&request] { request.non_empty = NonEmptyPolicy::refuse; },
+        "Fail if a target queue already contains messages."));
+    with_into(restore.add_flag("--definitions-only", request.definitions_only,
                                "Declare missing definitions, but restore no messages."));
     with_into(restore
-                  .add_option("--journal", transfer.journal,
+                  .add_option("--journal", request.journal,
                               "Progress file that lets the same command resume an interrupted "
                               "restore. Default: a file in the --scratch directory.")
                   ->type_name("FILE"));
     with_into(restore
-                  .add_flag("--missing", transfer.missing,
-                            "Restore only messages that are not in the live queue. Consumes "
-                            "nothing; a second run adds nothing.")
+                  .add_flag_callback(
+                      "--missing", [&request] { request.non_empty = NonEmptyPolicy::only_missing; },
+                      "Restore only messages that are not in the live queue. Consumes "
+                      "nothing; a second run adds nothing.")
                   ->excludes("--if-empty", "--definitions-only", "--delayed", "--delayed-only",
                              "--journal"));
-    add_choice(parser, restore, into);
-    parser.add_rate_limit(
-        restore, "With --into: maximum message bytes per second, such as 50MB. 0 is unlimited.");
+    add_choice(restore, request.messages, into);
+    add_rate_limit(
+        restore, [&request](std::uint64_t rate) { request.rate_limit = rate; },
+        "With --into: maximum message bytes per second, such as 50MB. 0 is unlimited.");
     restore
-        .add_flag("--boot", parser.arguments.boot,
+        .add_flag("--boot", request.boot,
                   "Read messages through a temporary broker instead of from the queue files.")
         ->needs("--into");
-    parser.add_connection(restore);
+    add_connection(restore, arguments.target.credentials);
     add_amqp_options(restore);
-    parser.add_sandbox(restore);
+    add_sandbox(restore, arguments.sandbox);
 }
 
 }  // namespace
 
-void add_restore(Parser& parser) {
-    auto* restore = parser.add(
-        "restore",
-        "Restore queues into a running broker (--into), or a node's data directory (--target-dir).",
-        Arguments::Command::restore);
-    parser.add_backup(*restore);
-    restore
-        ->add_option("--source", parser.arguments.source,
-                     "Restore a backup of this node, cluster, identity or timeline. Default: the "
-                     "target's own.")
+void bind_restore(CLI::App& command, RestoreArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backup(command, arguments.backup);
+    command
+        .add_option("--source", arguments.backup.source,
+                    "Restore a backup of this node, cluster, identity or timeline. Default: the "
+                    "target's own.")
         ->type_name("NODE");
-    restore
-        ->add_option("--target-dir", parser.arguments.target_dir,
-                     "Restore a node into this data directory, such as "
-                     "/var/lib/rabbitmq/mnesia/rabbit@HOST. A cluster backup gets one subdirectory "
-                     "per node.")
+    command
+        .add_option("--target-dir", arguments.target_dir,
+                    "Restore a node into this data directory, such as "
+                    "/var/lib/rabbitmq/mnesia/rabbit@HOST. A cluster backup gets one subdirectory "
+                    "per node.")
         ->type_name("DIR");
-    restore
-        ->add_option(
-            "--part", parser.arguments.cluster.part,
+    command
+        .add_option(
+            "--part", arguments.part,
             "Restore only this node of a cluster backup. --target-dir is then its data directory.")
         ->type_name("NODE");
-    restore->add_flag("--force", parser.arguments.force,
-                      "Move existing data in --target-dir aside. Nothing is deleted.");
-    restore->add_flag("--dry-run", parser.arguments.transfer.dry_run,
-                      "Show what would be restored, and change nothing.");
-    restore->add_flag("--salvage", parser.arguments.salvage,
-                      "With --target-dir: skip corrupt files, and list them.");
-    restore
-        ->add_option("--owner", parser.arguments.owner,
-                     "Owner of the restored files. Default for root: the owner of the replaced "
-                     "directory, or of its parent.")
+    command.add_flag("--force", arguments.force,
+                     "Move existing data in --target-dir aside. Nothing is deleted.");
+    command.add_flag("--dry-run", arguments.dry_run,
+                     "Show what would be restored, and change nothing.");
+    command.add_flag("--salvage", arguments.salvage,
+                     "With --target-dir: skip corrupt files, and list them.");
+    command
+        .add_option("--owner", arguments.owner,
+                    "Owner of the restored files. Default for root: the owner of the replaced "
+                    "directory, or of its parent.")
         ->type_name("USER[:GROUP]");
-    restore->add_flag("--beside-cluster", parser.arguments.cluster.beside,
-                      "Restore even if other nodes of the cluster are running. A restored node "
-                      "that joins them brings back old messages and loses new ones.");
-    auto* as_node = restore->add_option("--as-node", parser.arguments.as_node,
-                                        "Rename a single-node broker, such as to rabbit@NEW. Runs "
-                                        "a test restore under that name first.");
-    add_restore_into(parser, *restore);
-    add_restore_period(parser, *restore);
+    command.add_flag("--beside-cluster", arguments.beside_cluster,
+                     "Restore even if other nodes of the cluster are running. A restored node "
+                     "that joins them brings back old messages and loses new ones.");
+    auto* as_node = command.add_option("--as-node", arguments.as_node,
+                                       "Rename a single-node broker, such as to rabbit@NEW. Runs "
+                                       "a test restore under that name first.");
+    add_restore_into(command, arguments);
+    add_restore_period(command, arguments.period);
     as_node->type_name("NODE")->excludes("--into", "--salvage", "--part", "--beside-cluster");
+}
+
+void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
+    check_backup_choice(arguments.backup);
+    check_period(arguments.period);
+    if (arguments.period.since && !arguments.backup.is_latest()) {
+        throw Error(ErrorCode::usage, "--since cannot be combined with a backup ID",
+                    "Omit the ID: the period selects the backups.");
+    }
+    auto& scope = arguments.request.scope;
+    if (arguments.target_dir.empty() && arguments.target.into.empty()) {
+        throw Error(
+            ErrorCode::usage, "restore needs --target-dir or --into",
+            "--target-dir restores a node's data directory; --into restores queues into a running "
+            "node: see rabbitmq-hot-backup restore --help.");
+    }
+    if (!arguments.target.into.empty() && scope.selection.queues.empty() &&
+        scope.selection.vhosts.empty() && !scope.selection.all && !scope.definitions.everything) {
+        throw Error(ErrorCode::usage, "restore --into needs a selection of queues",
+                    "Select them with --queue VHOST/NAME, --vhost VHOST, --all or --everything.");
+    }
+    read_amqp_options(command, arguments.target, "--to-vhost", scope.to_vhost);
 }
 
 }  // namespace hot_backup

@@ -30,17 +30,17 @@ std::optional<NodeLimits> ask_for_limits(const NodeCredentials& credentials,
 
 // Of the node that has started this program. Else of `nodes` and those that the command names, as
 // far as they run here.
-std::vector<NodeLimits> limits_of_running_nodes(const Arguments& arguments,
+std::vector<NodeLimits> limits_of_running_nodes(const NodeArguments& live_node,
                                                 std::set<std::string> nodes) {
     if (const auto told =
             parse_node_limits(environment_value("HOT_BACKUP_NODE_LIMITS").value_or(""))) {
         return {*told};
     }
-    nodes.insert({arguments.node, arguments.transfer.amqp ? "" : arguments.transfer.into});
+    nodes.insert({default_node(), live_node.name});
     nodes.erase("");
     std::vector<NodeLimits> limits;
     for (const auto& node : nodes) {
-        if (auto answer = ask_for_limits(arguments.credentials, node)) {
+        if (auto answer = ask_for_limits(live_node.credentials, node)) {
             limits.push_back(std::move(*answer));
         }
     }
@@ -53,9 +53,8 @@ Path scratch_parent(const SandboxArguments& arguments) {
     return arguments.scratch ? Path(*arguments.scratch) : default_scratch_parent();
 }
 
-SandboxOptions sandbox_options(const Arguments& arguments, std::string_view rabbitmq_version,
-                               std::set<std::string> nodes) {
-    const auto& wanted = arguments.sandbox;
+SandboxOptions sandbox_options(const SandboxArguments& wanted, std::string_view rabbitmq_version,
+                               std::set<std::string> nodes, const NodeArguments& live_node) {
     SandboxOptions options;
     options.rabbitmq = find_rabbitmq(wanted.rabbitmq_home, rabbitmq_version);
     throw_unless_bootable(options.rabbitmq, rabbitmq_version, wanted.any_version);
@@ -63,17 +62,18 @@ SandboxOptions sandbox_options(const Arguments& arguments, std::string_view rabb
     options.preloaded = own_preloaded_library();
     options.scratch_parent = scratch_parent(wanted);
     options.boot_timeout = wanted.boot_timeout;
-    options.running_nodes = limits_of_running_nodes(arguments, std::move(nodes));
+    options.running_nodes = limits_of_running_nodes(live_node, std::move(nodes));
     return options;
 }
 
-SandboxOptions sandbox_options(const Arguments& arguments, const BackupSet& backup) {
+SandboxOptions sandbox_options(const SandboxArguments& wanted, const BackupSet& backup,
+                               const NodeArguments& live_node) {
     std::set<std::string> nodes;
     for (const auto& node : backup.nodes) {
         require_bootable(*node.repository, node.backup, node.summary);
         nodes.insert(node.summary.node);
     }
-    return sandbox_options(arguments, backup.rabbitmq_version, std::move(nodes));
+    return sandbox_options(wanted, backup.rabbitmq_version, std::move(nodes), live_node);
 }
 
 BootCallbacks boot_callbacks(const BackupSet& backup, Output& output) {

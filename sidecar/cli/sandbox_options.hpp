@@ -16,10 +16,11 @@ Path scratch_parent(const SandboxArguments& arguments);
 
 // Error failed: there is no RabbitMQ here that can boot a backup of this version, or not all that
 // belongs to this program.
-// `nodes` will be booted; their originals may be running on this machine.
-SandboxOptions sandbox_options(const Arguments& arguments, std::string_view rabbitmq_version,
-                               std::set<std::string> nodes);
-SandboxOptions sandbox_options(const Arguments& arguments, const BackupSet& backup);
+// `nodes` will be booted; their originals may be running on this machine, as may `live_node`.
+SandboxOptions sandbox_options(const SandboxArguments& wanted, std::string_view rabbitmq_version,
+                               std::set<std::string> nodes, const NodeArguments& live_node);
+SandboxOptions sandbox_options(const SandboxArguments& wanted, const BackupSet& backup,
+                               const NodeArguments& live_node = {});
 
 // Shows how far the restore and the boot are; the interrupt is left to the caller. All outlive the
 // result.

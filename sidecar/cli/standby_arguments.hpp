@@ -1,22 +1,25 @@
-// The options of `standby`.
+// The options and the entry point of `standby`.
 #pragma once
 
-#include "sidecar/base/timestamp.hpp"
-
-#include <chrono>
-#include <optional>
-#include <string>
+#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/output/exit_code.hpp"
+#include "sidecar/cli/output/output.hpp"
 
 namespace hot_backup {
 
 struct StandbyArguments {
+    RepositoryArguments repository;
+    NodeArguments node;
     std::string action = "follow";  // or "status", "promote", "resume"
+    std::string source;
     std::optional<std::chrono::milliseconds> delay;
     std::optional<std::chrono::milliseconds> check_interval;
     std::optional<Timestamp> at;
+    bool quorum = false;  // --queue-type quorum
     bool once = false;
     bool as_is = false;
     bool new_source = false;
 };
+ExitCode standby_command(const StandbyArguments& arguments, Output& output);
 
 }  // namespace hot_backup

@@ -1,114 +1,118 @@
 #include "sidecar/base/quantity.hpp"
+#include "sidecar/base/time_zone.hpp"
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/parser.hpp"
-#include "sidecar/repository/tags.hpp"
+
+#include <strings.h>
 
 namespace hot_backup {
+namespace {
 
 using namespace std::chrono_literals;
 
-void add_copy(Parser& parser) {
-    auto& arguments = parser.arguments;
-    auto* copy = parser.add("copy", "Copy backups to another repository, incrementally.",
-                            Arguments::Command::copy);
-    auto* id = copy->add_option("ID", arguments.backups,
-                                "Backups, each as an ID, an ID prefix or latest. Default: all.");
-    parser.add_moment(*copy);
-    copy->add_option("--to", arguments.copy.to,
-                     "The destination repository: a directory or an object storage URL. It is "
-                     "initialized if it does not exist.")
+void set_time_zone(PruneArguments& prune, const std::string& zone) {
+    prune.utc = ::strcasecmp(zone.c_str(), "utc") == 0;
+    if (!prune.utc && ::strcasecmp(zone.c_str(), "local") != 0) {
+        check_time_zone(zone);
+        prune.named_zone = zone;
+    }
+}
+
+}  // namespace
+
+void bind_copy(CLI::App& command, CopyArguments& arguments) {
+    add_repository(command, arguments.repository);
+    auto* id = command.add_option("ID", arguments.backup.ids,
+                                  "Backups, each as an ID, an ID prefix or latest. Default: all.");
+    add_moment(command, arguments.backup);
+    command
+        .add_option("--to", arguments.to,
+                    "The destination repository: a directory or an object storage URL. It is "
+                    "initialized if it does not exist.")
         ->type_name("DIR")
         ->required();
-    copy->add_flag("--all", arguments.all, "Copy all backups. Default without an ID.")
+    command.add_flag("--all", arguments.all, "Copy all backups. Default without an ID.")
         ->excludes(id);
-    copy->add_flag(
-        "--newer", arguments.copy.newer,
+    command.add_flag(
+        "--newer", arguments.newer,
         "Copy only backups that were never copied, so that pruned copies are not copied again.");
-    copy->add_flag("--annotations-only", arguments.copy.annotations_only,
-                   "Only update the protection and tags of existing copies.")
+    command
+        .add_flag("--annotations-only", arguments.annotations_only,
+                  "Only update the protection and tags of existing copies.")
         ->excludes(id)
         ->excludes("--newer");
-    copy->add_flag(
-        "--existing", arguments.copy.existing,
+    command.add_flag(
+        "--existing", arguments.existing,
         "Fail if the destination is not a repository yet, as when its disk is not mounted.");
-    auto* key_file = copy->add_option("--to-key-file", arguments.copy.key_file,
-                                      "Key file of the destination. Default: the source's key.");
+    auto* key_file = command.add_option("--to-key-file", arguments.to_key_file,
+                                        "Key file of the destination. Default: the source's key.");
     key_file->type_name("FILE");
-    copy->add_flag("--unencrypted", arguments.copy.plain,
-                   "Copy an encrypted repository to an unencrypted destination.")
+    command
+        .add_flag("--unencrypted", arguments.plain,
+                  "Copy an encrypted repository to an unencrypted destination.")
         ->excludes(key_file);
-    parser.add_retry_lock(*copy);
-    copy->callback([&arguments, id] {
-        arguments.command = Arguments::Command::copy;
-        arguments.all = id->count() == 0 && !arguments.moment;
-    });
+    add_retry_lock(command, arguments.retry_lock);
+    command.callback(
+        [&arguments, id] { arguments.all = id->count() == 0 && !arguments.backup.moment; });
 }
 
-void add_annotations(Parser& parser) {
-    auto* remove = parser.add_several("delete", "Delete backups. Other backups are never affected.",
-                                      Arguments::Command::remove);
-    remove->add_flag("--force", parser.arguments.force,
+void bind_delete(CLI::App& command, DeleteArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backups_to_change(command, arguments.backup);
+    command.add_flag("--force", arguments.force,
                      "Delete a backup even if a running or unfinished restore has pinned it.");
-    parser.add_retry_lock(*remove);
-    parser
-        .add_several("protect", "Protect backups from delete and prune.",
-                     Arguments::Command::protect)
-        ->add_option("--reason", parser.arguments.reason,
-                     "The reason to record with the protection.")
+    add_retry_lock(command, arguments.retry_lock);
+}
+
+void bind_protect(CLI::App& command, ProtectArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backups_to_change(command, arguments.backup);
+    command.add_option("--reason", arguments.reason, "The reason to record with the protection.")
         ->type_name("TEXT")
         ->check(text_problem);
-    parser.add_several("unprotect", "Remove the protection of backups.",
-                       Arguments::Command::unprotect);
 }
 
-CLI::Option* Parser::add_tags(CLI::App& subcommand, const std::string& name,
-                              std::vector<std::string>& tags, const std::string& description) {
-    return subcommand.add_option(name, tags, description)
-        ->type_name("TAG")
-        ->delimiter(',')
-        ->allow_extra_args(false)
-        ->check(tag_problem);
+void bind_unprotect(CLI::App& command, UnprotectArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backups_to_change(command, arguments.backup);
 }
 
-void add_tag(Parser& parser) {
-    auto& arguments = parser.arguments;
-    auto* tag =
-        parser.add_several("tag", "Add or remove tags of backups.", Arguments::Command::tag);
-    Parser::add_tags(*tag, "--add", arguments.tags, "Add this tag. Can be repeated.");
-    Parser::add_tags(*tag, "--remove", arguments.removed_tags, "Remove this tag. Can be repeated.");
+void bind_tag(CLI::App& command, TagArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backups_to_change(command, arguments.backup);
+    add_tags(command, "--add", arguments.added, "Add this tag. Can be repeated.");
+    add_tags(command, "--remove", arguments.removed, "Remove this tag. Can be repeated.");
 }
 
-void add_note(Parser& parser) {
-    auto* note = parser.add("note", "Add a note to a backup's log.", Arguments::Command::note);
+void bind_note(CLI::App& command, NoteArguments& arguments) {
+    add_repository(command, arguments.repository);
     auto* id =
-        note->add_option("ID", parser.arguments.backups, "A backup ID, an ID prefix or latest.")
+        command.add_option("ID", arguments.backup.ids, "A backup ID, an ID prefix or latest.")
             ->expected(1);
-    parser.require_backup(*note, *id, Arguments::Command::note);
-    note->add_option("--text", parser.arguments.note.text, "The text of the note.")
+    require_backup(command, *id, arguments.backup);
+    command.add_option("--text", arguments.text, "The text of the note.")
         ->type_name("TEXT")
         ->required()
         ->check(text_problem);
-    note->add_option_function<std::string>(
+    command
+        .add_option_function<std::string>(
             "--when",
-            [&parser](const std::string& text) {
-                parser.arguments.note.when = parse_time(text, now());
-            },
+            [&arguments](const std::string& text) { arguments.when = parse_time(text, now()); },
             "The time of the note, such as 14:05 or 2026-11-22T07:32:41Z. Default: now.")
         ->type_name("TIME");
 }
 
-void add_prune(Parser& parser) {
-    auto* prune = parser.add("prune", "Delete backups according to retention rules.",
-                             Arguments::Command::prune);
-    auto& rules = parser.arguments.prune.rules;
+void bind_prune(CLI::App& command, PruneArguments& arguments) {
+    add_repository(command, arguments.repository);
+    auto& rules = arguments.rules;
     const auto add_rule = [&](const char* option, unsigned& count, const char* description) {
-        prune->add_option(option, count, description)
+        command.add_option(option, count, description)
             ->type_name("N")
             ->check(CLI::Range(1, 1'000'000));
     };
-    prune
-        ->add_option_function<std::string>(
+    command
+        .add_option_function<std::string>(
             "--keep-within",
             [&rules](const std::string& text) { rules.within = parse_duration(text, 0ms).value(); },
             "Keep all backups newer than this duration, such as 90min, 2h, 7d, 4w, 6mo or 1y.")
@@ -122,33 +126,73 @@ void add_prune(Parser& parser) {
              "Keep the last N weekly backups. Weeks begin on Monday.");
     add_rule("--keep-monthly", rules.monthly, "Keep the last N monthly backups.");
     add_rule("--keep-yearly", rules.yearly, "Keep the last N yearly backups.");
-    Parser::add_tags(*prune, "--keep-tag", rules.tags,
-                     "Keep all backups with this tag. Can be repeated.");
-    prune
-        ->add_option("--source", parser.arguments.source,
-                     "Prune only the backups of this node or its cluster. Default: all.")
+    add_tags(command, "--keep-tag", rules.tags, "Keep all backups with this tag. Can be repeated.");
+    command
+        .add_option("--source", arguments.source,
+                    "Prune only the backups of this node or its cluster. Default: all.")
         ->type_name("NODE");
-    prune
-        ->add_option("--identity", parser.arguments.prune.identity,
-                     "Prune only the backups of this identity, as printed by `show`. Default: each "
-                     "identity separately.")
+    command
+        .add_option("--identity", arguments.identity,
+                    "Prune only the backups of this identity, as printed by `show`. Default: each "
+                    "identity separately.")
         ->type_name("IDENTITY");
-    prune
-        ->add_option("--timeline", parser.arguments.prune.timeline,
-                     "Prune only the backups of this timeline, as printed by `show`. Default: each "
-                     "timeline separately.")
+    command
+        .add_option("--timeline", arguments.timeline,
+                    "Prune only the backups of this timeline, as printed by `show`. Default: each "
+                    "timeline separately.")
         ->type_name("TIMELINE");
-    parser.add_node_state(*prune);
-    parser.add_retry_lock(*prune);
-    prune->add_flag("-y,--yes", parser.arguments.prune.yes, "Do not ask for confirmation.");
-    prune->add_flag("--dry-run", parser.arguments.prune.dry_run,
-                    "Show what would be deleted, without deleting anything.");
-    prune
-        ->add_option_function<std::string>(
+    add_node_state(command, arguments.node_state);
+    add_retry_lock(command, arguments.retry_lock);
+    command.add_flag("-y,--yes", arguments.yes, "Do not ask for confirmation.");
+    command.add_flag("--dry-run", arguments.dry_run,
+                     "Show what would be deleted, without deleting anything.");
+    command
+        .add_option_function<std::string>(
             "--time-zone",
-            [&parser](const std::string& zone) { set_time_zone(parser.arguments.prune, zone); },
+            [&arguments](const std::string& zone) { set_time_zone(arguments, zone); },
             "Time zone in which days begin: local (default), UTC or a name such as Europe/Berlin.")
         ->type_name("ZONE");
+}
+
+void validate_prune(const CLI::App&, PruneArguments& arguments) {
+    if (arguments.rules == RetentionRules{}) {
+        throw Error(ErrorCode::usage, "prune needs a rule",
+                    "Specify what to keep, such as --keep-daily 7. Nothing was deleted.");
+    }
+}
+
+void bind_key(CLI::App& command, KeyArguments& arguments) {
+    add_repository(command, arguments.repository, AllowUnencrypted::omitted);
+    command
+        .add_option(
+            "ACTION", arguments.action,
+            "generate: print a new key, or write it to --key-file, without a repository; "
+            "create: initialize an encrypted repository; add, list, remove: manage its keys; "
+            "rotate: use a new master key for new data; export: print a key for a paper copy.")
+        ->required()
+        ->check(CLI::IsMember({"generate", "create", "add", "list", "remove", "rotate", "export"}));
+    command.add_option("KEY", arguments.name,
+                       "remove: the name of the key, as shown by `key list`.");
+    auto* new_key_file =
+        command.add_option("--new-key-file", arguments.new_key_file,
+                           "add: the new key file. It is created if it does not exist.");
+    new_key_file->type_name("FILE");
+    command
+        .add_option("--new-password-file", arguments.new_password_file,
+                    "add: a file with the new password on its first line. Without either option, "
+                    "you are prompted for a password.")
+        ->type_name("FILE")
+        ->excludes(new_key_file);
+    add_retry_lock(command, arguments.retry_lock);
+    command.callback([&arguments] {
+        if ((arguments.action == "remove") == arguments.name.empty()) {
+            throw CLI::RequiredError(arguments.name.empty() ? "KEY" : "no KEY");
+        }
+        // Only an option names the file to generate: the environment's is a key that is in use.
+        if (arguments.action == "generate" && arguments.new_key_file.empty()) {
+            arguments.new_key_file = arguments.repository.keys.key_file;
+        }
+    });
 }
 
 }  // namespace hot_backup

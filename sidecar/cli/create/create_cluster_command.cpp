@@ -2,7 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/fields.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/create_arguments.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/coverage_output.hpp"
@@ -24,9 +24,9 @@ constexpr auto quick = 15s;
 constexpr auto beginning = 180s;
 constexpr auto look_again = 300ms;
 
-std::uint64_t begin(Broker& broker, const Arguments& arguments) {
+std::uint64_t begin(Broker& broker, const CreateArguments& arguments) {
     std::vector<std::pair<std::string_view, erlang::Term>> order{
-        {"allow_missing", binaries(arguments.cluster.allow_missing)},
+        {"allow_missing", binaries(arguments.allow_missing)},
         {"lock_patience", erlang::integer(static_cast<std::uint64_t>(
                               std::chrono::milliseconds(arguments.retry_lock).count()))}};
     if (arguments.new_repository) {
@@ -35,10 +35,10 @@ std::uint64_t begin(Broker& broker, const Arguments& arguments) {
     if (arguments.full) {
         order.emplace_back("full", erlang::atom("true"));
     }
-    if (arguments.repository_given) {
+    if (arguments.repository.given) {
         // Each node's own program has a working directory of its own.
         order.emplace_back("repository",
-                           erlang::binary(absolute_directory(arguments.repository).string()));
+                           erlang::binary(absolute_directory(arguments.repository.path).string()));
     }
     if (arguments.max_pause) {
         order.emplace_back(
@@ -183,7 +183,7 @@ void describe(const std::string& id, const ClusterManifest& manifest,
 
 }  // namespace
 
-ExitCode create_cluster_command(Broker& broker, const Arguments& arguments, Output& output) {
+ExitCode create_cluster_command(Broker& broker, const CreateArguments& arguments, Output& output) {
     broker.on_interrupt(patient_interrupt());
     const auto job = begin(broker, arguments);
     broker.on_interrupt(throw_if_interrupted);

@@ -5,12 +5,12 @@
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
-#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/create_arguments.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
 
 namespace hot_backup {
 
-ExitCode create_cluster_command(Broker& broker, const Arguments& arguments, Output& output);
+ExitCode create_cluster_command(Broker& broker, const CreateArguments& arguments, Output& output);
 
 }  // namespace hot_backup

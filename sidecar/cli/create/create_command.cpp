@@ -3,11 +3,11 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/choose_repository.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/create/create_cluster_command.hpp"
 #include "sidecar/cli/create/create_from_directory.hpp"
 #include "sidecar/cli/create/created_backup.hpp"
 #include "sidecar/cli/create/delegated_backup.hpp"
+#include "sidecar/cli/create_arguments.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
@@ -20,29 +20,29 @@ namespace {
 
 // The node's own, where none was given. In any other, too, the backup is encrypted where those of
 // the node are.
-std::string repository_for(const Arguments& arguments, const erlang::NodeOptions& node) {
+std::string repository_for(const CreateArguments& arguments, const erlang::NodeOptions& node) {
     const auto answer = ask_for_repository(node);
     const auto chosen = answer ? *answer : choose_configured_repository();
     use_key_of(chosen);
-    return arguments.repository_given ? absolute_directory(arguments.repository).string()
+    return arguments.repository.given ? absolute_directory(arguments.repository.path).string()
                                       : chosen.path;
 }
 
 // In a cluster and over TLS the node writes the backup, with its own key. A key that was given here
 // still has to be the right one, and still means that nothing is written unencrypted.
-void check_given_key(const Arguments& arguments, const erlang::NodeOptions& node) {
-    if (!names_key(arguments)) {
+void check_given_key(const CreateArguments& arguments, const erlang::NodeOptions& node) {
+    if (!names_key(arguments.repository.keys)) {
         return;
     }
     const auto configured = ask_for_repository(node);
     if (!configured || configured->key_file.empty()) {
         throw Error(ErrorCode::failed,
-                    "a key was given, but " + printable(arguments.node) +
+                    "a key was given, but " + printable(arguments.node.name) +
                         " writes this backup itself and has no key",
                     "Set hot_backup.encryption.key_file on every node.");
     }
     try {
-        open_repository(arguments.repository_given ? arguments.repository : configured->path);
+        open_repository(arguments.repository.given ? arguments.repository.path : configured->path);
     } catch (const Error& error) {
         if (error.code() != ErrorCode::not_found) {
             throw;
@@ -52,24 +52,25 @@ void check_given_key(const Arguments& arguments, const erlang::NodeOptions& node
 
 }  // namespace
 
-ExitCode create_command(const Arguments& arguments, Output& output) {
+ExitCode create_command(const CreateArguments& arguments, Output& output) {
     validate_tags(arguments.tags);
     // A pipe or a command may wait for a person, which the node's job should not.
     if (const auto& keys = keys_at_hand(); keys.key_file.empty() && keys.password) {
         keys.password();
     }
-    if (!arguments.directory.directory.empty()) {
+    if (!arguments.directory.path.empty()) {
         return create_from_directory_command(arguments, output);
     }
-    const auto node = node_access(arguments.credentials, arguments.node);
+    const auto node = node_access(arguments.node.credentials, arguments.node.name);
     Broker broker(std::make_unique<erlang::NodeChannel>(node), throw_if_interrupted);
     if (broker.identity().members.size() > 1) {
-        if (!arguments.cluster.this_node) {
+        if (!arguments.this_node) {
             check_given_key(arguments, node);
             return create_cluster_command(broker, arguments, output);
         }
-    } else if (arguments.cluster.all_nodes || !arguments.cluster.allow_missing.empty()) {
-        throw Error(ErrorCode::usage, printable(arguments.node) + " is not a member of a cluster",
+    } else if (arguments.cluster || !arguments.allow_missing.empty()) {
+        throw Error(ErrorCode::usage,
+                    printable(arguments.node.name) + " is not a member of a cluster",
                     "Omit --cluster and --allow-missing.");
     }
 

@@ -23,8 +23,8 @@ std::string series_text(const RabbitmqVersion& version) {
 }
 
 // What the node ran, as far as its files and the operator say; else what is installed here.
-std::string version_of(const NodeDirectory& node, const Arguments& arguments) {
-    if (const auto& given = arguments.directory.rabbitmq_version) {
+std::string version_of(const NodeDirectory& node, const CreateArguments& arguments) {
+    if (const auto& given = arguments.rabbitmq_version) {
         return *given;
     }
     const auto installed = find_rabbitmq(arguments.sandbox.rabbitmq_home, "");
@@ -99,8 +99,8 @@ void throw_if_it_would_change(const NodeDirectory& node, const Path& directory, 
 }
 
 // The version to record for a backup that no RabbitMQ has booted.
-std::string likely_version(const NodeDirectory& node, const Arguments& arguments) {
-    if (const auto& given = arguments.directory.rabbitmq_version) {
+std::string likely_version(const NodeDirectory& node, const CreateArguments& arguments) {
+    if (const auto& given = arguments.rabbitmq_version) {
         return *given;
     }
     const RabbitmqVersion by_store =
@@ -130,8 +130,8 @@ void warn_if_outdated(const Repository& repository, BackupResult& result) {
 
 class DirectoryBackup {
 public:
-    DirectoryBackup(const Arguments& arguments, const NodeDirectory& node, std::string repository,
-                    Output& output)
+    DirectoryBackup(const CreateArguments& arguments, const NodeDirectory& node,
+                    std::string repository, Output& output)
         : arguments_(arguments),
           node_(node),
           repository_(std::move(repository)),
@@ -145,10 +145,10 @@ public:
                 "the directory is from RabbitMQ " + series_text(*node_.series) +
                 ", which is newer than this program supports: it may misread its files");
         }
-        if (!arguments_.directory.salvage) {
+        if (!arguments_.salvage) {
             throw_if_damaged(node_, checked_, output_);
         }
-        if (arguments_.directory.no_boot) {
+        if (arguments_.no_boot) {
             back_up_without_boot("it was made with --no-boot", {}).throw_if_incomplete();
         } else if (const auto failure = back_up_with_boot()) {
             warnings_.push_back(std::string(failure->what()) + ". " + failure->hint());
@@ -171,14 +171,14 @@ private:
                 throw;
             }
             throw_if_changed(node_);
-            if (arguments_.directory.salvage) {
+            if (arguments_.salvage) {
                 return error;
             }
             throw Error(
                 error.code(), error.what(),
                 error.hint() + " With --no-boot, the queues are backed up without RabbitMQ.");
         }
-        DirectoryReport report(checked_, *revived, arguments_.directory.salvage);
+        DirectoryReport report(checked_, *revived, arguments_.salvage);
         report.throw_if_queues_need_salvage();
         BackupResult result;
         revived->use([&](Broker& broker) {
@@ -186,7 +186,7 @@ private:
         });
         revived.reset();
         const auto dropped = report.compare_with_backup(open_repository(repository_), result.id);
-        if (!dropped.empty() && arguments_.directory.salvage) {
+        if (!dropped.empty() && arguments_.salvage) {
             warnings_.push_back(
                 "the bootable backup " + result.id +
                 " is incomplete, so a second one is made from the files: " + joined(dropped, "; "));
@@ -210,15 +210,16 @@ private:
         callbacks.restored = [&](const std::vector<RestoredNode>&) {
             output_.progress("boot " + printable(node_.node), 0, 0);
         };
-        revived.emplace(node_, checked_, version, arguments_.directory.salvage,
-                        sandbox_options(arguments_, version, {node_.node}), callbacks);
+        revived.emplace(node_, checked_, version, arguments_.salvage,
+                        sandbox_options(arguments_.sandbox, version, {node_.node}, arguments_.node),
+                        callbacks);
     }
 
     // `bootable`: a backup that was made before, which has the definitions.
     DirectoryReport back_up_without_boot(const std::string& reason,
                                          const std::optional<std::string>& bootable) {
         checked_.rebuild_declined_queues();
-        DirectoryReport report(checked_, arguments_.directory.salvage);
+        DirectoryReport report(checked_, arguments_.salvage);
         const auto result =
             back_up_files(node_, checked_, likely_version(node_, arguments_), reason,
                           storage_of(repository_), request(report), progress());
@@ -264,7 +265,7 @@ private:
         print_created(result, repository_, !arguments_.tags.empty(), more, output_);
     }
 
-    const Arguments& arguments_;
+    const CreateArguments& arguments_;
     const NodeDirectory& node_;
     const std::string repository_;
     Output& output_;
@@ -274,18 +275,16 @@ private:
 
 }  // namespace
 
-ExitCode create_from_directory_command(const Arguments& arguments, Output& output) {
+ExitCode create_from_directory_command(const CreateArguments& arguments, Output& output) {
     const auto configured = choose_configured_repository();
     use_key_of(configured);
-    const auto repository = arguments.repository_given
-                                ? absolute_directory(arguments.repository).string()
+    const auto repository = arguments.repository.given
+                                ? absolute_directory(arguments.repository.path).string()
                                 : configured.path;
-    const auto node =
-        find_node_directory(arguments.directory.directory, arguments.directory.node_name);
+    const auto node = find_node_directory(arguments.directory.path, arguments.directory.node_name);
     throw_if_it_would_change(node, repository, "the repository");
     throw_if_it_would_change(node, scratch_parent(arguments.sandbox), "the scratch directory");
-    if (const auto& given = arguments.directory.rabbitmq_version;
-        given && !RabbitmqVersion::of(*given)) {
+    if (const auto& given = arguments.rabbitmq_version; given && !RabbitmqVersion::of(*given)) {
         throw Error(ErrorCode::usage, "invalid RabbitMQ version \"" + *given + "\"",
                     "Specify the full version, such as --rabbitmq-version 3.12.14.");
     }

@@ -1,12 +1,12 @@
 #pragma once
 
-#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/create_arguments.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
 
 namespace hot_backup {
 
 // `create --from-directory`: backs up a node that is not running from its remaining files.
-ExitCode create_from_directory_command(const Arguments& arguments, Output& output);
+ExitCode create_from_directory_command(const CreateArguments& arguments, Output& output);
 
 }  // namespace hot_backup

@@ -36,7 +36,7 @@ erlang::Term ask(erlang::NodeConnection& connection, const std::string& function
                 "The plugin was restarted. Check the broker's log.");
 }
 
-erlang::Term wishes(const Arguments& arguments, const std::string& repository) {
+erlang::Term wishes(const CreateArguments& arguments, const std::string& repository) {
     std::vector<std::pair<std::string_view, erlang::Term>> wanted{
         {"this_node", erlang::atom("true")},
         {"repository", erlang::binary(repository)},
@@ -121,7 +121,7 @@ void cancel(erlang::NodeOptions node, const erlang::Term& job) noexcept {
 
 }  // namespace
 
-BackupResult delegate_backup(const erlang::NodeOptions& node, const Arguments& arguments,
+BackupResult delegate_backup(const erlang::NodeOptions& node, const CreateArguments& arguments,
                              const std::string& repository, const ProgressListener& listener) {
     erlang::NodeConnection connection(node);
     const auto job = ask(connection, "start_backup", wishes(arguments, repository), start_timeout);

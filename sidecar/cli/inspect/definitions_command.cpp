@@ -1,6 +1,6 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/output_file.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
@@ -34,9 +34,9 @@ void print_removed_settings(const std::vector<RemovedSettings>& found, bool left
 
 }  // namespace
 
-ExitCode definitions_command(const Arguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository);
-    const auto id = choose_backup(repository, arguments.backups.front(), output);
+ExitCode definitions_command(const DefinitionsArguments& arguments, Output& output) {
+    const auto repository = open_repository(arguments.repository.path);
+    const auto id = choose_backup(repository, arguments.backup.id(), output);
     const auto part = choose_part(repository, id, {});
     const auto summary = repository.read_manifest(part).summary();
     if (!has_metadata(summary)) {

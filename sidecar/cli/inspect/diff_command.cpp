@@ -1,7 +1,7 @@
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
+#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
@@ -180,10 +180,10 @@ void print_sides(const Side& from, const Side& to, Output& output) {
 
 }  // namespace
 
-ExitCode diff_command(const Arguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository);
-    const auto from = side_of(repository, arguments.backups.at(0), output);
-    const auto to = side_of(repository, arguments.backups.at(1), output);
+ExitCode diff_command(const DiffArguments& arguments, Output& output) {
+    const auto repository = open_repository(arguments.repository.path);
+    const auto from = side_of(repository, arguments.backup.ids.at(0), output);
+    const auto to = side_of(repository, arguments.backup.ids.at(1), output);
     print_sides(from, to, output);
     for (const auto& id : {from.id, to.id}) {
         if (!repository.has_cluster(id)) {
@@ -197,8 +197,8 @@ ExitCode diff_command(const Arguments& arguments, Output& output) {
         ++counts[change_of(difference)];
         report(difference, output);
     }
-    auto before = read_vhosts(repository, from.id, arguments.show, nullptr);
-    auto after = read_vhosts(repository, to.id, arguments.show, nullptr);
+    auto before = read_vhosts(repository, from.id, {.exact = arguments.exact}, nullptr);
+    auto after = read_vhosts(repository, to.id, {.exact = arguments.exact}, nullptr);
     // Equal estimates may hide a change, so those of unchanged queues are reported too.
     Estimates estimates;
     estimates.add(before);

@@ -1,6 +1,6 @@
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/history_output.hpp"
+#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
@@ -13,7 +13,7 @@ namespace hot_backup {
 namespace {
 
 // Leaves the history of the plugin's timeline, or else of the newest backup. Returns the rest.
-Lineage split_off_concurrent(Lineage& lineage, const Arguments& arguments) {
+Lineage split_off_concurrent(Lineage& lineage, const HistoryArguments& arguments) {
     const BackupOrigin* last = &lineage.newest();
     for (const BackupOrigin* origin : lineage.backups) {
         if (arguments.node_state && origin->timeline == arguments.node_state->data.timeline) {
@@ -29,14 +29,13 @@ Lineage split_off_concurrent(Lineage& lineage, const Arguments& arguments) {
 
 // The wanted backups by lineage, the lineage with the newest backup first.
 std::vector<Lineage> wanted_lineages(const std::vector<BackupOrigin>& origins,
-                                     const Arguments& arguments) {
-    const auto& wanted = arguments.history;
+                                     const HistoryArguments& arguments) {
     std::vector<Lineage> lineages;
     for (const auto& origin : origins) {
         if (origin.matches(arguments.source) &&
-            (wanted.identity.empty() || origin.identity == wanted.identity) &&
-            origin.instant >= wanted.since.value_or(Timestamp::min()) &&
-            origin.instant <= wanted.until.value_or(Timestamp::max())) {
+            (arguments.identity.empty() || origin.identity == arguments.identity) &&
+            origin.instant >= arguments.since.value_or(Timestamp::min()) &&
+            origin.instant <= arguments.until.value_or(Timestamp::max())) {
             lineages.resize(std::max(lineages.size(), origin.lineage + 1));
             lineages[origin.lineage].add(origin);
         }
@@ -63,12 +62,11 @@ std::vector<UnreadableBackup> unreadable_in_period(std::vector<UnreadableBackup>
     return backups;
 }
 
-std::string period_words(const Arguments& arguments) {
-    const auto& wanted = arguments.history;
+std::string period_words(const HistoryArguments& arguments) {
     return (arguments.source.empty() ? "" : " of " + arguments.source) +
-           (wanted.identity.empty() ? "" : " with identity " + wanted.identity) +
-           (wanted.since ? " since " + moment_text(*wanted.since) : "") +
-           (wanted.until ? " until " + moment_text(*wanted.until) : "");
+           (arguments.identity.empty() ? "" : " with identity " + arguments.identity) +
+           (arguments.since ? " since " + moment_text(*arguments.since) : "") +
+           (arguments.until ? " until " + moment_text(*arguments.until) : "");
 }
 
 // What --queue may mean, in order of preference. Vhosts and names may both have slashes.
@@ -105,13 +103,12 @@ BackupSeries series_of(const std::vector<Repository>& repositories, const Lineag
 }
 
 void show_deleted_queues(const std::vector<Repository>& repositories,
-                         const std::vector<Lineage>& lineages, const Arguments& arguments,
+                         const std::vector<Lineage>& lineages, const HistoryArguments& arguments,
                          Output& output) {
-    const auto& wanted = arguments.history;
     const auto& lineage = lineages.front();
-    auto deleted = find_deleted_queues(series_of(repositories, lineage, wanted), arguments.all);
+    auto deleted = find_deleted_queues(series_of(repositories, lineage, arguments), arguments.all);
     std::erase_if(deleted.queues, [&](const LastSeenQueue& seen) {
-        return wanted.vhost && seen.queue.statistics.vhost != *wanted.vhost;
+        return arguments.vhost && seen.queue.statistics.vhost != *arguments.vhost;
     });
     name_other_lineages(lineages, lineage, output);
     print_unreadable_backups(deleted.unreadable, output);
@@ -124,14 +121,13 @@ void show_deleted_queues(const std::vector<Repository>& repositories,
 }
 
 void show_queue_history(const std::vector<Repository>& repositories,
-                        const std::vector<Lineage>& lineages, const Arguments& arguments,
+                        const std::vector<Lineage>& lineages, const HistoryArguments& arguments,
                         Output& output) {
-    const auto& wanted = arguments.history;
     std::size_t unread = 0;
     std::string similar;
     for (const auto& lineage : lineages) {
-        const auto history =
-            read_queue_history(series_of(repositories, lineage, wanted), possible_names(wanted));
+        const auto history = read_queue_history(series_of(repositories, lineage, arguments),
+                                                possible_names(arguments));
         print_unreadable_backups(history.unreadable, output);
         if (history.queue) {
             name_other_lineages(lineages, lineage, output);
@@ -143,7 +139,7 @@ void show_queue_history(const std::vector<Repository>& repositories,
     }
     throw Error(ErrorCode::not_found,
                 "no backup" + period_words(arguments) + " that was read has a durable queue " +
-                    wanted.queue + (wanted.vhost ? " in vhost " + *wanted.vhost : ""),
+                    arguments.queue + (arguments.vhost ? " in vhost " + *arguments.vhost : ""),
                 (similar.empty() ? "" : "Did you mean " + similar + "? ") +
                     (unread > 0 ? plural(unread, "backup was", "backups were") +
                                       " not read in the time limit: add --exact."
@@ -152,17 +148,16 @@ void show_queue_history(const std::vector<Repository>& repositories,
 
 }  // namespace
 
-ExitCode history_command(const Arguments& arguments, Output& output) {
-    const auto& wanted = arguments.history;
-    if (wanted.since && wanted.until && *wanted.since > *wanted.until) {
+ExitCode history_command(const HistoryArguments& arguments, Output& output) {
+    if (arguments.since && arguments.until && *arguments.since > *arguments.until) {
         throw Error(ErrorCode::usage,
-                    "--since " + moment_text(*wanted.since) + " is after --until " +
-                        moment_text(*wanted.until),
+                    "--since " + moment_text(*arguments.since) + " is after --until " +
+                        moment_text(*arguments.until),
                     "Swap them.");
     }
-    const auto repositories = open_repositories(arguments);
+    const auto repositories = open_repositories(arguments.repository);
     const auto origins = read_origins(repositories.front());
-    print_unreadable_backups(unreadable_in_period(origins.unreadable, wanted), output);
+    print_unreadable_backups(unreadable_in_period(origins.unreadable, arguments), output);
     const auto lineages = wanted_lineages(origins.readable, arguments);
     if (lineages.empty()) {
         throw Error(ErrorCode::not_found,
@@ -170,7 +165,7 @@ ExitCode history_command(const Arguments& arguments, Output& output) {
                         period_words(arguments),
                     "See `rabbitmq-hot-backup list`.");
     }
-    if (wanted.deleted) {
+    if (arguments.deleted) {
         show_deleted_queues(repositories, lineages, arguments, output);
     } else {
         show_queue_history(repositories, lineages, arguments, output);

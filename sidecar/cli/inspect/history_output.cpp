@@ -42,7 +42,7 @@ OrderedJson depth_json(const char* message_type, const BackupOrigin& backup,
 
 // The target is a node of the `newest` backup: others may have left since.
 std::string restore_command_line(const BackupOrigin& backup, const BackupOrigin& newest,
-                                 const StoredQueue& queue, const Arguments& arguments) {
+                                 const StoredQueue& queue, const HistoryArguments& arguments) {
     const auto& node = newest.nodes.begin()->first;
     std::string command = "rabbitmq-hot-backup restore " + backup.id;
     const auto add = [&](const char* option, const std::string& value) {
@@ -56,15 +56,16 @@ std::string restore_command_line(const BackupOrigin& backup, const BackupOrigin&
     }
     add("--queue", queue.statistics.vhost + '/' + queue.statistics.name);
     command += " --missing";
-    add("--repository", arguments.repository_given ? arguments.repository : "");
-    for (const auto& other : arguments.cluster.with) {
+    add("--repository", arguments.repository.given ? arguments.repository.path : "");
+    for (const auto& other : arguments.repository.with) {
         add("--with", other);
     }
-    add("--key-file", arguments.key_file);
-    add("--password-file", arguments.password_file);
+    add("--key-file", arguments.repository.keys.key_file);
+    add("--password-file", arguments.repository.keys.password_file);
     // One from the environment is not shown: it may contain the password.
-    if (arguments.password_command != environment_value(password_command_variable)) {
-        add("--password-command", arguments.password_command);
+    if (arguments.repository.keys.password_command !=
+        environment_value(password_command_variable)) {
+        add("--password-command", arguments.repository.keys.password_command);
     }
     return command;
 }
@@ -106,7 +107,7 @@ void print_depths(const QueueHistory& history, Output& output) {
 }
 
 void print_fall(const QueueHistory& history, const QueueFall& fall, bool with_text,
-                const Arguments& arguments, Output& output) {
+                const HistoryArguments& arguments, Output& output) {
     const auto& before = history.depths[fall.before];
     const auto& after = history.depths[fall.after];
     const auto& source = history.depths[fall.restore_from];
@@ -158,7 +159,7 @@ void print_unreadable_backups(std::vector<UnreadableBackup> backups, Output& out
     }
 }
 
-void print_history(const QueueHistory& history, const Arguments& arguments, Output& output) {
+void print_history(const QueueHistory& history, const HistoryArguments& arguments, Output& output) {
     const auto& newest = history.depths.back();
     output.line("queue " + printable(history.queue->name) + " in vhost " +
                 printable(history.queue->vhost) + " of " + printable(source_name(*newest.backup)));
@@ -188,7 +189,7 @@ void print_history(const QueueHistory& history, const Arguments& arguments, Outp
 }
 
 void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newest,
-                          const Arguments& arguments, Output& output) {
+                          const HistoryArguments& arguments, Output& output) {
     constexpr std::size_t messages_column = 12;
     if (!deleted.queues.empty()) {
         output.line(pad("LAST BACKUP", id_column) + pad("TIME", time_column) +

@@ -1,7 +1,7 @@
 // Output of `history`: docs/json.md.
 #pragma once
 
-#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/contents/deleted_queues.hpp"
 #include "sidecar/contents/queue_history.hpp"
@@ -10,8 +10,8 @@ namespace hot_backup {
 
 void print_unreadable_backups(std::vector<UnreadableBackup> backups, Output& output);
 // Of a queue that was found.
-void print_history(const QueueHistory& history, const Arguments& arguments, Output& output);
+void print_history(const QueueHistory& history, const HistoryArguments& arguments, Output& output);
 void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newest,
-                          const Arguments& arguments, Output& output);
+                          const HistoryArguments& arguments, Output& output);
 
 }  // namespace hot_backup

@@ -1,6 +1,6 @@
 #include "sidecar/base/parallel.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/list_etag.hpp"
+#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
@@ -46,8 +46,8 @@ struct Entry {
 // Reads manifests and puts them into words, in any thread.
 class Describer {
 public:
-    Describer(const Repository& repository, const BackupJudge& judge, const Arguments& arguments,
-              const Output& output)
+    Describer(const Repository& repository, const BackupJudge& judge,
+              const ListArguments& arguments, const Output& output)
         : repository_(repository),
           judge_(judge),
           arguments_(arguments),
@@ -177,7 +177,7 @@ private:
 
     const Repository& repository_;
     const BackupJudge& judge_;
-    const Arguments& arguments_;
+    const ListArguments& arguments_;
     const std::vector<Repository> at_hand_;
     const Output& output_;
     const Timestamp now_ = now();
@@ -187,7 +187,7 @@ private:
 // Goes through the manifests of a repository, the oldest first, and says what there is.
 class Listing {
 public:
-    Listing(const Repository& repository, const Arguments& arguments, Output& output)
+    Listing(const Repository& repository, const ListArguments& arguments, Output& output)
         : repository_(repository),
           arguments_(arguments),
           output_(output),
@@ -237,7 +237,7 @@ private:
                               "VERIFIED", "PROTECTED", "NODE", "TAGS"}));
         }
         output_.json() ? output_.json_line(entry.line) : output_.line(entry.line);
-        if (arguments_.cluster.list_parts && !entry.parts.empty()) {
+        if (arguments_.parts && !entry.parts.empty()) {
             print_parts(entry.parts, output_);
         }
         unreadable_ += entry.error ? 1U : 0U;
@@ -263,7 +263,7 @@ private:
     }
 
     const Repository& repository_;
-    const Arguments& arguments_;
+    const ListArguments& arguments_;
     Output& output_;
     const std::vector<std::string> clusters_;
     std::size_t backups_ = 0;
@@ -326,8 +326,8 @@ bool is_unchanged(const ListEtag& stamp, const std::string& known, Output& outpu
 
 }  // namespace
 
-ExitCode list_command(const Arguments& arguments, Output& output) {
-    const auto repository = open_or_report_space(arguments.repository, output);
+ExitCode list_command(const ListArguments& arguments, Output& output) {
+    const auto repository = open_or_report_space(arguments.repository.path, output);
     const HeldListing held(repository.file_system());
     std::optional<std::set<std::string>> changed;
     if (arguments.unless) {

@@ -1,9 +1,9 @@
 #include "sidecar/cli/inspect/show_cluster.hpp"
 
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
+#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
@@ -68,23 +68,23 @@ OrderedJson affected_json(const ClusterManifest& manifest) {
 std::optional<std::vector<StoredVhost>> read_queues(const Repository& repository,
                                                     const std::string& id,
                                                     const std::vector<PlacedPart>& parts,
-                                                    const Arguments& arguments, Output& output) {
+                                                    const ShowArguments& arguments,
+                                                    Output& output) {
     const bool has_them = std::any_of(parts.begin(), parts.end(), [](const PlacedPart& placed) {
         return placed.part.metadata && placed.state == PartState::here;
     });
     if (!has_them) {
         return std::nullopt;
     }
-    return read_vhosts(repository, id, arguments.show, &output);
+    return read_vhosts(repository, id, arguments.view, &output);
 }
 
 }  // namespace
 
 void show_cluster(const Repository& repository, const std::string& cluster_id,
-                  const Arguments& arguments, Output& output) {
-    const auto& wanted = arguments.show;
-    if (!wanted.list.empty()) {
-        show_list(repository, cluster_id, wanted, output);
+                  const ShowArguments& arguments, Output& output) {
+    if (!arguments.list.empty()) {
+        show_list(repository, cluster_id, arguments, output);
         return;
     }
     const auto manifest = repository.read_cluster(cluster_id);
@@ -107,8 +107,8 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     }
     print_absent_files(absent, output);
 
-    const bool with_queues =
-        std::find(wanted.without.begin(), wanted.without.end(), "queues") == wanted.without.end();
+    const bool with_queues = std::find(arguments.without.begin(), arguments.without.end(),
+                                       "queues") == arguments.without.end();
     const auto vhosts = read_queues(repository, cluster_id, parts, arguments, output);
     const auto strays =
         vhosts ? read_stray_bindings(repository, choose_part(repository, cluster_id, {}))

@@ -1,7 +1,7 @@
 // Cluster `show`: prints the details of a cluster backup.
 #pragma once
 
-#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/repository/annotations.hpp"
@@ -13,7 +13,7 @@ namespace hot_backup {
 // The whole: its parts and where they are, the nodes that are missing, the queues, as far as this
 // repository has them. Error usage: a list that only a part has is asked for.
 void show_cluster(const Repository& repository, const std::string& cluster_id,
-                  const Arguments& arguments, Output& output);
+                  const ShowArguments& arguments, Output& output);
 
 // Prints the identity of a backup, recorded or derived, its timeline and its verdict.
 JudgedBackup show_verdict(const Repository& repository, const std::string& id,

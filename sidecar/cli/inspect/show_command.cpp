@@ -1,8 +1,8 @@
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/show_cluster.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
+#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/coverage_output.hpp"
@@ -178,21 +178,20 @@ OrderedJson details_json(const Summary& summary) {
 
 }  // namespace
 
-ExitCode show_command(const Arguments& arguments, Output& output) {
-    const auto& wanted = arguments.show;
+ExitCode show_command(const ShowArguments& arguments, Output& output) {
     const auto is_left_out = [&](const char* part) {
-        return std::find(wanted.without.begin(), wanted.without.end(), part) !=
-               wanted.without.end();
+        return std::find(arguments.without.begin(), arguments.without.end(), part) !=
+               arguments.without.end();
     };
-    const auto repository = open_repository(arguments.repository);
-    auto id = choose_backup(repository, arguments.backups.front(), output);
-    if (repository.has_cluster(id) && arguments.cluster.part.empty()) {
+    const auto repository = open_repository(arguments.repository.path);
+    auto id = choose_backup(repository, arguments.backup.id(), output);
+    if (repository.has_cluster(id) && arguments.part.empty()) {
         show_cluster(repository, id, arguments, output);
         return exit_done;
     }
-    id = choose_part(repository, id, arguments.cluster.part);
-    if (!wanted.list.empty()) {
-        show_list(repository, id, wanted, output);
+    id = choose_part(repository, id, arguments.part);
+    if (!arguments.list.empty()) {
+        show_list(repository, id, arguments, output);
         return exit_done;
     }
     auto manifest = repository.read_manifest(id);
@@ -208,10 +207,10 @@ ExitCode show_command(const Arguments& arguments, Output& output) {
     print_absent_files(absent, output);
     std::optional<OrderedJson> files;
     if (!is_left_out("files")) {
-        files = show_files(manifest, wanted.files, output);
+        files = show_files(manifest, arguments.files, output);
     }
     // Queues are metadata, which one part has for all of them.
-    const auto vhosts = has_metadata(summary) ? read_vhosts(repository, id, wanted, &output)
+    const auto vhosts = has_metadata(summary) ? read_vhosts(repository, id, arguments.view, &output)
                                               : std::vector<StoredVhost>{};
     const auto strays =
         has_metadata(summary) ? read_stray_bindings(repository, id) : std::vector<StrayBinding>{};

@@ -37,11 +37,11 @@ void print_part(const Backup& backup, std::vector<Item> items,
                 const std::array<Column<Item>, columns_size>& columns, NameOf&& name_of,
                 Print&& print, Output& output) {
     const auto& wanted = backup.wanted;
-    const auto part = part_of<Item>(std::move(items), columns, name_of, wanted.part);
+    const auto part = part_of<Item>(std::move(items), columns, name_of, wanted.view.page);
     for (const auto& item : part.items) {
         print(item);
     }
-    const auto last = wanted.part.offset + part.items.size();
+    const auto last = wanted.view.page.offset + part.items.size();
     if (part.items.size() < part.total) {
         output.line(std::to_string(part.items.size()) + " of " + std::to_string(part.matched) +
                     " shown" + (last < part.matched ? ": see --offset and --limit" : "") +
@@ -53,7 +53,7 @@ void print_part(const Backup& backup, std::vector<Item> items,
                     {"list", wanted.list},
                     {"total", part.total},
                     {"matched", part.matched},
-                    {"offset", wanted.part.offset},
+                    {"offset", wanted.view.page.offset},
                     {"shown", part.items.size()}});
 }
 
@@ -104,7 +104,7 @@ void print_queue(const StoredQueue& queue, Output& output) {
 
 void list_queues_of(const Backup& backup, Output& output) {
     std::vector<StoredQueue> queues;
-    for (auto& vhost : read_vhosts(backup.repository, backup.id, backup.wanted, &output)) {
+    for (auto& vhost : read_vhosts(backup.repository, backup.id, backup.wanted.view, &output)) {
         std::move(vhost.queues.begin(), vhost.queues.end(), std::back_inserter(queues));
     }
     output.line("READY       UNACKED   SIZE      TYPE        QUEUE");
@@ -270,7 +270,7 @@ std::vector<QueueStatistics> read_all_statistics(const Repository& repository,
 }
 
 std::vector<StoredQueue*> matching_queues(std::vector<StoredVhost>& vhosts,
-                                          const ListArguments& wanted) {
+                                          const PageArguments& wanted) {
     std::vector<StoredQueue*> queues;
     for (auto& vhost : vhosts) {
         for (auto& queue : vhost.queues) {
@@ -303,7 +303,7 @@ void show_list(const Repository& repository, const std::string& backup_id,
 }
 
 std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::string& backup_id,
-                                     const ShowArguments& wanted, Output* output) {
+                                     const ViewArguments& wanted, Output* output) {
     const auto part = choose_part(repository, backup_id, {});
     StoredSnapshot stored(repository, part);
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
@@ -319,7 +319,7 @@ std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::st
                         "Run `show` to list its vhosts.");
         }
     }
-    const auto queues = matching_queues(vhosts, wanted.part);
+    const auto queues = matching_queues(vhosts, wanted.page);
     count_messages({repository}, backup_id, queues,
                    wanted.exact ? std::nullopt : std::optional(default_read_budget(repository)));
     for (const auto* queue : queues) {

@@ -2,7 +2,7 @@
 // counts, or as human-readable lines.
 #pragma once
 
-#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/definitions/queue_inventory.hpp"
 #include "sidecar/repository/repository.hpp"
@@ -21,7 +21,7 @@ void show_list(const Repository& repository, const std::string& backup_id,
 // Records that cannot be interpreted are named in `output`, if that is given. The messages are
 // counted in the queues that pass the filter.
 std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::string& backup_id,
-                                     const ShowArguments& wanted, Output* output);
+                                     const ViewArguments& wanted, Output* output);
 
 // A file of a backup.
 void print_file(const FileEntry& file, Output& output);

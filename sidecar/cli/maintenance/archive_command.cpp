@@ -1,6 +1,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/framed_output.hpp"
 #include "sidecar/cli/output/output_file.hpp"
 #include "sidecar/cli/reader_pins.hpp"
@@ -36,12 +36,12 @@ void write_to_standard_output(const Archive& archive, Output& output) {
 
 // The frames: what it is; the tar; an empty one; how it went. The empty one before all of the tar
 // says that it ends here. An error before the tar takes the first one's place.
-void write_framed(const Arguments& arguments, Output& output) {
+void write_framed(const ArchiveArguments& arguments, Output& output) {
     FramedOutput frames;
     bool begun = false;
     try {
-        const auto repository = open_repository(arguments.repository);
-        const auto id = choose_backup(repository, arguments.backups.front(), output);
+        const auto repository = open_repository(arguments.repository.path);
+        const auto id = choose_backup(repository, arguments.backup.id(), output);
         ReaderPins pins("archive", output, ReaderPins::Report::warning_only);
         pins.add_one({repository}, id);
         const Archive archive(repository, id);
@@ -65,7 +65,7 @@ void write_framed(const Arguments& arguments, Output& output) {
 
 }  // namespace
 
-ExitCode archive_command(const Arguments& arguments, Output& output) {
+ExitCode archive_command(const ArchiveArguments& arguments, Output& output) {
     if (arguments.framed) {
         write_framed(arguments, output);
         return exit_done;
@@ -74,8 +74,8 @@ ExitCode archive_command(const Arguments& arguments, Output& output) {
         throw Error(ErrorCode::usage, "cannot write an archive to a terminal",
                     "Specify a file with --output, or redirect standard output.");
     }
-    const auto repository = open_repository(arguments.repository);
-    const auto id = choose_backup(repository, arguments.backups.front(), output);
+    const auto repository = open_repository(arguments.repository.path);
+    const auto id = choose_backup(repository, arguments.backup.id(), output);
     ReaderPins pins("archive", output, ReaderPins::Report::warning_only);
     pins.add_one({repository}, id);
     const Archive archive(repository, id);

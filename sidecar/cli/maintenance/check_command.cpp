@@ -4,11 +4,11 @@
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/choose_repository.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/check_backups.hpp"
 #include "sidecar/cli/maintenance/check_settings.hpp"
 #include "sidecar/cli/maintenance/check_storage.hpp"
 #include "sidecar/cli/maintenance/verify_stored.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
@@ -23,14 +23,14 @@ namespace {
 // have found, and are skipped where that is missing.
 class SetupCheck {
 public:
-    explicit SetupCheck(const Arguments& arguments) : arguments_(arguments) {}
+    explicit SetupCheck(const CheckArguments& arguments) : arguments_(arguments) {}
 
     CheckResult node() {
-        if (arguments_.check.offline) {
+        if (arguments_.offline) {
             return {CheckResult::skipped, "--offline"};
         }
         try {
-            access_ = node_access(arguments_.credentials, arguments_.node);
+            access_ = node_access(arguments_.node.credentials, arguments_.node.name);
         } catch (const Error& error) {
             cookie_error_ = error;
             return {CheckResult::skipped, "cannot connect without credentials"};
@@ -42,7 +42,7 @@ public:
                 throw;
             }
             cookie_error_ = error;
-            return {CheckResult::ok, arguments_.node + " is reachable"};
+            return {CheckResult::ok, arguments_.node.name + " is reachable"};
         }
         if (!node_->runs_rabbitmq()) {
             return {CheckResult::failed, "RabbitMQ is stopped or still booting on " + node_->name(),
@@ -78,7 +78,7 @@ public:
         const bool is_local = own_access(home.substr(home.rfind(':') + 1)).exists;
         const auto files = find_settings_files(is_local ? &*node_ : nullptr);
         settings_ = has_plugin_ ? node_->settings() : read_settings(files);
-        auto result = check_settings_files(files, arguments_.sandbox.rabbitmq_home);
+        auto result = check_settings_files(files, arguments_.rabbitmq_home);
         if (result.status != CheckResult::failed && !settings_.problems.empty()) {
             return {CheckResult::failed, joined(settings_.problems, "; "),
                     "Correct it in the configuration file, or with `rabbitmqctl set_hot_backup`."};
@@ -89,10 +89,10 @@ public:
     CheckResult repository() {
         const auto answer = has_plugin_ ? ask_for_repository(access_) : std::nullopt;
         const auto chosen = answer ? *answer : choose_configured_repository();
-        const auto& path = arguments_.repository_given ? arguments_.repository : chosen.path;
+        const auto& path = arguments_.repository.given ? arguments_.repository.path : chosen.path;
         storage_of(path);  // rejects a malformed address before it can be taken for a directory
         location_ = absolute_directory(path);
-        is_configured_ = !arguments_.repository_given || *location_ == Path(chosen.path);
+        is_configured_ = !arguments_.repository.given || *location_ == Path(chosen.path);
         if (is_configured_) {
             use_key_of(chosen);
             node_key_file_ = chosen.key_file;
@@ -223,7 +223,7 @@ public:
             return needs(exists_ ? "the key" : "the repository");
         }
         if (is_configured_ && !settings_.value("standby.repository").empty() &&
-            !arguments_.check.max_age) {
+            !arguments_.max_age) {
             return {CheckResult::skipped, "the node is a standby"};
         }
         CheckResult result;
@@ -297,11 +297,11 @@ private:
     // A node that is down is judged by the identity and timeline of its newest backup. Another
     // node's backups must not hide that this one has none, but its name may then be only a guess.
     NodeState presumed_state(const std::vector<BackupOrigin>& origins) const {
-        const auto name = node_ ? node_->name() : arguments_.node;
+        const auto name = node_ ? node_->name() : arguments_.node.name;
         const auto is_own = [&](const BackupOrigin& origin) { return origin.is_of(name); };
         auto newest = std::find_if(origins.rbegin(), origins.rend(), is_own);
         const bool is_named = newest != origins.rend();
-        if (!is_named && (origins.empty() || node_ || arguments_.check.node_given)) {
+        if (!is_named && (origins.empty() || node_ || arguments_.node_given)) {
             return {.node = name};
         }
         newest = is_named ? newest : origins.rbegin();
@@ -312,7 +312,7 @@ private:
     // `repository`: null before the first backup.
     std::pair<CheckResult, std::optional<JudgedBackup>> judge_backups(
         const Repository* repository, const std::string& fix) const {
-        const AgeLimit limit{max_age(), arguments_.check.max_age.has_value()};
+        const AgeLimit limit{max_age(), arguments_.max_age.has_value()};
         if (repository == nullptr) {
             return {check_backups({}, {}, limit, fix), std::nullopt};
         }
@@ -337,11 +337,11 @@ private:
         for (std::size_t run = 1; run < runs.size(); ++run) {
             interval = std::max(interval, runs[run] - runs[run - 1]);
         }
-        return arguments_.check.max_age.value_or(
+        return arguments_.max_age.value_or(
             std::chrono::ceil<std::chrono::seconds>(interval + std::chrono::hours(2)));
     }
 
-    const Arguments& arguments_;
+    const CheckArguments& arguments_;
     erlang::NodeOptions access_;
     std::optional<Error> cookie_error_;
     std::optional<NodeInquiry> node_;
@@ -358,7 +358,7 @@ private:
 
 }  // namespace
 
-ExitCode check_command(const Arguments& arguments, Output& output) {
+ExitCode check_command(const CheckArguments& arguments, Output& output) {
     SetupCheck check(arguments);
     CheckReport report(output);
     report.run("node", [&] { return check.node(); });

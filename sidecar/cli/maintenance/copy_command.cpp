@@ -5,7 +5,7 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/copy/annotation_sync.hpp"
@@ -24,8 +24,8 @@ KeySource keys_of_target(const CopyArguments& copy) {
     KeySource keys = keys_at_hand();
     if (copy.plain) {
         keys = {};
-    } else if (!copy.key_file.empty()) {
-        keys = {copy.key_file, {}, {}};
+    } else if (!copy.to_key_file.empty()) {
+        keys = {copy.to_key_file, {}, {}};
     }
     return keys;
 }
@@ -44,9 +44,9 @@ Repository open_existing(FileSystem& file_system, const CopyArguments& copy, con
 }
 
 std::string key_option(const CopyArguments& copy) {
-    return copy.plain              ? " --unencrypted"
-           : copy.key_file.empty() ? ""
-                                   : " --to-key-file " + shell_word(copy.key_file);
+    return copy.plain                 ? " --unencrypted"
+           : copy.to_key_file.empty() ? ""
+                                      : " --to-key-file " + shell_word(copy.to_key_file);
 }
 
 Repository open_target(const Repository& source, const CopyArguments& copy) {
@@ -85,10 +85,10 @@ void refuse_same_directory(const Repository& source, const CopyArguments& copy) 
 }
 
 // Sorted by ID.
-std::vector<std::string> choose_named(const Repository& source, const Arguments& arguments,
+std::vector<std::string> choose_named(const Repository& source, const CopyArguments& arguments,
                                       Output& output) {
     std::set<std::string> ids;
-    for (const auto& text : arguments.backups) {
+    for (const auto& text : arguments.backup.ids) {
         ids.insert(resolve_whole(source, choose_backup(source, text, output)));
     }
     return {ids.begin(), ids.end()};
@@ -106,18 +106,18 @@ std::vector<std::string> update_copies(const Repository& source, const Repositor
 // One run of the command.
 class CopyRun {
 public:
-    CopyRun(const Repository& source, const Arguments& arguments, Output& output)
+    CopyRun(const Repository& source, const CopyArguments& arguments, Output& output)
         : source_(source),
           arguments_(arguments),
           output_(output),
           listed_(source.list()),
           requested_(arguments.all ? listed_ : choose_named(source, arguments, output)),
-          target_(open_target(source, arguments.copy)),
+          target_(open_target(source, arguments)),
           ledger_(source, target_, listed_),
           pins_("copy", output) {}
 
     void run() {
-        const auto ids = arguments_.copy.newer ? choose_outstanding() : requested_;
+        const auto ids = arguments_.newer ? choose_outstanding() : requested_;
         pin_absent(ids);
         updated_ = update_copies(source_, target_, output_);
         const auto lock = lock_for_writing(target_, "copy", arguments_.retry_lock, output_);
@@ -180,7 +180,7 @@ private:
 
     // Pinning all backups would starve the retention that the schedule runs at the same time.
     void pin_absent(std::vector<std::string> ids) {
-        if (!arguments_.copy.newer && arguments_.all) {
+        if (!arguments_.newer && arguments_.all) {
             std::erase_if(ids, [&](const std::string& id) { return ledger_.is_present(id); });
         }
         pins_.add({source_}, ids);
@@ -308,7 +308,7 @@ private:
     }
 
     const Repository& source_;
-    const Arguments& arguments_;
+    const CopyArguments& arguments_;
     Output& output_;
     std::vector<std::string> listed_;  // all backups of the source
     const std::vector<std::string> requested_;
@@ -329,11 +329,11 @@ private:
 
 }  // namespace
 
-ExitCode copy_command(const Arguments& arguments, Output& output) {
-    const auto source = open_repository(arguments.repository);
-    refuse_same_directory(source, arguments.copy);
-    if (arguments.copy.annotations_only) {
-        const auto target = open_target(source, arguments.copy);
+ExitCode copy_command(const CopyArguments& arguments, Output& output) {
+    const auto source = open_repository(arguments.repository.path);
+    refuse_same_directory(source, arguments);
+    if (arguments.annotations_only) {
+        const auto target = open_target(source, arguments);
         const auto updated = update_copies(source, target, output);
         output.line(plural(updated.size(), "copy", "copies") + " updated in " +
                     target.directory().string());

@@ -1,5 +1,5 @@
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
@@ -13,10 +13,10 @@ namespace {
 
 // Also what is no backup yet, and may never be one: parts in doubt, by the ID of the whole.
 std::string resolve_for_deletion(const Repository& repository, const std::string& text,
-                                 const Arguments& arguments, Output& output) {
+                                 const BackupsToChange& wanted, Output& output) {
     const bool in_doubt =
         is_backup_id(text) && !repository.has_backup(text) && !repository.parts_here(text).empty();
-    return in_doubt ? text : choose_backup_to_change(repository, text, arguments, output);
+    return in_doubt ? text : choose_backup_to_change(repository, text, wanted, output);
 }
 
 // The parts of a cluster backup that its deletion here leaves where they are.
@@ -50,12 +50,12 @@ OrderedJson report_remaining(const std::vector<ClusterPart>& parts, Output& outp
 
 // All IDs are resolved and looked at before the first backup goes: a typing error in the last one
 // deletes nothing, and neither does a protected one among them.
-ExitCode delete_command(const Arguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository);
+ExitCode delete_command(const DeleteArguments& arguments, Output& output) {
+    const auto repository = open_repository(arguments.repository.path);
     const auto lock = lock_for_writing(repository, "delete", arguments.retry_lock, output);
     std::vector<std::string> ids;
-    for (const auto& text : arguments.backups) {
-        ids.push_back(resolve_for_deletion(repository, text, arguments, output));
+    for (const auto& text : arguments.backup.ids) {
+        ids.push_back(resolve_for_deletion(repository, text, arguments.backup, output));
     }
     std::sort(ids.begin(), ids.end());
     ids.erase(std::unique(ids.begin(), ids.end()), ids.end());

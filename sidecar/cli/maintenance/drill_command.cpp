@@ -1,6 +1,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
@@ -160,14 +160,14 @@ void print(const BackupSet& backup, const DrillReport& drill, Output& output) {
 
 }  // namespace
 
-ExitCode drill_command(const Arguments& arguments, Output& output) {
-    const auto repositories = open_repositories(arguments);
+ExitCode drill_command(const VerifyArguments& arguments, Output& output) {
+    const auto repositories = open_repositories(arguments.repository);
     const auto& repository = repositories.front();
-    const auto id = choose_backup(repository, arguments.backups.front(), output);
+    const auto id = choose_backup(repository, arguments.backup.id(), output);
     ReaderPins pins("drill", output);
     pins.add_one(repositories, id);
     const auto backup = find_backup_set(repositories, id);
-    const auto options = sandbox_options(arguments, backup);
+    const auto options = sandbox_options(arguments.sandbox, backup);
 
     auto callbacks = boot_callbacks(backup, output);
     callbacks.interrupt = throw_if_interrupted;

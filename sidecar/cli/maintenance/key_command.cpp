@@ -1,7 +1,6 @@
 #include "sidecar/base/shell_word.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/given_keys.hpp"
-#include "sidecar/cli/parser.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/encryption/password.hpp"
@@ -110,8 +109,8 @@ Error not_encrypted(const Path& directory) {
             "the backups to it with `copy --to`."};
 }
 
-HeldRing hold_ring(const Arguments& arguments, Output& output) {
-    auto repository = open_repository(arguments.repository);
+HeldRing hold_ring(const KeyArguments& arguments, Output& output) {
+    auto repository = open_repository(arguments.repository.path);
     if (!repository.master_keys()) {
         throw not_encrypted(repository.directory());
     }
@@ -124,8 +123,8 @@ HeldRing hold_ring(const Arguments& arguments, Output& output) {
 // ---- The actions --------------------------------------------------------------------------------
 
 // Needs no repository.
-ExitCode generate_key(const Arguments& arguments, Output& output) {
-    const auto& key_file = arguments.key.new_key_file;
+ExitCode generate_key(const KeyArguments& arguments, Output& output) {
+    const auto& key_file = arguments.new_key_file;
     const Secret secret = Secret::random();
     const auto name = key_name(secret);
     if (key_file.empty() || key_file == "-") {
@@ -146,8 +145,8 @@ ExitCode generate_key(const Arguments& arguments, Output& output) {
     return exit_done;
 }
 
-ExitCode create_ring(const Arguments& arguments, Output& output) {
-    const auto directory = absolute_directory(arguments.repository);
+ExitCode create_ring(const KeyArguments& arguments, Output& output) {
+    const auto directory = absolute_directory(arguments.repository.path);
     auto& file_system = storage_of(directory);
     if (file_system.status(directory / "repository.json")) {
         throw Error(
@@ -175,14 +174,13 @@ ExitCode create_ring(const Arguments& arguments, Output& output) {
     return exit_done;
 }
 
-ExitCode add_key_to_ring(const Arguments& arguments, Output& output) {
-    const auto& wanted = arguments.key;
+ExitCode add_key_to_ring(const KeyArguments& arguments, Output& output) {
     auto held = hold_ring(arguments, output);
-    KeySource source{wanted.new_key_file, {}, {}};
+    KeySource source{arguments.new_key_file, {}, {}};
     source.warn = keys_at_hand().warn;
-    if (!wanted.new_password_file.empty()) {
-        source.password = [&] { return read_password_file(wanted.new_password_file); };
-    } else if (wanted.new_key_file.empty()) {
+    if (!arguments.new_password_file.empty()) {
+        source.password = [&] { return read_password_file(arguments.new_password_file); };
+    } else if (arguments.new_key_file.empty()) {
         source.password = type_new_password;
     }
     const bool made = make_if_missing(source.key_file, held.repository.directory(), output);
@@ -197,8 +195,8 @@ ExitCode add_key_to_ring(const Arguments& arguments, Output& output) {
 }
 
 // Needs no key. One that is given is checked, after the list: the list helps to find the right one.
-ExitCode list_ring(const Arguments& arguments, Output& output) {
-    const auto directory = absolute_directory(arguments.repository);
+ExitCode list_ring(const KeyArguments& arguments, Output& output) {
+    const auto directory = absolute_directory(arguments.repository.path);
     auto& file_system = storage_of(directory);
     try {
         Repository::open(file_system, directory, {});
@@ -238,8 +236,8 @@ ExitCode list_ring(const Arguments& arguments, Output& output) {
     return exit_done;
 }
 
-ExitCode remove_from_ring(const Arguments& arguments, Output& output) {
-    const auto& name = arguments.key.name;
+ExitCode remove_from_ring(const KeyArguments& arguments, Output& output) {
+    const auto& name = arguments.name;
     auto held = hold_ring(arguments, output);
     const auto& keys = held.ring.keys();
     if (std::ranges::find(keys, name, &RingKey::name) == keys.end()) {
@@ -264,7 +262,7 @@ ExitCode remove_from_ring(const Arguments& arguments, Output& output) {
     return exit_done;
 }
 
-ExitCode rotate_master(const Arguments& arguments, Output& output) {
+ExitCode rotate_master(const KeyArguments& arguments, Output& output) {
     auto held = hold_ring(arguments, output);
     const auto newest = held.write_rotated();
     output.line("master key " + std::to_string(newest) +
@@ -273,14 +271,14 @@ ExitCode rotate_master(const Arguments& arguments, Output& output) {
     return exit_done;
 }
 
-ExitCode export_key(const Arguments& arguments, Output& output) {
+ExitCode export_key(const KeyArguments& arguments, Output& output) {
     const auto& key_file = keys_at_hand().key_file;
     if (key_file.empty()) {
         throw Error(ErrorCode::usage, "key export needs a key file",
                     "Use --key-file FILE. If the repository has only passwords, add a key file "
                     "with `key add --new-key-file FILE`.");
     }
-    const auto repository = open_repository(arguments.repository);
+    const auto repository = open_repository(arguments.repository.path);
     const Secret secret = read_key_file(key_file);
     const KeyRing ring(repository.file_system(), repository.keys());
     const auto name = open_ring(ring, repository.directory(), {key_file, {}, {}}).name;
@@ -293,7 +291,7 @@ ExitCode export_key(const Arguments& arguments, Output& output) {
     return exit_done;
 }
 
-using Action = ExitCode (*)(const Arguments&, Output&);
+using Action = ExitCode (*)(const KeyArguments&, Output&);
 const std::map<std::string, Action> key_actions{
     {"generate", generate_key}, {"create", create_ring},      {"add", add_key_to_ring},
     {"list", list_ring},        {"remove", remove_from_ring}, {"rotate", rotate_master},
@@ -301,43 +299,8 @@ const std::map<std::string, Action> key_actions{
 
 }  // namespace
 
-void add_key(Parser& parser) {
-    auto& wanted = parser.arguments.key;
-    auto* key = parser.add("key", "Initialize an encrypted repository and manage its keys.",
-                           Arguments::Command::key);
-    key->add_option(
-           "ACTION", wanted.action,
-           "generate: print a new key, or write it to --key-file, without a repository; "
-           "create: initialize an encrypted repository; add, list, remove: manage its keys; "
-           "rotate: use a new master key for new data; export: print a key for a paper copy.")
-        ->required()
-        ->check(CLI::IsMember({"generate", "create", "add", "list", "remove", "rotate", "export"}));
-    key->add_option("KEY", wanted.name, "remove: the name of the key, as shown by `key list`.");
-    auto* new_key_file =
-        key->add_option("--new-key-file", wanted.new_key_file,
-                        "add: the new key file. It is created if it does not exist.");
-    new_key_file->type_name("FILE");
-    key->add_option("--new-password-file", wanted.new_password_file,
-                    "add: a file with the new password on its first line. Without either option, "
-                    "you are prompted for a password.")
-        ->type_name("FILE")
-        ->excludes(new_key_file);
-    parser.add_retry_lock(*key);
-    key->callback([&parser] {
-        auto& arguments = parser.arguments;
-        arguments.command = Arguments::Command::key;
-        if ((arguments.key.action == "remove") == arguments.key.name.empty()) {
-            throw CLI::RequiredError(arguments.key.name.empty() ? "KEY" : "no KEY");
-        }
-        // Only an option names the file to generate: the environment's is a key that is in use.
-        if (arguments.key.action == "generate" && arguments.key.new_key_file.empty()) {
-            arguments.key.new_key_file = arguments.key_file;
-        }
-    });
-}
-
-ExitCode key_command(const Arguments& arguments, Output& output) {
-    return key_actions.at(arguments.key.action)(arguments, output);
+ExitCode key_command(const KeyArguments& arguments, Output& output) {
+    return key_actions.at(arguments.action)(arguments, output);
 }
 
 }  // namespace hot_backup

@@ -1,5 +1,5 @@
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -7,21 +7,21 @@ namespace hot_backup {
 namespace {
 
 // All of them before anything is done: a typing error in the last one changes nothing.
-std::vector<std::string> resolve_all(const Repository& repository, const Arguments& arguments,
+std::vector<std::string> resolve_all(const Repository& repository, const BackupsToChange& wanted,
                                      Output& output) {
     std::vector<std::string> ids;
-    for (const auto& text : arguments.backups) {
-        ids.push_back(resolve_whole(repository,
-                                    choose_backup_to_change(repository, text, arguments, output)));
+    for (const auto& text : wanted.ids) {
+        ids.push_back(
+            resolve_whole(repository, choose_backup_to_change(repository, text, wanted, output)));
     }
     return ids;
 }
 
 }  // namespace
 
-ExitCode protect_command(const Arguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository);
-    for (const auto& id : resolve_all(repository, arguments, output)) {
+ExitCode protect_command(const ProtectArguments& arguments, Output& output) {
+    const auto repository = open_repository(arguments.repository.path);
+    for (const auto& id : resolve_all(repository, arguments.backup, output)) {
         const auto when = now();
         protect(repository, id, {when, arguments.reason});
         log_or_warn(repository, id, {when, "protected", arguments.reason}, output);
@@ -31,9 +31,9 @@ ExitCode protect_command(const Arguments& arguments, Output& output) {
     return exit_done;
 }
 
-ExitCode unprotect_command(const Arguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository);
-    for (const auto& id : resolve_all(repository, arguments, output)) {
+ExitCode unprotect_command(const UnprotectArguments& arguments, Output& output) {
+    const auto repository = open_repository(arguments.repository.path);
+    for (const auto& id : resolve_all(repository, arguments.backup, output)) {
         const bool was_protected = unprotect(repository, id);
         if (was_protected) {
             log_or_warn(repository, id, {now(), "unprotected", ""}, output);

@@ -1,8 +1,8 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/time_zone.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
@@ -185,24 +185,23 @@ std::vector<std::string> ask_about(const Repository& repository, const PruneRequ
 
 }  // namespace
 
-ExitCode prune_command(const Arguments& arguments, Output& output) {
-    const auto& wanted = arguments.prune;
+ExitCode prune_command(const PruneArguments& arguments, Output& output) {
     std::optional<ScopedTimeZone> zone;
-    if (!wanted.named_zone.empty()) {
-        zone.emplace(wanted.named_zone);
+    if (!arguments.named_zone.empty()) {
+        zone.emplace(arguments.named_zone);
     }
-    const auto repository = open_repository(arguments.repository);
+    const auto repository = open_repository(arguments.repository.path);
     const auto request = [&] {
-        return PruneRequest{wanted.rules,        wanted.utc,      now(),
-                            arguments.source,    wanted.identity, wanted.timeline,
+        return PruneRequest{arguments.rules,     arguments.utc,      now(),
+                            arguments.source,    arguments.identity, arguments.timeline,
                             arguments.node_state};
     };
     std::optional<std::vector<std::string>> confirmed;
-    if (!wanted.dry_run && !wanted.yes && is_interactive(output)) {
-        confirmed = ask_about(repository, request(), wanted, output);
+    if (!arguments.dry_run && !arguments.yes && is_interactive(output)) {
+        confirmed = ask_about(repository, request(), arguments, output);
     }
     const HeldListing listing(repository.file_system());
-    const auto lock = wanted.dry_run
+    const auto lock = arguments.dry_run
                           ? nullptr
                           : lock_for_writing(repository, "prune", arguments.retry_lock, output);
     auto plan = plan_prune(repository, request());
@@ -216,7 +215,7 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
                       [&](const PruneDecision& one) { return is_unconfirmed(one.backup.id); });
         std::erase_if(failed, is_unconfirmed);
     } else {
-        report_all(plan, wanted, wanted.dry_run, output);
+        report_all(plan, arguments, arguments.dry_run, output);
     }
     discard_failed_backups(repository, failed, lock.get(), output);
     const auto result = lock ? prune(repository, *lock, plan) : predict_prune(repository, plan);
@@ -226,7 +225,7 @@ ExitCode prune_command(const Arguments& arguments, Output& output) {
                            " was kept: it has just been protected or pinned");
         }
     }
-    summarize(backups, result, wanted, output);
+    summarize(backups, result, arguments, output);
     return exit_done;
 }
 

@@ -1,5 +1,5 @@
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/node_inquiry.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
@@ -63,9 +63,9 @@ OrderedJson report_repository_status(const Repository& repository, Output& outpu
 }
 
 // A node that is down is a state to report, not a failure of the command.
-OrderedJson report_node_status(const Arguments& arguments, Output& output) {
+OrderedJson report_node_status(const StatusArguments& arguments, Output& output) {
     try {
-        NodeInquiry node(node_access(arguments.credentials, arguments.node));
+        NodeInquiry node(node_access(arguments.node.credentials, arguments.node.name));
         if (!node.runs_plugin()) {
             throw Error(ErrorCode::unreachable, "the plugin is not running on " + node.name());
         }
@@ -89,14 +89,14 @@ OrderedJson report_node_status(const Arguments& arguments, Output& output) {
             throw;
         }
         status_line("node", "unavailable: " + std::string(error.what()), output);
-        return {{"name", arguments.node}, {"reachable", false}, {"reason", error.what()}};
+        return {{"name", arguments.node.name}, {"reachable", false}, {"reason", error.what()}};
     }
 }
 
 }  // namespace
 
-ExitCode status_command(const Arguments& arguments, Output& output) {
-    auto json = report_repository_status(open_repository(arguments.repository), output);
+ExitCode status_command(const StatusArguments& arguments, Output& output) {
+    auto json = report_repository_status(open_repository(arguments.repository.path), output);
     json["node"] = report_node_status(arguments, output);
     output.summary(std::move(json));
     return exit_done;

@@ -1,24 +1,24 @@
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/tags.hpp"
 
 namespace hot_backup {
 
-ExitCode tag_command(const Arguments& arguments, Output& output) {
-    if (arguments.tags.empty() && arguments.removed_tags.empty()) {
+ExitCode tag_command(const TagArguments& arguments, Output& output) {
+    if (arguments.added.empty() && arguments.removed.empty()) {
         throw Error(ErrorCode::usage, "tag needs --add or --remove",
                     "To see the tags of a backup, use `list` or `show`.");
     }
-    const auto repository = open_repository(arguments.repository);
+    const auto repository = open_repository(arguments.repository.path);
     // A mistyped ID changes no backup.
     std::vector<std::string> ids;
-    for (const auto& text : arguments.backups) {
-        ids.push_back(resolve_whole(repository,
-                                    choose_backup_to_change(repository, text, arguments, output)));
+    for (const auto& text : arguments.backup.ids) {
+        ids.push_back(resolve_whole(
+            repository, choose_backup_to_change(repository, text, arguments.backup, output)));
     }
     for (const auto& id : ids) {
-        const auto tags = change_tags(repository, id, arguments.tags, arguments.removed_tags);
+        const auto tags = change_tags(repository, id, arguments.added, arguments.removed);
         output.line(id +
                     (tags.empty() ? " has no tags" : " tags: " + printable(joined(tags, ", "))));
         output.summary({{"backup", id}, {"tags", tags}});

@@ -1,4 +1,4 @@
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
@@ -27,8 +27,8 @@ std::set<Path> list_locks(FileSystem& file_system, const Path& directory) {
 }  // namespace
 
 // Taking the lock removes exactly those that are provably stale, and fails on any other.
-ExitCode unlock_command(const Arguments& arguments, Output& output) {
-    const auto directory = absolute_directory(arguments.repository);
+ExitCode unlock_command(const UnlockArguments& arguments, Output& output) {
+    const auto directory = absolute_directory(arguments.repository.path);
     auto& file_system = storage_of(directory);
     try {
         Repository::open(file_system, directory, KeySource{});

@@ -1,8 +1,8 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/priority.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/verify_stored.hpp"
+#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
@@ -108,13 +108,13 @@ std::size_t verify_all(const std::vector<Repository>& repositories,
 
 }  // namespace
 
-ExitCode verify_command(const Arguments& arguments, Output& output) {
+ExitCode verify_command(const VerifyArguments& arguments, Output& output) {
     if (arguments.boot) {
         return drill_command(arguments, output);
     }
     std::vector<Repository> repositories;
     try {
-        repositories = open_repositories(arguments);
+        repositories = open_repositories(arguments.repository);
     } catch (const NoKey& error) {
         return verify_stored(error, output);
     }
@@ -124,7 +124,7 @@ ExitCode verify_command(const Arguments& arguments, Output& output) {
         listing.emplace(repository.file_system());
     }
     const auto ids =
-        arguments.all ? repository.list() : ids_of(repository, arguments.backups.front(), output);
+        arguments.all ? repository.list() : ids_of(repository, arguments.backup.id(), output);
     const auto count = ids.size();
     if (arguments.only_new) {
         // It follows each backup, beside the broker.

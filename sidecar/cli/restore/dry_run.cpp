@@ -13,7 +13,7 @@ namespace {
 
 // Returns what would be moved aside.
 std::vector<Path> check_target(const Repository& repository, const Layout& layout, const Path& path,
-                               const Arguments& arguments) {
+                               const RestoreArguments& arguments) {
     // A cluster restore creates --target-dir, which then holds nothing.
     const bool creates_parent = path != arguments.target_dir && !is_there(arguments.target_dir);
     const Target target(creates_parent ? Path(arguments.target_dir) : path, repository.directory());
@@ -31,7 +31,7 @@ std::vector<Path> check_target(const Repository& repository, const Layout& layou
 }  // namespace
 
 OrderedJson dry_run_restore(const Repository& repository, const std::string& id, const Path& target,
-                            const Arguments& arguments, Output& output) {
+                            const RestoreArguments& arguments, Output& output) {
     const Layout layout(repository, id);
     const auto& summary = layout.summary();
     const bool renames = !arguments.as_node.empty() && arguments.as_node != summary.node;

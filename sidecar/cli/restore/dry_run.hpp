@@ -2,8 +2,8 @@
 // would do. It writes nothing, and does not read the backup's data: that is what `verify` is for.
 #pragma once
 
-#include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/cli/restore_arguments.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <string>
@@ -13,6 +13,6 @@ namespace hot_backup {
 // Prints the plan for one node and returns it as JSON. Throws what the restore would throw before
 // its first write. `target` is --target-dir, or for a cluster a directory in it.
 OrderedJson dry_run_restore(const Repository& repository, const std::string& id, const Path& target,
-                            const Arguments& arguments, Output& output);
+                            const RestoreArguments& arguments, Output& output);
 
 }  // namespace hot_backup

@@ -29,7 +29,7 @@ bool is_node_name(std::string_view name) {
 
 // Before the drill, which may take long.
 void throw_if_hopeless(const BackupSet& backup, const Repository& repository,
-                       const Arguments& arguments) {
+                       const RestoreArguments& arguments) {
     if (!is_node_name(arguments.as_node)) {
         throw Error(ErrorCode::usage, "invalid node name \"" + printable(arguments.as_node) + "\"",
                     "Include the host, such as --as-node rabbit@NEW.");
@@ -57,17 +57,17 @@ Error no_renaming_in_cluster() {
 }
 
 void check_renaming(const Repository& repository, const std::string& id,
-                    const Arguments& arguments) {
+                    const RestoreArguments& arguments) {
     const std::vector repositories{repository};
     throw_if_hopeless(find_backup_set(repositories, id), repository, arguments);
 }
 
 Renaming proven_renaming(const Repository& repository, const std::string& id,
-                         const Arguments& arguments, Output& output) {
+                         const RestoreArguments& arguments, Output& output) {
     const std::vector repositories{repository};
     const auto backup = find_backup_set(repositories, id);
     throw_if_hopeless(backup, repository, arguments);
-    auto options = sandbox_options(arguments, backup);
+    auto options = sandbox_options(arguments.sandbox, backup, arguments.target.node());
     const auto& old_name = backup.nodes.front().summary.node;
     options.renaming = renaming(old_name, arguments.as_node, options, throw_if_interrupted);
 

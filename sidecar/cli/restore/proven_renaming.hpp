@@ -2,8 +2,8 @@
 // all its data under the new name.
 #pragma once
 
-#include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/cli/restore_arguments.hpp"
 #include "sidecar/restore/restore.hpp"
 
 namespace hot_backup {
@@ -11,13 +11,13 @@ namespace hot_backup {
 // Error usage: that is no name of a node, or the target is not free. Error failed: the release is
 // not known, or the drill found a difference. Else as of a drill.
 Renaming proven_renaming(const Repository& repository, const std::string& id,
-                         const Arguments& arguments, Output& output);
+                         const RestoreArguments& arguments, Output& output);
 
 // For a backup of a cluster, or of one of its members.
 Error no_renaming_in_cluster();
 
 // The checks that proven_renaming() makes before its drill.
 void check_renaming(const Repository& repository, const std::string& id,
-                    const Arguments& arguments);
+                    const RestoreArguments& arguments);
 
 }  // namespace hot_backup

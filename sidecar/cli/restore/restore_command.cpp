@@ -1,7 +1,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
@@ -11,6 +11,7 @@
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/cli/restore/restored_node.hpp"
 #include "sidecar/cli/restore/returning_settings.hpp"
+#include "sidecar/cli/restore_arguments.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/repository/open.hpp"
@@ -32,7 +33,8 @@ std::string restore_missing_command(const Repository& repository, const std::str
 
 // `cluster`: the backup that it is a part of, or empty.
 Restored restore(const Repository& repository, const std::string& id, const std::string& cluster,
-                 const Path& target, const Arguments& arguments, ReaderPins& pins, Output& output) {
+                 const Path& target, const RestoreArguments& arguments, ReaderPins& pins,
+                 Output& output) {
     RestoreOptions options;
     options.target = target;
     options.force = arguments.force;
@@ -74,9 +76,9 @@ Restored restore(const Repository& repository, const std::string& id, const std:
 
 std::vector<Neighbour> checked_neighbours(const Repository& repository, const std::string& cluster,
                                           const std::vector<NodeToRestore>& nodes,
-                                          const Arguments& arguments, Output& output) {
-    const auto check = check_neighbours(repository, cluster, nodes, arguments.credentials,
-                                        arguments.cluster.beside);
+                                          const RestoreArguments& arguments, Output& output) {
+    const auto check = check_neighbours(repository, cluster, nodes, arguments.target.credentials,
+                                        arguments.beside_cluster);
     report_neighbours(check, nodes, output);
     return check.neighbours;
 }
@@ -119,8 +121,8 @@ ExitCode finish_dry_run(OrderedJson json, const std::vector<Neighbour>& neighbou
 
 // A node's backup, or its part of a cluster's.
 ExitCode restore_one(const Repository& repository, const std::string& id,
-                     const BackupOrigin& origin, const Arguments& arguments, ReaderPins& pins,
-                     Output& output) {
+                     const BackupOrigin& origin, const RestoreArguments& arguments,
+                     ReaderPins& pins, Output& output) {
     const std::string cluster = origin.of_cluster ? origin.id : std::string();
     const auto summary = repository.read_manifest(id).summary();
     require_bootable(repository, id, summary);
@@ -129,7 +131,7 @@ ExitCode restore_one(const Repository& repository, const std::string& id,
     if (!arguments.as_node.empty() && !neighbours.empty()) {
         throw no_renaming_in_cluster();
     }
-    if (arguments.transfer.dry_run) {
+    if (arguments.dry_run) {
         auto json = dry_run_restore(repository, id, arguments.target_dir, arguments, output);
         json["source"] = to_json(origin);
         return finish_dry_run(std::move(json), neighbours, output);
@@ -196,13 +198,13 @@ Path target_of(const Path& base, const std::string& node) {
 
 // Each part becomes TARGET/NODE.
 ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origin,
-                         const Arguments& arguments, ReaderPins& pins, Output& output) {
+                         const RestoreArguments& arguments, ReaderPins& pins, Output& output) {
     const std::string& cluster = origin.id;
     const auto manifest = repository.read_cluster(cluster);
     const auto parts = find_parts(repository, cluster, manifest, output);
     const Path base = arguments.target_dir;
     std::error_code error;
-    if (!arguments.transfer.dry_run) {
+    if (!arguments.dry_run) {
         std::filesystem::create_directory(base, error);
     }
     if (error) {
@@ -222,7 +224,7 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
         json["elsewhere"].push_back(
             {{"node", part.node}, {"path", part.path}, {"host", part.host}});
     }
-    if (arguments.transfer.dry_run) {
+    if (arguments.dry_run) {
         for (const auto& node : nodes) {
             json["parts"].push_back(
                 dry_run_restore(repository, node.backup, node.target, arguments, output));
@@ -272,9 +274,9 @@ std::string part_of(const Repository& repository, const std::string& cluster,
 }
 
 // A data directory is named after its node. A node that gets a new name has no backups of its own.
-RestoreDestination destination_of(const Arguments& arguments) {
-    if (!arguments.cluster.part.empty()) {
-        return {.node = arguments.cluster.part};
+RestoreDestination destination_of(const RestoreArguments& arguments) {
+    if (!arguments.part.empty()) {
+        return {.node = arguments.part};
     }
     if (!arguments.as_node.empty()) {
         return {};
@@ -282,15 +284,27 @@ RestoreDestination destination_of(const Arguments& arguments) {
     return {.node = absolute_directory(arguments.target_dir).filename().string()};
 }
 
+// The repository may have been changed at run time, which the configuration files do not show.
+void warn_of_other_repository(const RestoreArguments& arguments, Output& output) {
+    const auto& path = arguments.repository.path;
+    const auto last =
+        arguments.repository.given ? std::string() : last_repository(arguments.target_dir);
+    if (!last.empty() && last != path) {
+        output.warning("the node's last backup is not in " + path + " but in " + last +
+                       ": to use it, add --repository " + last);
+    }
+}
+
 }  // namespace
 
-ExitCode restore_command(const Arguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository);
+ExitCode restore_command(const RestoreArguments& arguments, Output& output) {
+    warn_of_other_repository(arguments, output);
+    const auto repository = open_repository(arguments.repository.path);
     const auto origin = choose_backup_to_restore(
-        repository, arguments, [&] { return destination_of(arguments); }, output);
+        repository, arguments.backup, [&] { return destination_of(arguments); }, output);
     const std::string& id = origin.id;
     ReaderPins pins(restore_pin_command, output);
-    if (!arguments.transfer.dry_run) {
+    if (!arguments.dry_run) {
         pins.add_one({repository}, id);
     }
     output.line(printable(describe_origin(origin)));
@@ -298,7 +312,7 @@ ExitCode restore_command(const Arguments& arguments, Output& output) {
     report_returning_settings(repository, origin, output);
     if (!origin.of_cluster) {
         // One command for the nodes of any cluster, also for one that has a single node.
-        const auto& part = arguments.cluster.part;
+        const auto& part = arguments.part;
         if (const auto node = repository.read_manifest(id).summary().node;
             !part.empty() && part != node) {
             throw Error(ErrorCode::usage,
@@ -311,9 +325,9 @@ ExitCode restore_command(const Arguments& arguments, Output& output) {
     if (!arguments.as_node.empty()) {
         throw no_renaming_in_cluster();
     }
-    if (!arguments.cluster.part.empty()) {
-        return restore_one(repository, part_of(repository, id, arguments.cluster.part), origin,
-                           arguments, pins, output);
+    if (!arguments.part.empty()) {
+        return restore_one(repository, part_of(repository, id, arguments.part), origin, arguments,
+                           pins, output);
     }
     return restore_cluster(repository, origin, arguments, pins, output);
 }

@@ -1,7 +1,7 @@
 // `fingerprint`: what the plugin runs on the node of a queue's leader. It reads a description of
 // the queue from standard input: docs/internals/protocol.md, "Reading a live queue".
 #include "sidecar/base/text.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/contents/live_queue.hpp"
 #include "sidecar/transfer/messages/fingerprint.hpp"
 

@@ -1,6 +1,6 @@
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/broker/broker_snapshot.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/transfer/polled_input.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
@@ -17,7 +17,7 @@
 namespace hot_backup {
 namespace {
 
-QueueName find_queue_of(TransferTarget& target, const MessagesArguments& wanted) {
+QueueName find_queue_of(TransferTarget& target, const ImportArguments& wanted) {
     if (target.plugin() == nullptr) {
         return find_amqp_queue(target, wanted.queue, wanted.vhost);
     }
@@ -29,13 +29,11 @@ QueueName find_queue_of(TransferTarget& target, const MessagesArguments& wanted)
 // One run of the command.
 class Import {
 public:
-    Import(const Arguments& arguments, Output& output)
-        : wanted_(arguments.messages),
+    Import(const ImportArguments& arguments, Output& output)
+        : wanted_(arguments),
           output_(output),
           input_(open_input()),
-          target_(connect_to_target(arguments, arguments.transfer.into.empty()
-                                                   ? arguments.node
-                                                   : arguments.transfer.into)),
+          target_(connect_to_target(arguments.target)),
           queue_(find_queue_of(*target_, wanted_)),
           delivery_(target_->begin_delivery(random_uuid(), queue_, 0, callbacks())),
           audit_(*target_, queue_, delivery_->type()) {}
@@ -214,7 +212,7 @@ private:
                     error.hint() + (confirmed_ == 0 ? "" : resume));
     }
 
-    const MessagesArguments& wanted_;
+    const ImportArguments& wanted_;
     Output& output_;
     std::unique_ptr<MessageInput> input_;
     std::unique_ptr<TransferTarget> target_;
@@ -234,7 +232,7 @@ private:
 
 }  // namespace
 
-ExitCode import_command(const Arguments& arguments, Output& output) {
+ExitCode import_command(const ImportArguments& arguments, Output& output) {
     Import(arguments, output).run();
     return exit_done;
 }

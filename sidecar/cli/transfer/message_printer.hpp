@@ -1,7 +1,7 @@
 // Message printer: prints the messages that the options of `messages` select, one a line.
 #pragma once
 
-#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"

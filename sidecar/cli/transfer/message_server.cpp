@@ -53,7 +53,7 @@ OrderedJson page_of(Messages& messages, const PageQuestion& question) {
 
 class MessageServer {
 public:
-    MessageServer(const BackupSet& backup, BackupQueues& files, const Arguments& arguments,
+    MessageServer(const BackupSet& backup, BackupQueues& files, const MessagesArguments& arguments,
                   Output& output)
         : backup_(backup), arguments_(arguments), output_(output), files_(files) {}
 
@@ -88,7 +88,7 @@ private:
     // The sandbox stays for further questions: its queues can be consumed only once.
     BootedBackup& booted() {
         if (!booted_) {
-            booted_ = boot_backup(backup_, arguments_, output_, throw_if_interrupted);
+            booted_ = boot_backup(backup_, arguments_.sandbox, output_, throw_if_interrupted);
         }
         return *booted_;
     }
@@ -103,7 +103,7 @@ private:
     }
 
     const BackupSet& backup_;
-    const Arguments& arguments_;
+    const MessagesArguments& arguments_;
     Output& output_;
     BackupQueues& files_;
     std::unique_ptr<BootedBackup> booted_;
@@ -112,7 +112,7 @@ private:
 
 }  // namespace
 
-void serve_messages(const BackupSet& backup, const Arguments& arguments, Output& output) {
+void serve_messages(const BackupSet& backup, const MessagesArguments& arguments, Output& output) {
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
     MessageServer server(backup, files, arguments, output);
     LineReader lines(throw_if_interrupted);
@@ -130,9 +130,9 @@ void serve_messages(const BackupSet& backup, const Arguments& arguments, Output&
     }
 }
 
-void print_page(const BackupSet& backup, const Arguments& arguments, Output& output) {
+void print_page(const BackupSet& backup, const MessagesArguments& arguments, Output& output) {
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
-    const auto question = read_question(files, *arguments.messages.page);
+    const auto question = read_question(files, *arguments.page);
     const auto opened = open_from_files(files, question.queue, arguments.boot, output);
     output.message(opened.from_files
                        ? page_of(*opened.from_files, question)

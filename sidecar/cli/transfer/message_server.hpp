@@ -2,7 +2,7 @@
 // `messages --page` a single one. docs/json.md specifies the requests and replies.
 #pragma once
 
-#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
 
@@ -10,9 +10,9 @@ namespace hot_backup {
 
 // Answers each line of standard input with one, until its end. A question that makes no sense gets
 // an error for an answer; a queue that cannot be read throws one.
-void serve_messages(const BackupSet& backup, const Arguments& arguments, Output& output);
+void serve_messages(const BackupSet& backup, const MessagesArguments& arguments, Output& output);
 
 // Answers the question of --page, or says that it needs a boot. Error usage: it makes no sense.
-void print_page(const BackupSet& backup, const Arguments& arguments, Output& output);
+void print_page(const BackupSet& backup, const MessagesArguments& arguments, Output& output);
 
 }  // namespace hot_backup

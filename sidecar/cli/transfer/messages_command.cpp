@@ -1,6 +1,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/message_printer.hpp"
@@ -13,33 +13,33 @@
 
 namespace hot_backup {
 
-ExitCode messages_command(const Arguments& arguments, Output& output) {
-    if (!arguments.directory.directory.empty()) {
+ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
+    if (!arguments.directory.path.empty()) {
         return messages_from_directory_command(arguments, output);
     }
-    const auto repositories = open_repositories(arguments);
-    const auto id = choose_backup(repositories.front(), arguments.backups.front(), output);
+    const auto repositories = open_repositories(arguments.repository);
+    const auto id = choose_backup(repositories.front(), arguments.backup.id(), output);
     ReaderPins pins("messages", output, ReaderPins::Report::warning_only);
-    if (!arguments.messages.page && !arguments.messages.serve) {
+    if (!arguments.page && !arguments.serve) {
         pins.add_one(repositories, id);
     }
     const auto backup = find_backup_set(repositories, id);
     remove_abandoned_scratch(scratch_parent(arguments.sandbox));
-    if (arguments.messages.page) {
+    if (arguments.page) {
         print_page(backup, arguments, output);
         return exit_done;
     }
-    if (arguments.messages.serve) {
+    if (arguments.serve) {
         serve_messages(backup, arguments, output);
         return exit_done;
     }
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
-    const auto queue = find_queue(files, arguments.messages.queue, arguments.messages.vhost);
-    const MessagePrinter printer(arguments.messages, output);
+    const auto queue = find_queue(files, arguments.queue, arguments.vhost);
+    const MessagePrinter printer(arguments, output);
     std::uint64_t printed = 0;
     const auto print = [&](QueueSource& source) {
         printed = printer.print(*source.open(queue, throw_if_interrupted), queue, "the backup");
-        if (printed != arguments.messages.count) {
+        if (printed != arguments.count) {
             source.require_complete(queue);
         }
     };
@@ -52,7 +52,7 @@ ExitCode messages_command(const Arguments& arguments, Output& output) {
         print(source);
     } else {
         gaps.check_booted(queue, std::nullopt);
-        const auto booted = boot_backup(backup, arguments, output, throw_if_interrupted);
+        const auto booted = boot_backup(backup, arguments.sandbox, output, throw_if_interrupted);
         with_sandbox_source(*booted, throw_if_interrupted, [&](SandboxSource& source) {
             source.await_readable(queue);
             print(source);

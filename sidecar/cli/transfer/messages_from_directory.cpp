@@ -115,10 +115,9 @@ BackupQueue open_found_queue(CheckedNode& checked, const NodeDirectory& node,
 
 }  // namespace
 
-ExitCode messages_from_directory_command(const Arguments& arguments, Output& output) {
-    const auto node =
-        find_node_directory(arguments.directory.directory, arguments.directory.node_name);
-    refuse_bodies_within(node, arguments.messages);
+ExitCode messages_from_directory_command(const MessagesArguments& arguments, Output& output) {
+    const auto node = find_node_directory(arguments.directory.path, arguments.directory.node_name);
+    refuse_bodies_within(node, arguments);
     if (node.is_newer_than_supported()) {
         output.warning("the directory is from RabbitMQ " + std::to_string(node.series->major) +
                        "." + std::to_string(node.series->minor) +
@@ -127,7 +126,7 @@ ExitCode messages_from_directory_command(const Arguments& arguments, Output& out
     }
     CheckedNode checked(node.path, node.node, throw_if_interrupted);
     checked.rebuild_declined_queues();
-    const auto& queue = choose_found_queue(checked, arguments.messages);
+    const auto& queue = choose_found_queue(checked, arguments);
     const auto damage = damage_of_queue(checked, node.node, queue);
     for (const auto& warning : damage_warnings({damage, {queue}})) {
         output.warning(warning);
@@ -141,7 +140,7 @@ ExitCode messages_from_directory_command(const Arguments& arguments, Output& out
     print_incomplete(queue.name, opened.counts(), output);
     ReadableMessages messages(opened);
     const auto printed =
-        MessagePrinter(arguments.messages, output).print(messages, queue.name, "the directory");
+        MessagePrinter(arguments, output).print(messages, queue.name, "the directory");
     auto loss = queue.loss;
     if (messages.unreadable() > 0) {
         loss.known += messages.unreadable();

@@ -2,11 +2,11 @@
 // read.
 #pragma once
 
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/messages_arguments.hpp"
 
 namespace hot_backup {
 
 // Error damaged, after all readable messages were printed: some of the queue's are or may be lost.
-ExitCode messages_from_directory_command(const Arguments& arguments, Output& output);
+ExitCode messages_from_directory_command(const MessagesArguments& arguments, Output& output);
 
 }  // namespace hot_backup

@@ -1,10 +1,10 @@
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/cli/reader_pins.hpp"
+#include "sidecar/cli/restore_arguments.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
@@ -16,29 +16,16 @@
 namespace hot_backup {
 namespace {
 
-RestoreRequest restore_request(const Arguments& arguments, Output& output) {
-    const auto& options = arguments.transfer;
-    RestoreRequest request{
-        .scope = {.selection = {options.queues, options.vhosts, arguments.all},
-                  .as = options.as,
-                  .to_vhost = options.to_vhost,
-                  .definitions = {options.quorum, options.users, options.permissions,
-                                  options.parameters, options.everything},
-                  .delayed = options.delayed,
-                  .delayed_only = options.delayed_only},
-        .messages = options.messages,
-        .non_empty = options.missing          ? NonEmptyPolicy::only_missing
-                     : options.if_empty       ? NonEmptyPolicy::refuse
-                     : is_interactive(output) ? NonEmptyPolicy::ask
-                                              : NonEmptyPolicy::append,
-        .dry_run = options.dry_run,
-        .definitions_only = options.definitions_only,
-        .boot = arguments.boot,
-        .rate_limit = arguments.rate_limit.value_or(0),
-        .scratch = scratch_parent(arguments.sandbox),
-        .journal = options.journal};
+// Adds the fields that no option sets directly.
+RestoreRequest restore_request(const RestoreArguments& arguments, Output& output) {
+    auto request = arguments.request;
+    request.dry_run = arguments.dry_run;
+    request.scratch = scratch_parent(arguments.sandbox);
+    if (request.non_empty == NonEmptyPolicy::append && is_interactive(output)) {
+        request.non_empty = NonEmptyPolicy::ask;
+    }
     if (arguments.period.since) {
-        request.period = {arguments.period.typed, arguments.source};
+        request.period = {arguments.period.typed, arguments.backup.source};
     }
     return request;
 }
@@ -203,23 +190,24 @@ private:
 
 }  // namespace
 
-ExitCode restore_into_command(const Arguments& arguments, Output& output) {
+ExitCode restore_into_command(const RestoreArguments& arguments, Output& output) {
     RestoreEnvironment environment;
-    environment.repositories = open_repositories(arguments);
-    environment.connect = [&] { return connect_to_target(arguments, arguments.transfer.into); };
+    environment.repositories = open_repositories(arguments.repository);
+    environment.connect = [&] { return connect_to_target(arguments.target); };
     const auto& repository = environment.repositories.front();
     const auto destination = [&] {
         const auto target = environment.connect();
         return RestoreDestination{target->identity().node, true, target->identity().data};
     };
     environment.choose_backup = [&] {
-        return choose_backup_to_restore(repository, arguments, destination, output);
+        return choose_backup_to_restore(repository, arguments.backup, destination, output);
     };
     environment.choose_period = [&] {
-        return choose_period(repository, arguments, destination, output);
+        return choose_period(repository, arguments.period, arguments.backup.source, destination,
+                             output);
     };
     environment.boot = [&](const BackupSet& backup, const Poll& poll) {
-        return boot_backup(backup, arguments, output, poll);
+        return boot_backup(backup, arguments.sandbox, output, poll, arguments.target.node());
     };
 
     const auto request = restore_request(arguments, output);

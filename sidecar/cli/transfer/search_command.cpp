@@ -1,6 +1,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/transfer/source/message_search.hpp"
@@ -55,15 +55,15 @@ void throw_if_not_all_searched(const std::vector<Error>& errors) {
 
 }  // namespace
 
-ExitCode search_command(const Arguments& arguments, Output& output) {
-    const auto repositories = open_repositories(arguments);
+ExitCode search_command(const SearchArguments& arguments, Output& output) {
+    const auto repositories = open_repositories(arguments.repository);
     const auto period = choose_period(
-        repositories.front(), arguments, [] { return RestoreDestination(); }, output);
+        repositories.front(), arguments.period, arguments.source,
+        [] { return RestoreDestination(); }, output);
     ReaderPins pins("search", output);
     pins.add(repositories, period.all_backups());
-    const auto& wanted = arguments.transfer;
     PeriodSelection selection(
-        {wanted.queues, wanted.vhosts, wanted.queues.empty() && wanted.vhosts.empty()});
+        {arguments.queues, arguments.vhosts, arguments.queues.empty() && arguments.vhosts.empty()});
     if (period.backups.empty()) {
         output.warning("there is no backup in the period, so only streams are searched");
     }
@@ -79,8 +79,8 @@ ExitCode search_command(const Arguments& arguments, Output& output) {
         throw_if_interrupted();
         output.progress("search", bytes += size, 0);
     };
-    const auto result = search_messages(repositories, period, selection, arguments.messages.text,
-                                        {left_out, before_read});
+    const auto result =
+        search_messages(repositories, period, selection, arguments.text, {left_out, before_read});
     for (const auto& found : result.messages) {
         throw_if_interrupted();
         if (Output::reader_left()) {

@@ -12,21 +12,22 @@
 
 namespace hot_backup {
 
-std::unique_ptr<TransferTarget> connect_to_target(const Arguments& arguments,
-                                                  const std::string& node) {
-    if (arguments.transfer.amqp) {
-        return make_amqp_target(*arguments.transfer.amqp, throw_if_interrupted);
+std::unique_ptr<TransferTarget> connect_to_target(const TargetArguments& target) {
+    if (target.amqp) {
+        return make_amqp_target(*target.amqp, throw_if_interrupted);
     }
     return std::make_unique<PluginTarget>(
-        std::make_unique<erlang::NodeChannel>(node_access(arguments.credentials, node)),
+        std::make_unique<erlang::NodeChannel>(node_access(target.credentials, target.node().name)),
         throw_if_interrupted);
 }
 
-std::unique_ptr<BootedBackup> boot_backup(const BackupSet& backup, const Arguments& arguments,
-                                          Output& output, const Poll& poll) {
+std::unique_ptr<BootedBackup> boot_backup(const BackupSet& backup, const SandboxArguments& sandbox,
+                                          Output& output, const Poll& poll,
+                                          const NodeArguments& live_node) {
     auto callbacks = boot_callbacks(backup, output);
     callbacks.interrupt = poll;
-    return std::make_unique<BootedBackup>(backup, sandbox_options(arguments, backup), callbacks);
+    return std::make_unique<BootedBackup>(backup, sandbox_options(sandbox, backup, live_node),
+                                          callbacks);
 }
 
 QueueName find_queue(BackupQueues& files, const std::string& name,

@@ -12,12 +12,12 @@
 namespace hot_backup {
 
 // A session with a running node. Errors as of NodeChannel and Broker.
-std::unique_ptr<TransferTarget> connect_to_target(const Arguments& arguments,
-                                                  const std::string& node);
+std::unique_ptr<TransferTarget> connect_to_target(const TargetArguments& target);
 
 // Prints the progress. Errors as of sandbox_options() and BootedBackup.
-std::unique_ptr<BootedBackup> boot_backup(const BackupSet& backup, const Arguments& arguments,
-                                          Output& output, const Poll& poll);
+std::unique_ptr<BootedBackup> boot_backup(const BackupSet& backup, const SandboxArguments& sandbox,
+                                          Output& output, const Poll& poll,
+                                          const NodeArguments& live_node = {});
 
 // The one queue that VHOST/NAME means. Errors as of choose_queue().
 QueueName find_queue(BackupQueues& files, const std::string& name,

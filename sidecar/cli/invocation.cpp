@@ -1,0 +1,88 @@
+#include "sidecar/cli/invocation.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/cli/choose_repository.hpp"
+#include "sidecar/cli/given_keys.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/open.hpp"
+#include "sidecar/storage/store_address.hpp"
+#include "sidecar/storage/store_settings.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// Or may have one: nobody can tell when the store does not answer.
+bool has_repository(const Path& place) {
+    try {
+        return storage_of(place).status(place / "repository.json").has_value();
+    } catch (const Error&) {
+        return true;
+    }
+}
+
+ExitCode run_in_node_repository(const Invocation& invocation, Output& output) {
+    const auto chosen = choose_repository(invocation.traits.node);
+    refuse_unknown_scheme(chosen.path);
+    invocation.repository->path = chosen.path;
+    use_key_of(chosen);
+    output.name_repository(chosen.path, chosen.reason);
+    try {
+        return invocation.run(output);
+    } catch (const Error& error) {
+        if (has_repository(chosen.path) || (chosen.sure && error.code() != ErrorCode::not_found)) {
+            throw;
+        }
+        throw Error(error.code(), error.what(), chosen.hint);
+    }
+}
+
+ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
+    const auto& traits = invocation.traits;
+    const auto& repository = *invocation.repository;
+    const auto& destination = traits.copy_destination;
+    if (traits.cache != CacheUse::none) {
+        enable_object_cache(traits.cache == CacheUse::routine);
+    }
+    if (traits.setup >= RepositorySetup::validate) {
+        // Once it has been made absolute, a malformed URL looks like a directory.
+        refuse_unknown_scheme(repository.path);
+        refuse_unknown_scheme(destination);
+        std::ranges::for_each(repository.with, refuse_unknown_scheme);
+    }
+    if (traits.setup >= RepositorySetup::configure) {
+        if (is_in_store(destination) && !is_same_location(destination, repository.path)) {
+            program_store_config().propose_copy_destination(destination);
+        }
+        configure_object_storage(repository, destination);
+    }
+    if (traits.setup == RepositorySetup::locate && !repository.given) {
+        return run_in_node_repository(invocation, output);
+    }
+    return invocation.run(output);
+}
+
+}  // namespace
+
+ExitCode run_invocation(const Invocation& invocation, Output& output) {
+    const auto& repository = *invocation.repository;
+    output.set_verbosity(invocation.verbosity);
+    if (repository.given) {
+        output.detail("repository " + hide_password(repository.path, repository.path));
+    }
+    if (invocation.traits.password_in_url) {
+        output.warning(
+            "other users of this machine can see a password in the URL: use "
+            "--amqp-password-file or RABBITMQ_HOT_BACKUP_AMQP_PASSWORD");
+    }
+    keys_at_hand() = key_source(repository.keys, invocation.json, output);
+    try {
+        return set_up_and_run(invocation, output);
+    } catch (const Error&) {
+        throw_if_interrupted();  // an interrupted call can look like any other failure
+        throw;
+    }
+}
+
+}  // namespace hot_backup

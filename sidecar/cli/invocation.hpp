@@ -1,0 +1,44 @@
+// Invocation: a parsed command, and the setup that precedes it.
+#pragma once
+
+#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/output/exit_code.hpp"
+#include "sidecar/cli/output/output.hpp"
+
+#include <functional>
+#include <memory>
+
+namespace hot_backup {
+
+// Each level includes the previous ones.
+enum class RepositorySetup {
+    none,
+    validate,   // reject malformed URLs
+    configure,  // load the settings for object storage
+    locate,     // if no repository was given, use the node's repository and key
+};
+
+// Only scheduled and monitoring commands use the cache. See enable_object_cache().
+enum class CacheUse { none, occasional, routine };
+
+struct CommandTraits {
+    bool prints_data = false;  // the output is the result, not a report, so --quiet keeps it
+    RepositorySetup setup = RepositorySetup::locate;
+    CacheUse cache = CacheUse::none;
+    NodeArguments node = {};  // the node to ask for its repository
+    std::string copy_destination = {};
+    bool password_in_url = false;  // causes a warning
+};
+
+struct Invocation {
+    std::shared_ptr<RepositoryArguments> repository;  // shared with the options that `run` reads
+    CommandTraits traits;
+    bool json = false;
+    Verbosity verbosity = Verbosity::normal;
+    std::function<ExitCode(Output&)> run;
+};
+
+// Sets up the keys and the repository, and runs the command. Throws Error.
+ExitCode run_invocation(const Invocation& invocation, Output& output);
+
+}  // namespace hot_backup

@@ -1,0 +1,50 @@
+// The options and entry points of the commands that handle individual messages.
+#pragma once
+
+#include "sidecar/cli/arguments.hpp"
+#include "sidecar/cli/output/exit_code.hpp"
+#include "sidecar/cli/output/output.hpp"
+
+namespace hot_backup {
+
+struct MessagesArguments {
+    RepositoryArguments repository;
+    BackupArguments backup;
+    DirectoryArguments directory;
+    SandboxArguments sandbox;
+    std::string queue;  // NAME or VHOST/NAME
+    std::optional<std::string> vhost;
+    std::uint64_t from = 1;
+    std::optional<std::string> body_directory;
+    std::optional<std::uint64_t> count;  // none: to the end
+    std::string text;                    // --grep; empty: all
+    bool boot = false;
+    bool serve = false;
+    std::optional<std::string> page;  // a single request in the format of --serve
+};
+ExitCode messages_command(const MessagesArguments& arguments, Output& output);
+
+struct SearchArguments {
+    RepositoryArguments repository;
+    PeriodArguments period;
+    std::string source;
+    std::string text;
+    std::vector<std::string> queues;
+    std::vector<std::string> vhosts;
+};
+ExitCode search_command(const SearchArguments& arguments, Output& output);
+
+struct ImportArguments {
+    TargetArguments target;
+    std::string queue;  // NAME or VHOST/NAME
+    std::optional<std::string> vhost;
+    std::uint64_t from = 1;
+    std::optional<std::string> body_directory;
+    std::string file;  // empty: standard input
+};
+ExitCode import_command(const ImportArguments& arguments, Output& output);
+
+// For the plugin: identifies the messages in a live queue on this machine.
+ExitCode fingerprint_command(Output& output);
+
+}  // namespace hot_backup
