@@ -164,7 +164,7 @@ TEST_CASE("the help of every command fits 100 columns and has an example") {
     CHECK_THAT(typo.error_output, Contains("Did you mean create?"));
 }
 
-TEST_CASE("the manual page matches the help") {
+TEST_CASE("the manual page and the option reference match the help") {
     const auto compared = harness::run(
         "sh", {harness::source_path("docs/man/generate.sh"), harness::cli_path(), "--check"}, {},
         std::chrono::minutes(2));
