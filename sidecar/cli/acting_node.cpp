@@ -28,7 +28,8 @@ NodeState acting_node(const Repository& repository, const std::vector<BackupOrig
                                 throw_if_interrupted);
             auto node = broker.identity().state.value_or(NodeState{.node = broker.identity().node});
             if (has_backups(node) ||
-                is_same_location(choose_repository(local).path, repository.directory().string())) {
+                is_same_location(choose_repository(local.credentials, local.name).path,
+                                 repository.directory().string())) {
                 return node;
             }
         }

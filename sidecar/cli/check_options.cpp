@@ -16,19 +16,19 @@ void bind_check(CLI::App& command, CheckArguments& arguments) {
     using namespace std::chrono_literals;
     add_repository(command, arguments.repository);
     add_inspected_node(command, arguments.node)->each([&arguments](const std::string&) {
-        arguments.node_given = true;
+        arguments.request.node_given = true;
     });
-    command.add_flag("--offline", arguments.offline,
+    command.add_flag("--offline", arguments.request.offline,
                      "Do not contact the node. Settings are read from the configuration files.");
     add_duration(
         command, "--max-age", {0ms, 1s, 3650 * 24h, "1s to 3650d", "90min or 2d"},
         [&arguments](std::chrono::milliseconds age) {
-            arguments.max_age = std::chrono::ceil<std::chrono::seconds>(age);
+            arguments.request.max_age = std::chrono::ceil<std::chrono::seconds>(age);
         },
         "Fail if the last good backup or copy is older than this. Default: 26h, or the "
         "schedule's interval plus 2h if that is longer.");
     command
-        .add_option("--rabbitmq-home", arguments.rabbitmq_home,
+        .add_option("--rabbitmq-home", arguments.request.rabbitmq_home,
                     "The RabbitMQ installation that checks the configuration files. Default: the "
                     "one on this machine.")
         ->type_name("DIR");

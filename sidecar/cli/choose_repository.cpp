@@ -33,9 +33,10 @@ StoreVariables store_variables(const erlang::Term& answer) {
     return variables;
 }
 
-std::optional<ChosenRepository> ask_node_here(const NodeArguments& node) {
+std::optional<ChosenRepository> ask_node_here(const NodeCredentials& credentials,
+                                              const std::string& node) {
     try {
-        const auto access = local_node_access(node.credentials, node.name);
+        const auto access = local_node_access(credentials, node);
         return access ? ask_for_repository(*access) : std::nullopt;
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted) {
@@ -113,8 +114,8 @@ void use_key_of(const ChosenRepository& chosen) {
     }
 }
 
-ChosenRepository choose_repository(const NodeArguments& node) {
-    auto answer = ask_node_here(node);
+ChosenRepository choose_repository(const NodeCredentials& credentials, const std::string& node) {
+    auto answer = ask_node_here(credentials, node);
     return answer ? std::move(*answer) : choose_configured_repository();
 }
 

@@ -26,7 +26,7 @@ struct ChosenRepository {
 std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& node);
 
 // Asks the node only where it is on this machine, and not for long.
-ChosenRepository choose_repository(const NodeArguments& node);
+ChosenRepository choose_repository(const NodeCredentials& credentials, const std::string& node);
 
 // The same without asking it.
 ChosenRepository choose_configured_repository();

@@ -23,7 +23,8 @@ bool has_repository(const Path& place) {
 }
 
 ExitCode run_in_node_repository(const Invocation& invocation, Output& output) {
-    const auto chosen = choose_repository(invocation.traits.node);
+    const auto& node = invocation.traits.node;
+    const auto chosen = choose_repository(node.credentials, node.name);
     refuse_unknown_scheme(chosen.path);
     invocation.repository->path = chosen.path;
     use_key_of(chosen);

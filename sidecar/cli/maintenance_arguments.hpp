@@ -107,13 +107,20 @@ struct KeyArguments {
 };
 ExitCode key_command(const KeyArguments& arguments, Output& output);
 
+struct CheckRequest {
+    std::optional<std::string> repository;  // none: the node's
+    std::string node;
+    NodeCredentials credentials;
+    bool node_given = false;                      // false: `node` is only a default
+    bool offline = false;                         // do not contact the node
+    std::optional<std::chrono::seconds> max_age;  // none: derived from the schedule
+    std::optional<std::string> rabbitmq_home;  // parses the configuration; none: the installed one
+};
+
 struct CheckArguments {
     RepositoryArguments repository;
     NodeArguments node;
-    bool node_given = false;  // by --node
-    bool offline = false;
-    std::optional<std::chrono::seconds> max_age;  // none: derived from the schedule
-    std::optional<std::string> rabbitmq_home;
+    CheckRequest request;  // check_command() adds the repository and the node
 };
 ExitCode check_command(const CheckArguments& arguments, Output& output);
 

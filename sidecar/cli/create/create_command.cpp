@@ -82,19 +82,18 @@ ExitCode create_command(const CreateArguments& arguments, Output& output) {
                                           std::uint64_t total) {
         output.progress(phase, done, total);
     };
-    const auto result = node.tls ? delegate_backup(node, arguments, repository, listener)
-                                 : back_up(broker, storage_of(repository),
-                                           {.repository = repository,
-                                            .max_pause = arguments.max_pause,
-                                            .rate_limit = arguments.rate_limit,
-                                            .compression = arguments.compression,
-                                            .secrets = arguments.secrets,
-                                            .lock_patience = arguments.retry_lock,
-                                            .new_repository = arguments.new_repository,
-                                            .full = arguments.full,
-                                            .tags = arguments.tags,
-                                            .transient = arguments.transient},
-                                           listener);
+    const BackupRequest request{.repository = repository,
+                                .max_pause = arguments.max_pause,
+                                .rate_limit = arguments.rate_limit,
+                                .compression = arguments.compression,
+                                .secrets = arguments.secrets,
+                                .lock_patience = arguments.retry_lock,
+                                .new_repository = arguments.new_repository,
+                                .full = arguments.full,
+                                .tags = arguments.tags,
+                                .transient = arguments.transient};
+    const auto result = node.tls ? delegate_backup(node, request, listener)
+                                 : back_up(broker, storage_of(repository), request, listener);
 
     print_created(result, repository, !arguments.tags.empty(), OrderedJson::object(), output);
     return exit_done;

@@ -14,14 +14,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto call_timeout = 15s;
+constexpr auto job_call_timeout = 15s;
 // The node's program has half a minute to accept, and as long to begin.
-constexpr auto start_timeout = 90s;
+constexpr auto job_start_timeout = 90s;
 constexpr auto job_poll_interval = 300ms;
 
 // What a function of rabbit_hot_backup says after `ok`.
-erlang::Term ask(erlang::NodeConnection& connection, const std::string& function,
-                 erlang::Term argument, std::chrono::milliseconds patience) {
+erlang::Term call_job_api(erlang::NodeConnection& connection, const std::string& function,
+                          erlang::Term argument, std::chrono::milliseconds patience) {
     const auto answer =
         connection.call("rabbit_hot_backup", function, {std::move(argument)}, patience);
     const auto* tag = answer.element(0);
@@ -36,32 +36,32 @@ erlang::Term ask(erlang::NodeConnection& connection, const std::string& function
                 "The plugin was restarted. Check the broker's log.");
 }
 
-erlang::Term wishes(const CreateArguments& arguments, const std::string& repository) {
+erlang::Term start_backup_options(const BackupRequest& request) {
     std::vector<std::pair<std::string_view, erlang::Term>> wanted{
         {"this_node", erlang::atom("true")},
-        {"repository", erlang::binary(repository)},
-        {"lock_patience", erlang::integer(static_cast<std::uint64_t>(
-                              std::chrono::milliseconds(arguments.retry_lock).count()))},
-        {"new_repository", erlang::atom(arguments.new_repository ? "true" : "false")},
-        {"full", erlang::atom(arguments.full ? "true" : "false")}};
-    if (arguments.max_pause) {
+        {"repository", erlang::binary(request.repository)},
+        {"lock_patience",
+         erlang::integer(static_cast<std::uint64_t>(request.lock_patience.count()))},
+        {"new_repository", erlang::atom(request.new_repository ? "true" : "false")},
+        {"full", erlang::atom(request.full ? "true" : "false")}};
+    if (request.max_pause) {
         wanted.emplace_back(
-            "max_pause", erlang::integer(static_cast<std::uint64_t>(arguments.max_pause->count())));
+            "max_pause", erlang::integer(static_cast<std::uint64_t>(request.max_pause->count())));
     }
-    if (arguments.rate_limit) {
-        wanted.emplace_back("rate_limit", erlang::integer(*arguments.rate_limit));
+    if (request.rate_limit) {
+        wanted.emplace_back("rate_limit", erlang::integer(*request.rate_limit));
     }
-    if (arguments.compression) {
-        wanted.emplace_back("compression", erlang::atom(name_of(*arguments.compression)));
+    if (request.compression) {
+        wanted.emplace_back("compression", erlang::atom(name_of(*request.compression)));
     }
-    if (arguments.secrets) {
+    if (request.secrets) {
         wanted.emplace_back("secrets", erlang::atom("true"));
     }
-    if (arguments.transient) {
+    if (request.transient) {
         wanted.emplace_back("transient", erlang::atom("true"));
     }
-    if (!arguments.tags.empty()) {
-        wanted.emplace_back("tags", binaries(arguments.tags));
+    if (!request.tags.empty()) {
+        wanted.emplace_back("tags", binaries(request.tags));
     }
     return erlang::map(std::move(wanted));
 }
@@ -80,10 +80,10 @@ std::vector<std::string> general_warnings(const MapFields& job) {
 }
 
 // Returns the backup without its summary.
-BackupResult await(erlang::NodeConnection& connection, const erlang::Term& job,
-                   const ProgressListener& listener) {
+BackupResult await_job(erlang::NodeConnection& connection, const erlang::Term& job,
+                       const ProgressListener& listener) {
     for (;;) {
-        const auto answer = ask(connection, "job", job, call_timeout);
+        const auto answer = call_job_api(connection, "job", job, job_call_timeout);
         const auto* map = answer.as<erlang::Map>();
         if (map == nullptr) {
             MapFields::throw_unexpected("answer", "job");
@@ -108,11 +108,11 @@ BackupResult await(erlang::NodeConnection& connection, const erlang::Term& job,
     }
 }
 
-void cancel(erlang::NodeOptions node, const erlang::Term& job) noexcept {
+void cancel_job(erlang::NodeOptions node, const erlang::Term& job) noexcept {
     try {
         node.interrupt = {};
         erlang::NodeConnection connection(node);
-        ask(connection, "cancel", job, call_timeout);
+        call_job_api(connection, "cancel", job, job_call_timeout);
     } catch (const std::exception&) {
         // `cancel` says only ok; and a node that cannot be reached has lost its program, or goes
         // on.
@@ -121,17 +121,18 @@ void cancel(erlang::NodeOptions node, const erlang::Term& job) noexcept {
 
 }  // namespace
 
-BackupResult delegate_backup(const erlang::NodeOptions& node, const CreateArguments& arguments,
-                             const std::string& repository, const ProgressListener& listener) {
+BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupRequest& request,
+                             const ProgressListener& listener) {
     erlang::NodeConnection connection(node);
-    const auto job = ask(connection, "start_backup", wishes(arguments, repository), start_timeout);
+    const auto job =
+        call_job_api(connection, "start_backup", start_backup_options(request), job_start_timeout);
     try {
-        auto result = await(connection, job, listener);
-        result.summary = open_repository(repository).read_manifest(result.id).summary();
+        auto result = await_job(connection, job, listener);
+        result.summary = open_repository(request.repository).read_manifest(result.id).summary();
         return result;
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted) {
-            cancel(node, job);
+            cancel_job(node, job);
         }
         throw;
     }

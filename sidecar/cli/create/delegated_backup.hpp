@@ -5,16 +5,15 @@
 
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/backup/backup.hpp"
-#include "sidecar/cli/create_arguments.hpp"
 
 #include <functional>
 #include <string>
 
 namespace hot_backup {
 
-// Has the node back itself up into `repository`, a directory of its machine, and waits for the end.
-// Error as of back_up(). Interrupted, the backup is cancelled.
-BackupResult delegate_backup(const erlang::NodeOptions& node, const CreateArguments& arguments,
-                             const std::string& repository, const ProgressListener& listener);
+// Has the node back itself up into `request.repository`, a directory of its machine, and waits for
+// the end. Error as of back_up(). Interrupted, the backup is cancelled.
+BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupRequest& request,
+                             const ProgressListener& listener);
 
 }  // namespace hot_backup

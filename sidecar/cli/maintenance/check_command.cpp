@@ -23,14 +23,14 @@ namespace {
 // have found, and are skipped where that is missing.
 class SetupCheck {
 public:
-    explicit SetupCheck(const CheckArguments& arguments) : arguments_(arguments) {}
+    explicit SetupCheck(const CheckRequest& request) : request_(request) {}
 
     CheckResult node() {
-        if (arguments_.offline) {
+        if (request_.offline) {
             return {CheckResult::skipped, "--offline"};
         }
         try {
-            access_ = node_access(arguments_.node.credentials, arguments_.node.name);
+            access_ = node_access(request_.credentials, request_.node);
         } catch (const Error& error) {
             cookie_error_ = error;
             return {CheckResult::skipped, "cannot connect without credentials"};
@@ -42,7 +42,7 @@ public:
                 throw;
             }
             cookie_error_ = error;
-            return {CheckResult::ok, arguments_.node.name + " is reachable"};
+            return {CheckResult::ok, request_.node + " is reachable"};
         }
         if (!node_->runs_rabbitmq()) {
             return {CheckResult::failed, "RabbitMQ is stopped or still booting on " + node_->name(),
@@ -78,7 +78,7 @@ public:
         const bool is_local = own_access(home.substr(home.rfind(':') + 1)).exists;
         const auto files = find_settings_files(is_local ? &*node_ : nullptr);
         settings_ = has_plugin_ ? node_->settings() : read_settings(files);
-        auto result = check_settings_files(files, arguments_.rabbitmq_home);
+        auto result = check_settings_files(files, request_.rabbitmq_home);
         if (result.status != CheckResult::failed && !settings_.problems.empty()) {
             return {CheckResult::failed, joined(settings_.problems, "; "),
                     "Correct it in the configuration file, or with `rabbitmqctl set_hot_backup`."};
@@ -89,10 +89,10 @@ public:
     CheckResult repository() {
         const auto answer = has_plugin_ ? ask_for_repository(access_) : std::nullopt;
         const auto chosen = answer ? *answer : choose_configured_repository();
-        const auto& path = arguments_.repository.given ? arguments_.repository.path : chosen.path;
+        const auto path = request_.repository.value_or(chosen.path);
         storage_of(path);  // rejects a malformed address before it can be taken for a directory
         location_ = absolute_directory(path);
-        is_configured_ = !arguments_.repository.given || *location_ == Path(chosen.path);
+        is_configured_ = !request_.repository || *location_ == Path(chosen.path);
         if (is_configured_) {
             use_key_of(chosen);
             node_key_file_ = chosen.key_file;
@@ -222,8 +222,7 @@ public:
         if (!repository_ && !is_new_) {
             return needs(exists_ ? "the key" : "the repository");
         }
-        if (is_configured_ && !settings_.value("standby.repository").empty() &&
-            !arguments_.max_age) {
+        if (is_configured_ && !settings_.value("standby.repository").empty() && !request_.max_age) {
             return {CheckResult::skipped, "the node is a standby"};
         }
         CheckResult result;
@@ -297,11 +296,11 @@ private:
     // A node that is down is judged by the identity and timeline of its newest backup. Another
     // node's backups must not hide that this one has none, but its name may then be only a guess.
     NodeState presumed_state(const std::vector<BackupOrigin>& origins) const {
-        const auto name = node_ ? node_->name() : arguments_.node.name;
+        const auto name = node_ ? node_->name() : request_.node;
         const auto is_own = [&](const BackupOrigin& origin) { return origin.is_of(name); };
         auto newest = std::find_if(origins.rbegin(), origins.rend(), is_own);
         const bool is_named = newest != origins.rend();
-        if (!is_named && (origins.empty() || node_ || arguments_.node_given)) {
+        if (!is_named && (origins.empty() || node_ || request_.node_given)) {
             return {.node = name};
         }
         newest = is_named ? newest : origins.rbegin();
@@ -312,7 +311,7 @@ private:
     // `repository`: null before the first backup.
     std::pair<CheckResult, std::optional<JudgedBackup>> judge_backups(
         const Repository* repository, const std::string& fix) const {
-        const AgeLimit limit{max_age(), arguments_.max_age.has_value()};
+        const AgeLimit limit{max_age(), request_.max_age.has_value()};
         if (repository == nullptr) {
             return {check_backups({}, {}, limit, fix), std::nullopt};
         }
@@ -337,11 +336,11 @@ private:
         for (std::size_t run = 1; run < runs.size(); ++run) {
             interval = std::max(interval, runs[run] - runs[run - 1]);
         }
-        return arguments_.max_age.value_or(
+        return request_.max_age.value_or(
             std::chrono::ceil<std::chrono::seconds>(interval + std::chrono::hours(2)));
     }
 
-    const CheckArguments& arguments_;
+    const CheckRequest& request_;
     erlang::NodeOptions access_;
     std::optional<Error> cookie_error_;
     std::optional<NodeInquiry> node_;
@@ -358,21 +357,43 @@ private:
 
 }  // namespace
 
+void check_setup(const CheckRequest& request,
+                 const std::function<void(const char* name, const CheckResult&)>& report) {
+    const auto run = [&report](const char* name, const std::function<CheckResult()>& item) {
+        CheckResult result;
+        try {
+            result = item();
+        } catch (const Error& error) {
+            result = {CheckResult::failed, error.what(), error.hint()};
+        }
+        throw_if_interrupted();
+        report(name, result);
+    };
+    SetupCheck check(request);
+    run("node", [&] { return check.node(); });
+    run("cookie", [&] { return check.cookie(); });
+    run("plugin", [&] { return check.plugin(); });
+    run("settings", [&] { return check.settings(); });
+    run("repository", [&] { return check.repository(); });
+    run("key", [&] { return check.key(); });
+    run("storage", [&] { return check.storage(); });
+    run("copies", [&] { return check.copies(); });
+    run("hooks", [&] { return check.hooks(); });
+    run("space", [&] { return check.space(); });
+    run("backup", [&] { return check.backup(); });
+    run("messages", [&] { return check.messages(); });
+}
+
 ExitCode check_command(const CheckArguments& arguments, Output& output) {
-    SetupCheck check(arguments);
+    auto request = arguments.request;
+    if (arguments.repository.given) {
+        request.repository = arguments.repository.path;
+    }
+    request.node = arguments.node.name;
+    request.credentials = arguments.node.credentials;
     CheckReport report(output);
-    report.run("node", [&] { return check.node(); });
-    report.run("cookie", [&] { return check.cookie(); });
-    report.run("plugin", [&] { return check.plugin(); });
-    report.run("settings", [&] { return check.settings(); });
-    report.run("repository", [&] { return check.repository(); });
-    report.run("key", [&] { return check.key(); });
-    report.run("storage", [&] { return check.storage(); });
-    report.run("copies", [&] { return check.copies(); });
-    report.run("hooks", [&] { return check.hooks(); });
-    report.run("space", [&] { return check.space(); });
-    report.run("backup", [&] { return check.backup(); });
-    report.run("messages", [&] { return check.messages(); });
+    check_setup(request,
+                [&](const char* name, const CheckResult& result) { report.add(name, result); });
     return report.finish();
 }
 

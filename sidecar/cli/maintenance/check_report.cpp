@@ -1,17 +1,8 @@
 #include "sidecar/cli/maintenance/check_report.hpp"
 
-#include "sidecar/base/interrupt.hpp"
-
 namespace hot_backup {
 
-void CheckReport::run(const char* name, const std::function<CheckResult()>& check) {
-    CheckResult result;
-    try {
-        result = check();
-    } catch (const Error& error) {
-        result = {CheckResult::failed, error.what(), error.hint()};
-    }
-    throw_if_interrupted();
+void CheckReport::add(const char* name, const CheckResult& result) {
     ++counts_.at(result.status);
     if (result.status == CheckResult::failed) {
         failed_.emplace_back(name);

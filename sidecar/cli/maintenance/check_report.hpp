@@ -5,7 +5,6 @@
 #include "sidecar/cli/output/output.hpp"
 
 #include <array>
-#include <functional>
 
 namespace hot_backup {
 
@@ -21,9 +20,7 @@ class CheckReport {
 public:
     explicit CheckReport(Output& output) : output_(output) {}
 
-    // An Error that `check` throws is its failure, with the hint as the fix. Only an interruption
-    // ends the report.
-    void run(const char* name, const std::function<CheckResult()>& check);
+    void add(const char* name, const CheckResult& result);
     // Prints the totals.
     ExitCode finish();
 
