@@ -59,6 +59,7 @@ list(FILTER transfer_sources EXCLUDE REGEX "/amqp/[^/]*$")
 set_source_files_properties(${transfer_sources} PROPERTIES UNITY_GROUP transfer)
 add_layer(standby standby)
 add_layer(drill drill)
+add_layer(diagnostics diagnostics)
 
 add_executable(rabbitmq-hot-backup)
 add_folders(rabbitmq-hot-backup

@@ -3,7 +3,7 @@
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/broker.hpp"
-#include "sidecar/cli/choose_repository.hpp"
+#include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>

@@ -1,12 +1,15 @@
 #include "sidecar/cli/choose_backup.hpp"
 
+#include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/cli/acting_node.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>
 #include <map>
@@ -242,6 +245,14 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
         warn_of_other_data(readable, *choice.chosen, output);
     }
     return period;
+}
+
+void configure_object_storage(const RepositoryArguments& repository,
+                              const std::string& copy_destination) {
+    if (is_in_store(repository.path) || is_in_store(copy_destination) ||
+        std::ranges::any_of(repository.with, is_in_store)) {
+        adopt_store_variables(configured_repository().store, program_store_config());
+    }
 }
 
 std::vector<Repository> open_repositories(const RepositoryArguments& arguments) {

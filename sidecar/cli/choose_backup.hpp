@@ -49,6 +49,10 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
                      const std::string& source,
                      const std::function<RestoreDestination()>& destination, Output& output);
 
+// Loads the node's storage settings if any of these locations is in object storage.
+void configure_object_storage(const RepositoryArguments& repository,
+                              const std::string& copy_destination = {});
+
 // The repository of a command, and those that --with names.
 // Errors as of Repository::open().
 std::vector<Repository> open_repositories(const RepositoryArguments& arguments);

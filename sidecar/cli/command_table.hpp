@@ -6,7 +6,6 @@
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/choose_repository.hpp"
 #include "sidecar/cli/completion.hpp"
 #include "sidecar/cli/help_text.hpp"
 #include "sidecar/cli/invocation.hpp"

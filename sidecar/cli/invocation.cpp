@@ -1,7 +1,8 @@
 #include "sidecar/cli/invocation.hpp"
 
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/cli/choose_repository.hpp"
+#include "sidecar/broker/choose_repository.hpp"
+#include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"

@@ -4,6 +4,7 @@
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/diagnostics/setup_check.hpp"
 #include "sidecar/repository/maintenance/retention_rules.hpp"
 
 namespace hot_backup {
@@ -106,16 +107,6 @@ struct KeyArguments {
     std::string new_password_file;
 };
 ExitCode key_command(const KeyArguments& arguments, Output& output);
-
-struct CheckRequest {
-    std::optional<std::string> repository;  // none: the node's
-    std::string node;
-    NodeCredentials credentials;
-    bool node_given = false;                      // false: `node` is only a default
-    bool offline = false;                         // do not contact the node
-    std::optional<std::chrono::seconds> max_age;  // none: derived from the schedule
-    std::optional<std::string> rabbitmq_home;  // parses the configuration; none: the installed one
-};
 
 struct CheckArguments {
     RepositoryArguments repository;

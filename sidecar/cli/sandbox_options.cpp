@@ -1,6 +1,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 
 #include "sidecar/base/environment.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/sandbox/own_files.hpp"
 
@@ -14,11 +15,7 @@ std::optional<NodeLimits> ask_for_limits(const NodeCredentials& credentials,
                                          const std::string& node) {
     try {
         if (const auto access = local_node_access(credentials, node)) {
-            const auto answer = erlang::NodeConnection(*access).rpc("rabbit_hot_backup_compat",
-                                                                    "limits", {}, access->timeout);
-            if (const auto* text = answer.as<erlang::Binary>()) {
-                return parse_node_limits(text->bytes);
-            }
+            return parse_node_limits(ask_for_node_limits(*access));
         }
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted) {

@@ -2,7 +2,7 @@
 
 #include "sidecar/backup/file_backup.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/cli/choose_repository.hpp"
+#include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/cli/create/created_backup.hpp"
 #include "sidecar/cli/create/directory_report.hpp"
 #include "sidecar/cli/sandbox_options.hpp"

@@ -7,6 +7,7 @@
 #include "sidecar/cli/output/cluster_parts_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/cli/output/verdict_output.hpp"
+#include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"

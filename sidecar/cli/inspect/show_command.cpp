@@ -8,6 +8,7 @@
 #include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
+#include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
 #include "sidecar/repository/open.hpp"
 

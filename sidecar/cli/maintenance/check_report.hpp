@@ -3,18 +3,11 @@
 
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/diagnostics/check_result.hpp"
 
 #include <array>
 
 namespace hot_backup {
-
-struct CheckResult {
-    // `skipped`: it does not apply, or depends on an item that has failed.
-    enum Status { ok, warning, failed, skipped };
-    Status status = ok;
-    std::string message;
-    std::string fix = {};
-};
 
 class CheckReport {
 public:

@@ -1,7 +1,8 @@
-#include "sidecar/cli/maintenance/node_inquiry.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/verdict_output.hpp"
+#include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/open.hpp"
 

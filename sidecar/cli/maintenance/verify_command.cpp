@@ -5,6 +5,7 @@
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/diagnostics/check_keys.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 
 #include <array>

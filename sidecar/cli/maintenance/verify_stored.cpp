@@ -3,7 +3,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/maintenance/stored_check.hpp"
 #include "sidecar/repository/open.hpp"
-#include "sidecar/repository/ring_rollback.hpp"
 
 namespace hot_backup {
 
@@ -44,19 +43,6 @@ ExitCode verify_stored(const NoKey& reason, Output& output) {
                     "then check the storage.");
     }
     return exit_done;
-}
-
-void check_keys(const Repository& repository) {
-    if (!repository.master_keys()) {
-        return;
-    }
-    throw_if_ring_is_outdated(repository);
-    const KeyRing ring(repository.file_system(), repository.keys());
-    if (!ring.problem().empty()) {
-        throw Error(ErrorCode::damaged,
-                    "only one of the two key ring files is intact: " + ring.problem(),
-                    "`rabbitmq-hot-backup key rotate` rewrites both. Then check the storage.");
-    }
 }
 
 }  // namespace hot_backup

@@ -1,11 +1,9 @@
-// `verify` of an encrypted repository: runs the checks that need no key, and checks the keys
-// themselves.
+// `verify` of an encrypted repository: runs the checks that need no key.
 #pragma once
 
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
-#include "sidecar/repository/repository.hpp"
 
 namespace hot_backup {
 
@@ -13,8 +11,5 @@ namespace hot_backup {
 // digests, and says that nobody looked inside.
 // Error damaged: some are not what was written.
 ExitCode verify_stored(const NoKey& reason, Output& output);
-
-// Error damaged: one of the two files with the keys cannot be read.
-void check_keys(const Repository& repository);
 
 }  // namespace hot_backup

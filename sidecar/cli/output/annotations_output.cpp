@@ -1,5 +1,6 @@
 #include "sidecar/cli/output/annotations_output.hpp"
 
+#include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/format/names.hpp"
 
@@ -79,19 +80,6 @@ std::string describe_outcome(const Check& check, CheckKind kind) {
     text += "; " + format_bytes(check.bytes) + " in " + format_duration(seconds_of(check)) +
             ", version " + printable(check.program);
     return booted ? text + ", RabbitMQ " + printable(check.rabbitmq_version) : text;
-}
-
-std::string format_age(std::chrono::seconds age) {
-    const auto seconds = std::max<std::int64_t>(age.count(), 0);
-    if (seconds < 60) {
-        return std::to_string(seconds) + " s";
-    }
-    if (seconds < 3600) {
-        return std::to_string(seconds / 60) + " min";
-    }
-    constexpr std::int64_t hour = 3600;
-    return seconds < 48 * hour ? std::to_string(seconds / hour) + " h"
-                               : std::to_string(seconds / (24 * hour)) + " d";
 }
 
 bool report_recording(const Repository& repository, std::string_view backup_id, CheckKind kind,

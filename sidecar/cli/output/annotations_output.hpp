@@ -21,9 +21,6 @@ std::string describe_check(const Check& check, CheckKind kind);
 // The same without how and when.
 std::string describe_outcome(const Check& check, CheckKind kind);
 
-// "45 s", "12 min", "3 h", "4 d": one unit. "0 s" of what is yet to come.
-std::string format_age(std::chrono::seconds age);
-
 // Adds a check to the backup's log if it was recorded, and warns if it was not: a read-only
 // repository is no reason for a verification to fail. Returns whether it was recorded.
 bool report_recording(const Repository& repository, std::string_view backup_id, CheckKind kind,

@@ -1,7 +1,5 @@
 #include "sidecar/cli/output/verdict_output.hpp"
 
-#include "sidecar/cli/output/annotations_output.hpp"
-
 namespace hot_backup {
 namespace {
 
@@ -38,23 +36,6 @@ void add_verdict(OrderedJson& json, const BackupCondition& condition) {
         json["problems"].push_back(name_of(problem));
     }
     json["checked"] = condition.checked;
-}
-
-std::string describe_verdict(const JudgedBackup& backup) {
-    const auto& [origin, condition] = backup;
-    return std::string(condition.verdict()) +
-           (condition.problems.empty() ? "" : ": it " + describe_problems(origin, condition));
-}
-
-std::string describe_judged(const JudgedBackup& backup) {
-    const auto& [origin, condition] = backup;
-    return origin.id + " of " + origin.name + ", " +
-           (now() < plausible_from(origin)
-                ? "dated in the future, "
-                : format_age(std::chrono::floor<std::chrono::seconds>(now() - origin.instant)) +
-                      " old, ") +
-           (condition.checked ? "verified" : "not verified") +
-           (condition.problems.empty() ? "" : ", " + describe_verdict(backup));
 }
 
 OrderedJson to_json(const Assessment& assessment) {

@@ -1,9 +1,9 @@
 // `standby`: follows, shows, promotes or resumes a warm standby. docs/standby.md.
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/choose_repository.hpp"
 #include "sidecar/cli/standby/standby_output.hpp"
 #include "sidecar/cli/standby_arguments.hpp"
 #include "sidecar/repository/format/names.hpp"

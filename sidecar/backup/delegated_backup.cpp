@@ -1,4 +1,4 @@
-#include "sidecar/cli/create/delegated_backup.hpp"
+#include "sidecar/backup/delegated_backup.hpp"
 
 #include "erlang_port/plugin_error.hpp"
 #include "sidecar/base/interrupt.hpp"

@@ -1,4 +1,4 @@
-#include "sidecar/cli/maintenance/check_storage.hpp"
+#include "sidecar/diagnostics/check_storage.hpp"
 
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/repository/format/names.hpp"

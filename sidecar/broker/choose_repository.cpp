@@ -1,16 +1,12 @@
-#include "sidecar/cli/choose_repository.hpp"
+#include "sidecar/broker/choose_repository.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/broker/configured_repository.hpp"
-#include "sidecar/broker/node_access.hpp"
 #include "sidecar/broker/setting_table.hpp"
 #include "sidecar/broker/store_environment.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
-#include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/store_address.hpp"
 #include "sidecar/storage/store_settings.hpp"
-
-#include <algorithm>
 
 namespace hot_backup {
 namespace {
@@ -98,14 +94,6 @@ ChosenRepository choose_configured_repository() {
     }
     return {configured.path, "configured in " + configured.file.string(), hint, unread.empty(),
             configured.key_file};
-}
-
-void configure_object_storage(const RepositoryArguments& repository,
-                              const std::string& copy_destination) {
-    if (is_in_store(repository.path) || is_in_store(copy_destination) ||
-        std::ranges::any_of(repository.with, is_in_store)) {
-        adopt_store_variables(configured_repository().store, program_store_config());
-    }
 }
 
 void use_key_of(const ChosenRepository& chosen) {

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
-#include "sidecar/cli/arguments.hpp"
+#include "sidecar/broker/node_access.hpp"
 
 #include <optional>
 #include <string>
@@ -30,10 +30,6 @@ ChosenRepository choose_repository(const NodeCredentials& credentials, const std
 
 // The same without asking it.
 ChosenRepository choose_configured_repository();
-
-// Loads the node's storage settings if any of these locations is in object storage.
-void configure_object_storage(const RepositoryArguments& repository,
-                              const std::string& copy_destination = {});
 
 // Opens what is encrypted with the node's key, unless another one was given.
 void use_key_of(const ChosenRepository& chosen);

@@ -1,7 +1,8 @@
-#include "sidecar/cli/maintenance/check_settings.hpp"
+#include "sidecar/diagnostics/check_settings.hpp"
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/sleep.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/sandbox/child_process.hpp"

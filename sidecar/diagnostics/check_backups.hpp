@@ -1,7 +1,7 @@
 // Backup check: turns the assessment of a repository into a result of `check`.
 #pragma once
 
-#include "sidecar/cli/maintenance/check_report.hpp"
+#include "sidecar/diagnostics/check_result.hpp"
 #include "sidecar/repository/maintenance/assessment.hpp"
 
 namespace hot_backup {

@@ -4,8 +4,8 @@
 // VM that opens no port. A running node only tells where its files are.
 #pragma once
 
-#include "sidecar/cli/maintenance/check_report.hpp"
-#include "sidecar/cli/maintenance/node_inquiry.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
+#include "sidecar/diagnostics/check_result.hpp"
 
 namespace hot_backup {
 

@@ -1,4 +1,4 @@
-#include "sidecar/cli/maintenance/node_inquiry.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/fields.hpp"
@@ -132,6 +132,13 @@ std::vector<std::string> NodeInquiry::running_jobs() {
         kinds.push_back(job.atom("kind"));
     }
     return kinds;
+}
+
+std::string ask_for_node_limits(const erlang::NodeOptions& node) {
+    const auto answer =
+        erlang::NodeConnection(node).rpc("rabbit_hot_backup_compat", "limits", {}, node.timeout);
+    const auto* text = answer.as<erlang::Binary>();
+    return text != nullptr ? text->bytes : "";
 }
 
 }  // namespace hot_backup

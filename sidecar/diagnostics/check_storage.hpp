@@ -4,7 +4,7 @@
 // version takes it for a backup and no writer removes it. It needs no lock and gets no object lock.
 #pragma once
 
-#include "sidecar/cli/maintenance/node_inquiry.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 
 namespace hot_backup {
 

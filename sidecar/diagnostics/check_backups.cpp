@@ -1,7 +1,6 @@
-#include "sidecar/cli/maintenance/check_backups.hpp"
+#include "sidecar/diagnostics/check_backups.hpp"
 
-#include "sidecar/cli/output/annotations_output.hpp"
-#include "sidecar/cli/output/verdict_output.hpp"
+#include "sidecar/diagnostics/backup_description.hpp"
 
 #include <ranges>
 

@@ -65,4 +65,7 @@ private:
     erlang::NodeConnection connection_;
 };
 
+// The node's resource limits as text for parse_node_limits(); empty if it has no plugin.
+std::string ask_for_node_limits(const erlang::NodeOptions& node);
+
 }  // namespace hot_backup

@@ -1,0 +1,19 @@
+// Backup description: a backup's age and verdict as text.
+#pragma once
+
+#include "sidecar/repository/maintenance/assessment.hpp"
+
+#include <chrono>
+#include <string>
+
+namespace hot_backup {
+
+// "45 s", "12 min", "3 h", "4 d": one unit. "0 s" of what is yet to come.
+std::string format_age(std::chrono::seconds age);
+
+// "good", or "degraded: it lacks rabbit@c".
+std::string describe_verdict(const JudgedBackup& backup);
+// "20261122T073241.512Z of rabbit@a, 3 h old, verified", and the verdict unless it is good.
+std::string describe_judged(const JudgedBackup& backup);
+
+}  // namespace hot_backup

@@ -1,0 +1,29 @@
+// Setup check: tests everything that backups depend on, from the node to the age of the last one.
+#pragma once
+
+#include "sidecar/broker/node_access.hpp"
+#include "sidecar/diagnostics/check_result.hpp"
+
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace hot_backup {
+
+struct CheckRequest {
+    std::optional<std::string> repository;  // none: the node's
+    std::string node;
+    NodeCredentials credentials;
+    bool node_given = false;                      // false: `node` is only a default
+    bool offline = false;                         // do not contact the node
+    std::optional<std::chrono::seconds> max_age;  // none: derived from the schedule
+    std::optional<std::string> rabbitmq_home;  // parses the configuration; none: the installed one
+};
+
+// Reports each item as soon as it is known. An Error becomes the failure of its item, with the hint
+// as the fix; only an interruption is thrown.
+void check_setup(const CheckRequest& request,
+                 const std::function<void(const char* name, const CheckResult&)>& report);
+
+}  // namespace hot_backup
