@@ -13,8 +13,6 @@ options=
 for argument in "$@"; do
     case $argument in
         -O* | -g* | -f* | -std=* | -DNDEBUG | -Wpedantic) options="$options $argument" ;;
-        # The header is C++, and includes Catch2 without its implementation.
-        *.c | */harness/main.cpp) exec "$@" ;;
     esac
 done
 header=precompiled/$(echo "$compiler$options" | cksum | tr ' ' -)
