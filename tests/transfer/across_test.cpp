@@ -257,11 +257,11 @@ TEST_CASE("queues come into a later RabbitMQ with all that they held") {
     if (mirrors) {
         AmqpClient(scene().target.amqp_port()).declare_queue("replicated", of_type("quorum"));
     }
-    const auto before = scene().target.rabbitmqctl({"export_definitions", "-"});
+    const auto before = exported_definitions(scene().target);
     const auto planned = scene().restore({"--vhost", "/", "--dry-run"});
     INFO(planned.output << planned.error_output);
     REQUIRE(planned.exit_code == 0);
-    CHECK(scene().target.rabbitmqctl({"export_definitions", "-"}) == before);
+    CHECK(exported_definitions(scene().target) == before);
     const auto over_http =
         harness::HttpClient(scene().target.management_port())
             .request("POST", "/api/hot-backup/backups/latest/restore/plan", R"({"vhosts":["/"]})");

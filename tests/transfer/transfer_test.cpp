@@ -231,11 +231,11 @@ TEST_CASE("batches of a stream arrive as messages, and compressed ones are no si
 
 TEST_CASE("a plan changes nothing") {
     fill(source_broker(), "/", "planned", "quorum", 10);
-    const auto before = target_broker().rabbitmqctl({"export_definitions", "-"});
+    const auto before = exported_definitions(target_broker());
     const auto plan = make_plan({"//planned", "//faithful.*"});
     CHECK(plan.queues.size() > 1);
     CHECK_FALSE(plan.difference.missing.empty());
-    CHECK(target_broker().rabbitmqctl({"export_definitions", "-"}) == before);
+    CHECK(exported_definitions(target_broker()) == before);
     CHECK(count(source_broker(), "/", "planned") == 10);
 }
 
@@ -410,11 +410,11 @@ TEST_CASE("a target queue of another type is refused before anything is written"
     fill(source_broker(), "/", "typed", "quorum", 10);
     fill(source_broker(), "/", "typed.other", "classic", 10);
     AmqpClient(target_broker().amqp_port()).declare_queue("typed", of_type("classic"));
-    const auto before = target_broker().rabbitmqctl({"export_definitions", "-"});
+    const auto before = exported_definitions(target_broker());
     CHECK_THROWS_WITH(
         transfer({"//typed*"}),
         "queue typed in vhost / is a classic queue, but in the backup it is a quorum queue");
-    CHECK(target_broker().rabbitmqctl({"export_definitions", "-"}) == before);
+    CHECK(exported_definitions(target_broker()) == before);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 
+#include <algorithm>
 #include <fstream>
 #include <memory>
 #include <utility>
@@ -163,6 +164,16 @@ std::size_t count(const harness::Broker& broker, const std::string& vhost,
                                                    erlang::atom("queue"), erlang::binary(queue)}),
                                     broker.eval("fun rabbit_amqqueue:stat/1.")});
     return ready.element(1)->as_unsigned().value();
+}
+
+hot_backup::Json exported_definitions(const harness::Broker& broker) {
+    auto definitions = hot_backup::Json::parse(broker.rabbitmqctl({"export_definitions", "-"}));
+    for (auto& section : definitions) {
+        if (section.is_array()) {
+            std::sort(section.begin(), section.end());
+        }
+    }
+    return definitions;
 }
 
 std::string body(std::size_t n) {

@@ -66,6 +66,9 @@ std::vector<harness::Delivery> consume_all(const harness::Broker& broker, const 
 std::size_t count(const harness::Broker& broker, const std::string& vhost,
                   const std::string& queue);
 
+// The output of `rabbitmqctl export_definitions`, sorted, because its order varies between runs.
+hot_backup::Json exported_definitions(const harness::Broker& broker);
+
 // The body of the n-th message of fill().
 std::string body(std::size_t n);
 // Declares the queue, anew if there is one, and publishes so many messages to it.
