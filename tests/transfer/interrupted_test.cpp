@@ -141,8 +141,16 @@ TEST_CASE("a source that has different messages than in the first attempt is not
     const harness::TempDir directory;
     const auto journal = directory.path() / "journal";
     fill(source_broker(), "/", "other", "classic", many);
-    CHECK_THROWS_AS(transfer({"//other"}, {.journal = journal, .callbacks = cut_off_after(9000)}),
-                    CutOff);
+    // One batch is sent, so the journal has no confirm.
+    Callbacks callbacks;
+    callbacks.progress = [](std::uint64_t done) {
+        if (done == 1001) {
+            harness::wait_for("the batch", 1min,
+                              [] { return count(target_broker(), "/", "other") == 1000; });
+            throw CutOff{};
+        }
+    };
+    CHECK_THROWS_AS(transfer({"//other"}, {.journal = journal, .callbacks = callbacks}), CutOff);
     fill(source_broker(), "/", "other", "quorum", 0);
     AmqpClient client(source_broker().amqp_port());
     client.delete_queue("other");

@@ -1,4 +1,3 @@
-#include "sidecar/base/random_uuid.hpp"
 #include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/transfer/polled_input.hpp"
@@ -8,6 +7,7 @@
 #include "sidecar/transfer/messages/message_input.hpp"
 #include "sidecar/transfer/messages/properties_json.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
+#include "sidecar/transfer/restore/journaled_delivery.hpp"
 
 #include <deque>
 #include <filesystem>
@@ -27,7 +27,7 @@ QueueName find_queue_of(TransferTarget& target, const ImportArguments& wanted) {
 }
 
 // One run of the command.
-class Import {
+class Import final : MessageSource, DeliveryListener {
 public:
     Import(const ImportArguments& arguments, Output& output)
         : wanted_(arguments),
@@ -35,19 +35,16 @@ public:
           input_(open_input()),
           target_(connect_to_target(arguments.target)),
           queue_(find_queue_of(*target_, wanted_)),
-          delivery_(target_->begin_delivery(random_uuid(), queue_, 0, callbacks())),
-          audit_(*target_, queue_, delivery_->type()) {}
+          delivery_(*target_, journal_, queue_, Destination::queue, *this),
+          audit_(*target_, queue_, delivery_.transport().type()) {}
 
     void run() {
         if (target_->plugin() == nullptr) {
             print_limitations(amqp_message_limitations(), output_);
         }
         try {
-            deliver_all();
+            delivery_.run(*this, "the input", audit_);
         } catch (const Error& error) {
-            if (const auto extent = delivery_->settle()) {
-                sent_ = extent->sent;
-            }
             print_warnings();
             throw_with_progress(error);
         }
@@ -70,19 +67,14 @@ public:
     }
 
 private:
-    DeliveryCallbacks callbacks() {
-        return {.sending = [this](std::uint64_t end) { sent_ = end; },
-                .confirmed = [this](std::uint64_t position) { note_confirmed(position); },
-                .blocked =
-                    [this](const std::vector<std::string>& alarms) {
-                        print_blocked(target_->identity().node, alarms, output_);
-                    },
-                .refused =
-                    [this](const std::string& reason) {
-                        throw Error(ErrorCode::failed,
-                                    input_->place(number_) + ": the broker refused it: " + reason,
-                                    "Change that message or the broker's limit.");
-                    }};
+    void blocked(const std::vector<std::string>& alarms) override {
+        print_blocked(target_->identity().node, alarms, output_);
+    }
+
+    void refused(const std::string& reason) override {
+        throw Error(ErrorCode::failed,
+                    input_->place(number_) + ": the broker refused it: " + reason,
+                    "Change that message or the broker's limit.");
     }
 
     std::unique_ptr<MessageInput> open_input() {
@@ -90,44 +82,42 @@ private:
             wanted_.file != "-" && std::filesystem::is_directory(wanted_.file, ignored)) {
             return open_dump_directory(wanted_.file);
         }
-        const auto file = std::make_shared<PolledInput>(wanted_.file, [this] { idle(); });
+        const auto file = std::make_shared<PolledInput>(wanted_.file, [this] { poll(); });
         return open_json_input([file] { return file->read(); },
                                wanted_.body_directory
                                    ? std::optional<BodyDirectory>(*wanted_.body_directory)
                                    : std::nullopt);
     }
 
-    void deliver_all() {
-        for (; auto message = read_next(); ++number_) {
-            bytes_ += message->size();
-            transient_ +=
-                drops_transient_messages() && !is_persistent(message->properties) ? 1U : 0U;
-            places_.push_back(input_->place(number_));
-            audit_.add(*message);
-            delivery_->add(std::move(*message));
-            output_.progress("deliver to " + printable(queue_.name), bytes_, 0);
-        }
-        delivery_->finish();
+    void adding(const Message& message) override {
+        bytes_ += message.size();
+        transient_ += drops_transient_messages() && !is_persistent(message.properties) ? 1U : 0U;
+        places_.push_back(input_->place(number_));
+    }
+
+    void added() override {
+        ++number_;
+        output_.progress("deliver to " + printable(queue_.name), bytes_, 0);
     }
 
     // Sends a partial batch while the input is slow.
-    void idle() {
+    void poll() override {
         try {
             target_->poll();
-            delivery_->flush();
+            delivery_.transport().flush();
         } catch (const Error&) {
             target_failed_ = true;
             throw;
         }
     }
 
-    std::optional<Message> read_next() {
+    std::optional<Message> next() override {
         try {
             while (input_->advance()) {
                 if (number_ < wanted_.from) {
                     number_ += is_message() ? 1U : 0U;
                     if (number_ % 1000 == 0) {
-                        idle();
+                        poll();
                     }
                 } else if (auto message = input_->read(queue_.name, &edited_)) {
                     return message;
@@ -157,13 +147,13 @@ private:
 
     // The error is reported once the queue has confirmed all earlier messages.
     [[noreturn]] void reject_input(const Error& error) {
-        delivery_->finish();
+        delivery_.transport().finish();
         throw Error(error.code(), input_->place(number_) + ": " + error.what(), error.hint());
     }
 
     // Quorum queues and streams store every message. Over AMQP the type is unknown.
     bool drops_transient_messages() const {
-        return delivery_->type() != "quorum" && delivery_->type() != "stream";
+        return delivery_.transport().type() != "quorum" && delivery_.transport().type() != "stream";
     }
 
     void print_warnings() {
@@ -174,19 +164,20 @@ private:
                 "and backups omit them by default. "
                 "To make a message persistent, set \"delivery_mode\": 2 in its \"properties\"");
         }
-        print_renamed(delivery_->renamed(), queue_, output_);
+        print_renamed(delivery_.transport().renamed(), queue_, output_);
         if (edited_ > 0) {
             output_.warning(plural(edited_, "message was", "messages were") +
                             " edited, and delivered as AMQP 0-9-1 without the stored form");
         }
-        if (delivery_->converted() > 0) {
-            output_.warning(plural(delivery_->converted(), "message was", "messages were") +
-                            " delivered as AMQP 0-9-1, because the node does not accept the "
-                            "stored form: fields that only AMQP 1.0 or MQTT has are lost");
+        if (delivery_.transport().converted() > 0) {
+            output_.warning(
+                plural(delivery_.transport().converted(), "message was", "messages were") +
+                " delivered as AMQP 0-9-1, because the node does not accept the "
+                "stored form: fields that only AMQP 1.0 or MQTT has are lost");
         }
     }
 
-    void note_confirmed(std::uint64_t position) {
+    void confirmed(std::uint64_t position) override {
         for (; confirmed_ < position; ++confirmed_) {
             confirmed_place_ = std::move(places_.front());
             places_.pop_front();
@@ -195,7 +186,7 @@ private:
 
     // What the queue has for certain, and what it may have.
     std::string progress() const {
-        const auto doubtful = sent_ - confirmed_;
+        const auto doubtful = delivery_.entry().sent - confirmed_;
         const auto last = doubtful == 0 ? std::string() : places_.at(doubtful - 1);
         if (confirmed_ == 0) {
             return doubtful == 0 ? "has none of the messages"
@@ -222,11 +213,11 @@ private:
     std::uint64_t transient_ = 0;
     std::uint64_t edited_ = 0;
     std::uint64_t bytes_ = 0;
-    std::uint64_t sent_ = 0;          // messages that were handed over
     std::uint64_t confirmed_ = 0;     // messages that the queue has
     std::string confirmed_place_;     // of the last one
     std::deque<std::string> places_;  // of messages that are not confirmed
-    std::unique_ptr<QueueDelivery> delivery_;
+    Journal journal_;
+    JournaledDelivery delivery_;
     QueueAudit audit_;
 };
 

@@ -59,6 +59,22 @@ OrderedJson to_json(const RestoreIdentity& identity) {
     return json;
 }
 
+OrderedJson to_json(const std::deque<MessagePrefix>& prefixes) {
+    auto json = OrderedJson::array();
+    for (const auto& [position, sum] : prefixes) {
+        json.push_back({position, sum.high, sum.low});
+    }
+    return json;
+}
+
+std::deque<MessagePrefix> prefixes_of(const OrderedJson& json) {
+    std::deque<MessagePrefix> prefixes;
+    for (const auto& prefix : json) {
+        prefixes.push_back({prefix.at(0), {prefix.at(1), prefix.at(2)}});
+    }
+    return prefixes;
+}
+
 OrderedJson to_json(const QueueName& queue, const QueueJournal& entry, Destination kind) {
     return {{"vhost", queue.vhost},
             {kind == Destination::queue ? "queue" : "exchange", queue.name},
@@ -74,6 +90,7 @@ OrderedJson to_json(const QueueName& queue, const QueueJournal& entry, Destinati
             {"from_files", entry.from_files},
             {"settled", entry.settled},
             {"refused", entry.refused},
+            {"unconfirmed", to_json(entry.unconfirmed)},
             {"start_offset", entry.stream.start_offset},
             {"marks", entry.stream.marks}};
 }
@@ -189,7 +206,8 @@ void Journal::read(const RestoreIdentity& identity) {
                 line.value("from_files", false),
                 {line.value("start_offset", std::uint64_t{0}), line.value("marks", StreamMarks{})},
                 line.value("settled", std::uint64_t{0}),
-                line.value("refused", std::vector<std::uint64_t>())};
+                line.value("refused", std::vector<std::uint64_t>()),
+                prefixes_of(line.value("unconfirmed", OrderedJson::array()))};
         }
     } catch (const OrderedJson::exception&) {
         damaged(path_);

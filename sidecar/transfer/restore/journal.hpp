@@ -13,6 +13,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <string>
 #include <utility>
@@ -27,6 +28,12 @@ struct MessageSum {
     bool operator==(const MessageSum&) const = default;
 
     void add(const MessageSum& other) noexcept;
+};
+
+// The first `position` messages of a delivery.
+struct MessagePrefix {
+    std::uint64_t position = 0;
+    MessageSum sum;
 };
 
 // What an entry is about, which is called like a queue.
@@ -56,6 +63,8 @@ struct QueueJournal {
     // `confirmed` is at the end of a batch; the queue is known to have all before this too.
     std::uint64_t settled = 0;
     std::vector<std::uint64_t> refused = {};  // by the target; their numbers in the backup
+    // The ends of the batches after `confirmed`. The queue may confirm them after an interruption.
+    std::deque<MessagePrefix> unconfirmed = {};
 };
 
 // Of what the journal is. Another restore needs another journal.

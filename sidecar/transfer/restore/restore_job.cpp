@@ -428,7 +428,7 @@ private:
         }
     }
 
-    // Over AMQP, only its length shows that a queue was purged or declared anew between two runs.
+    // Over AMQP, only its length shows that a queue was purged or redeclared between two runs.
     void warn_if_emptied(const QueueOutcome& outcome) {
         for (const auto& queue : plan_.queues) {
             if (queue.move.to == outcome.move.to && queue.there &&

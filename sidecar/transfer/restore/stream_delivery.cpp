@@ -56,10 +56,12 @@ StreamOutcome StreamDelivery::without_chunks(bool from_files) {
 }
 
 StreamDelivery::StreamDelivery(Broker& target, QueueName stream, Delivery& delivery,
-                               BackupQueues& backup, const QueueName& source, QueueJournal& journal)
+                               BackupQueues& backup, const QueueName& source, QueueJournal& journal,
+                               bool of_period)
     : live_(target, std::move(stream)),
       delivery_(delivery),
       journal_(journal),
+      of_period_(of_period),
       source_(read_source(backup, source)),
       builder_(builder_options()) {}
 
@@ -94,59 +96,57 @@ bool StreamDelivery::add(const StreamPlace& place) {
     return chunk.has_value();
 }
 
-StreamOutcome StreamDelivery::finish(std::uint64_t messages, bool of_period) {
+void StreamDelivery::finish(std::uint64_t messages) {
     if (auto chunk = builder_.finish()) {
         delivery_.add(std::move(*chunk));
     }
     delivery_.await_confirms();
-    StreamOutcome outcome;
-    const bool is_whole = !of_period && messages == source_.messages;
+    const bool is_whole = !of_period_ && messages == source_.messages;
     if (!source_.messages || is_mixed_) {
-        outcome.warnings.emplace_back(
+        outcome_.warnings.emplace_back(
             "stored offsets and sequences are not restored, because the stream was deleted between "
             "these backups");
     } else if (messages > 0 || is_whole) {
-        restore_tracking(is_whole, outcome);
+        restore_tracking(is_whole);
     }
     if (!journal_.stream.marks.empty()) {
-        report_offsets(outcome);
+        report_offsets();
     }
     if (const auto lost = builder_.lost_filters(); lost > 0) {
-        outcome.warnings.push_back("up to " + std::to_string(lost) +
-                                   " messages lost their filter value, and a consumer with a "
-                                   "filter may miss them");
+        outcome_.warnings.push_back("up to " + std::to_string(lost) +
+                                    " messages lost their filter value, and a consumer with a "
+                                    "filter may miss them");
     }
-    return outcome;
 }
 
-void StreamDelivery::report_offsets(StreamOutcome& outcome) {
+void StreamDelivery::report_offsets() {
     const auto& marks = journal_.stream.marks;
     const auto [lowest, highest] = std::ranges::minmax_element(marks, {}, shift_of);
     const std::int64_t least = shift_of(*lowest);
     const std::int64_t most = shift_of(*highest);
-    outcome.min_shift = least;
-    outcome.max_shift = most;
+    outcome_.min_shift = least;
+    outcome_.max_shift = most;
     if (least != 0 || most != 0) {
-        outcome.warnings.push_back("offsets that applications keep themselves have shifted by " +
-                                   with_sign(least) +
-                                   (least == most ? "" : " to " + with_sign(most)));
+        outcome_.warnings.push_back("offsets that applications keep themselves have shifted by " +
+                                    with_sign(least) +
+                                    (least == most ? "" : " to " + with_sign(most)));
     }
-    outcome.warnings.emplace_back(
+    outcome_.warnings.emplace_back(
         "its chunks have the time of the restore, which counts for max-age and for consumers that "
         "attach by timestamp");
     if (const auto oldest = live_.info().first_offset; oldest > marks.begin()->second) {
-        outcome.warnings.push_back(
+        outcome_.warnings.push_back(
             "retention has already dropped restored messages: the stream "
             "now begins at offset " +
             std::to_string(oldest));
     }
 }
 
-void StreamDelivery::restore_tracking(bool is_whole, StreamOutcome& outcome) {
+void StreamDelivery::restore_tracking(bool is_whole) {
     if (is_whole) {
-        outcome.sequences = store("sequence", source_.tracking.sequences, outcome);
+        outcome_.sequences = store("sequence", source_.tracking.sequences);
     } else if (!source_.tracking.sequences.empty()) {
-        outcome.warnings.push_back(
+        outcome_.warnings.push_back(
             "sequences are not restored in a partial restore, because the stream would "
             "drop the others if they were published again: " +
             names_of(source_.tracking.sequences));
@@ -155,7 +155,7 @@ void StreamDelivery::restore_tracking(bool is_whole, StreamOutcome& outcome) {
         return;
     }
     if (!is_new() && (!is_whole || journal_.stream.marks.empty())) {
-        outcome.warnings.push_back(
+        outcome_.warnings.push_back(
             "stored offsets are not restored, because their consumers would skip messages that the "
             "stream had already: " +
             names_of(source_.tracking.offsets));
@@ -165,9 +165,9 @@ void StreamDelivery::restore_tracking(bool is_whole, StreamOutcome& outcome) {
     for (const auto& [name, offset] : source_.tracking.offsets) {
         offsets[name] = translate_offset(offset, journal_.stream.marks, is_whole && is_new());
     }
-    outcome.offsets = store("offset", offsets, outcome);
-    if (!is_new() && outcome.offsets > 0) {
-        outcome.warnings.push_back(
+    outcome_.offsets = store("offset", offsets);
+    if (!is_new() && outcome_.offsets > 0) {
+        outcome_.warnings.push_back(
             "consumers whose stored offset was restored resume after what the stream had already, "
             "below offset " +
             std::to_string(journal_.stream.start_offset));
@@ -175,8 +175,7 @@ void StreamDelivery::restore_tracking(bool is_whole, StreamOutcome& outcome) {
 }
 
 // Returns how many of the entries the stream has afterwards.
-std::uint64_t StreamDelivery::store(const std::string& type, const Entries& entries,
-                                    StreamOutcome& outcome) {
+std::uint64_t StreamDelivery::store(const std::string& type, const Entries& entries) {
     std::vector<TrackingEntry> wanted;
     for (const auto& [name, value] : entries) {
         wanted.push_back({type, name, value});
@@ -186,7 +185,7 @@ std::uint64_t StreamDelivery::store(const std::string& type, const Entries& entr
         if (const auto entry = entries.find(name);
             entry != entries.end() && entry->second != value) {
             --stored;
-            outcome.warnings.push_back(
+            outcome_.warnings.push_back(
                 name + " keeps the " + type + " " + std::to_string(value) +
                 " that it has in the live stream; the restored one would be " +
                 std::to_string(entry->second));

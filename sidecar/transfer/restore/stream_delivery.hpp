@@ -20,15 +20,16 @@ public:
     static StreamOutcome without_chunks(bool from_files);
 
     // All but `backup` outlive it. `journal` gets the marks that `delivery` reports.
+    // `of_period`: the messages are from many backups, so their count does not prove completeness.
     StreamDelivery(Broker& target, QueueName stream, Delivery& delivery, BackupQueues& backup,
-                   const QueueName& source, QueueJournal& journal);
+                   const QueueName& source, QueueJournal& journal, bool of_period);
 
     // Returns whether a chunk ended before this message. Throws like Delivery::add().
     bool add(const StreamPlace& place);
     // Waits until all is confirmed, then stores the tracking. `messages` is how many all runs have
     // delivered. Repeating it changes nothing.
-    // `of_period`: they are from many backups, so their number does not show that they are all.
-    StreamOutcome finish(std::uint64_t messages, bool of_period);
+    void finish(std::uint64_t messages);
+    const StreamOutcome& outcome() const { return outcome_; }
 
 private:
     struct Source {
@@ -40,13 +41,15 @@ private:
     static Source read_source(BackupQueues& backup, const QueueName& stream);
     ChunkBuilder::Options builder_options();
     bool is_new() const { return journal_.stream.start_offset == 0; }
-    void report_offsets(StreamOutcome& outcome);
-    void restore_tracking(bool is_whole, StreamOutcome& outcome);
-    std::uint64_t store(const std::string& type, const Entries& entries, StreamOutcome& outcome);
+    void report_offsets();
+    void restore_tracking(bool is_whole);
+    std::uint64_t store(const std::string& type, const Entries& entries);
 
     LiveStream live_;
     Delivery& delivery_;
     QueueJournal& journal_;
+    bool of_period_;
+    StreamOutcome outcome_;
     Source source_;
     std::uint64_t last_offset_ = 0;
     bool is_mixed_ = false;  // the messages are of several streams that had this name

@@ -1,45 +1,20 @@
 #include "sidecar/transfer/restore/transfer.hpp"
 
-#include "sidecar/base/big_endian.hpp"
-#include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/transfer/restore/delayed_messages.hpp"
+#include "sidecar/transfer/restore/journaled_delivery.hpp"
 #include "sidecar/transfer/restore/queue_keeper.hpp"
-#include "sidecar/transfer/restore/stream_delivery.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
 
 #include <algorithm>
-#include <deque>
 #include <memory>
 
 namespace hot_backup {
 namespace {
 
-// How many messages are skipped between two looks at the target and at interrupts.
-constexpr std::uint64_t poll_every = 1000;
-
-class Summer {
-public:
-    MessageSum of(const Message& message) {
-        checksum_.reset();
-        for (const auto* part :
-             {&message.exchange, &message.routing_key, &message.properties, &message.body}) {
-            checksum_.update(*part);
-        }
-        const auto digest = checksum_.digest();
-        MessageSum sum;
-        sum.high = load_big_endian<8>(digest.bytes.data());
-        sum.low = load_big_endian<8>(digest.bytes.data() + 8);
-        return sum;
-    }
-
-private:
-    Checksum checksum_;
-};
-
-class Transfer {
+class Transfer final : DeliveryListener {
 public:
     Transfer(const TransferPlan& plan, const TransferSources& sources, TransferTarget& target,
              Journal& journal, const TransferOptions& options, TransferListener& listener,
@@ -56,7 +31,8 @@ public:
 
     void run(const PlannedQueue& queue) {
         const auto& to = queue.move.to;
-        entry_ = {};
+        queue_ = &queue;
+        confirmed_ = 0;
         auto& source = sources_.of(queue.move.from);
         if (const auto count = source.count(queue.move.from)) {
             check_numbers(queue.move.from, *count);
@@ -65,39 +41,27 @@ public:
         if (options_.missing) {
             lock_live_queue(*target_.plugin(), to);
         }
-        entry_ = journal_.find(to, kind_);
-        auto delivery = begin_delivery(to);
-        if (delivery->deleted() || is_other(delivery->identity())) {
-            journal_.forget(to, kind_);
-            entry_ = journal_.find(to, kind_);
-            delivery->end();
-            delivery = begin_delivery(to);
-        }
-        check_type(queue, *delivery);
-        if (!delivery->identity().empty()) {
-            entry_.identity = delivery->identity();
-        }
-        outcome_ = {queue.move, queue.type, entry_.confirmed, entry_.confirmed,
-                    0,          0,          !choice_.is_all()};
-        const auto refused_earlier = entry_.refused.size();
+        JournaledDelivery delivery(target_, journal_, to, kind_, *this);
+        check_type(queue, delivery.transport());
+        const auto& entry = delivery.entry();
+        outcome_ = {.move = queue.move,
+                    .type = queue.type,
+                    .earlier = delivery.transport().position(),
+                    .doubtful_begin = entry.doubtful_begin,
+                    .doubtful_end = entry.doubtful_end,
+                    .chosen = !choice_.is_all()};
+        const auto refused_earlier = entry.refused.size();
         refusal_.clear();
-        if (entry_.done) {
-            delivery->end();
+        if (entry.done) {
+            delivery.transport().end();
         } else {
-            try {
-                move_messages(queue, source, *delivery);
-            } catch (const Error&) {
-                note_extent(to, *delivery);
-                throw;
-            }
+            move_messages(queue, source, delivery);
         }
-        outcome_.doubtful_begin = entry_.doubtful_begin;
-        outcome_.doubtful_end = entry_.doubtful_end;
-        outcome_.messages -= entry_.refused.size();
+        outcome_.messages = entry.confirmed - entry.refused.size();
         outcome_.earlier -= std::min<std::uint64_t>(outcome_.earlier, refused_earlier);
         // Refused messages are named below.
         if (!refusal_.empty() &&
-            outcome_.audit.shortfall + refused_earlier == entry_.refused.size()) {
+            outcome_.audit.shortfall + refused_earlier == entry.refused.size()) {
             outcome_.audit = {outcome_.audit.counted};
         }
         finished_(outcome_);
@@ -106,7 +70,7 @@ public:
             journal_.forget(to, kind_);
             throw_if_lost(to, outcome_.audit, "restore the queue again with --missing");
         }
-        throw_if_refused(to);
+        throw_if_refused(to, entry);
         if (choice_.numbers.empty()) {
             source.require_complete(queue.move.from);
         }
@@ -115,57 +79,36 @@ public:
     // What happened is over for this queue: whether it concerns the others, too, is seen now.
     void give_up(const PlannedQueue& queue) {
         poll();
-        if (queue.to_declare && entry_.confirmed == 0) {
+        if (queue.to_declare && confirmed_ == 0) {
             target_.withdraw_queue(queue.move.to);
         }
     }
 
 private:
-    // A place in the queue, and the sum of all messages before it.
-    struct Boundary {
-        std::uint64_t position = 0;
-        MessageSum sum;
-    };
-
-    std::unique_ptr<QueueDelivery> begin_delivery(const QueueName& to) {
-        // Each delayed message says which exchange it is of.
-        const QueueName queue{to.vhost, kind_ == Destination::queue ? to.name : std::string()};
-        return target_.begin_delivery(
-            entry_.transfer, queue, std::max(entry_.confirmed, entry_.settled),
-            DeliveryCallbacks{[this, &to](std::uint64_t end) { note_sending(to, end); },
-                              [this](std::uint64_t position) { note_confirmed(position); },
-                              [this](const auto& alarms) { listener_.blocked(alarms); },
-                              [this](std::uint64_t key, std::uint64_t offset) {
-                                  entry_.stream.marks[key] = offset;
-                              },
-                              [this](const std::string& reason) { note_refused(reason); }});
-    }
-
-    bool is_other(const std::string& identity) const {
-        return !identity.empty() && !entry_.identity.empty() && identity != entry_.identity;
-    }
-
     // None: the messages go one by one.
     std::unique_ptr<StreamDelivery> begin_stream(const PlannedQueue& queue,
-                                                 QueueDelivery& delivery) {
-        auto* const to_plugin = dynamic_cast<Delivery*>(&delivery);
+                                                 const QueueSource& source,
+                                                 JournaledDelivery& delivery) {
+        auto& entry = delivery.entry();
+        auto* const to_plugin = dynamic_cast<Delivery*>(&delivery.transport());
         if (queue.type != "stream" || to_plugin == nullptr) {
             return nullptr;
         }
         Broker& broker = *target_.plugin();
-        if (entry_.from_files &&
+        if (entry.from_files &&
             StreamDelivery::is_possible(broker, *to_plugin, sources_.rabbitmq_version)) {
             return std::make_unique<StreamDelivery>(broker, queue.move.to, *to_plugin,
-                                                    sources_.files, queue.move.from, entry_);
+                                                    sources_.files, queue.move.from, entry,
+                                                    source.kind() == QueueSource::Kind::period);
         }
-        outcome_.stream = StreamDelivery::without_chunks(entry_.from_files);
+        outcome_.stream = StreamDelivery::without_chunks(entry.from_files);
         return nullptr;
     }
 
-    void move_messages(const PlannedQueue& queue, QueueSource& source, QueueDelivery& delivery) {
+    void move_messages(const PlannedQueue& queue, QueueSource& source,
+                       JournaledDelivery& delivery) {
         const auto& to = queue.move.to;
-        note_doubt(to, delivery);
-        entry_.from_files = source.kind() != QueueSource::Kind::sandbox;
+        delivery.entry().from_files = source.kind() != QueueSource::Kind::sandbox;
         const auto reader = source.open(queue.move.from, [this] { poll(); });
         ChosenMessages chosen(*reader, choice_, [this] { poll(); });
         MessageSource* messages = &chosen;
@@ -176,42 +119,19 @@ private:
                                                           sources_.rabbitmq_version),
                                         [this] { poll(); });
         }
-        const auto stream = begin_stream(queue, delivery);
-        here_ = before_ = chunk_start_ = {};
-        sent_.clear();
-        skip(*messages, kind_ == Destination::queue ? queue.move.from : to, delivery.position());
+        const auto stream = begin_stream(queue, source, delivery);
         QueueAudit audit(target_, to, queue.type);
-        while (auto message = messages->next()) {
-            before_ = here_;
-            here_.sum.add(summer_.of(*message));
-            ++here_.position;
-            number_ = chosen.number();
-            const auto size = message->size();
-            outcome_.dead_letters += message->state == MessageState::dead_letter ? 1U : 0U;
-            throttle(size);
-            audit.add(*message);
-            if (!stream) {
-                delivery.add(std::move(*message));
-            } else if (stream->add(message->in_stream.value())) {
-                chunk_start_ = before_;
-            }
-            keeper_.keep();
-            ++messages_;
-            bytes_ += size;
-            listener_.progress(queue, messages_, bytes_);
-        }
+        chosen_ = &chosen;
+        refused_ = &delivery.entry().refused;
+        const auto name =
+            kind_ == Destination::queue ? describe(queue.move.from) : describe_exchange(to);
+        delivery.run(*messages, name + " of the backup", audit, stream.get());
         if (stream) {
-            outcome_.stream =
-                stream->finish(here_.position, source.kind() == QueueSource::Kind::period);
+            outcome_.stream = stream->outcome();
         }
-        delivery.finish();
-        outcome_.converted = delivery.converted();
-        outcome_.renamed = delivery.renamed();
+        outcome_.converted = delivery.transport().converted();
+        outcome_.renamed = delivery.transport().renamed();
         outcome_.present = missing ? std::optional(missing->present()) : std::nullopt;
-        entry_.done = true;
-        entry_.sent = entry_.confirmed = outcome_.messages = here_.position;
-        entry_.sum = here_.sum;
-        journal_.write(to, entry_, kind_);
         outcome_.audit = audit.finish();
         check_numbers(queue.move.from, chosen.number());
     }
@@ -239,93 +159,31 @@ private:
         }
     }
 
-    // The target remembers from now on, and a later run hears of no doubt: it is written at once.
-    void note_doubt(const QueueName& queue, const QueueDelivery& delivery) {
-        const auto begin = delivery.position();
-        const auto end = delivery.remembered() ? begin + delivery.uncertain() : entry_.sent;
-        outcome_.earlier = begin;
-        if (begin >= end) {
-            return;
-        }
-        const bool first = entry_.doubtful_begin == entry_.doubtful_end;
-        entry_.doubtful_begin = first ? begin : std::min(entry_.doubtful_begin, begin);
-        entry_.doubtful_end = std::max(entry_.doubtful_end, end);
-        journal_.write(queue, entry_, kind_);
+    void adding(const Message& message) override {
+        outcome_.dead_letters += message.state == MessageState::dead_letter ? 1U : 0U;
+        throttle(message.size());
+        bytes_ += message.size();
     }
 
-    // What the target has already. The backup is read again: that it gives the same messages first
-    // is seen by their sum.
-    void skip(MessageSource& messages, const QueueName& queue, std::uint64_t count) {
-        while (here_.position < count) {
-            check_sum(queue);
-            const auto message = messages.next();
-            if (!message) {
-                throw_other_messages(queue);
-            }
-            here_.sum.add(summer_.of(*message));
-            if (++here_.position % poll_every == 0) {
-                poll();
-            }
-        }
-        check_sum(queue);
+    void added() override {
+        keeper_.keep();
+        listener_.progress(*queue_, ++messages_, bytes_);
     }
 
-    void check_sum(const QueueName& queue) const {
-        if (here_.position == entry_.confirmed && here_.sum != entry_.sum) {
-            throw_other_messages(queue);
-        }
-    }
+    void confirmed(std::uint64_t position) override { confirmed_ = position; }
 
-    [[noreturn]] void throw_other_messages(const QueueName& queue) const {
-        const auto name = kind_ == Destination::queue ? describe(queue) : describe_exchange(queue);
-        throw Error(ErrorCode::failed,
-                    name +
-                        " of the backup has different messages than in the first attempt, so the "
-                        "restore cannot resume",
-                    "Empty the target's queue, remove the journal " + journal_.path() +
-                        ", and start again.");
-    }
+    void blocked(const std::vector<std::string>& alarms) override { listener_.blocked(alarms); }
 
-    void note_sending(const QueueName& queue, std::uint64_t end) {
-        // A batch ends before the message at hand, or with it, or before a stream's open chunk.
-        sent_.push_back(end == here_.position     ? here_
-                        : end == before_.position ? before_
-                                                  : chunk_start_);
-        // Behind a run that was cut off, messages are sent that were sent before.
-        entry_.sent = std::max(entry_.sent, end);
-        journal_.write(queue, entry_, kind_);
-    }
-
-    void note_confirmed(std::uint64_t position) {
-        while (!sent_.empty() && sent_.front().position <= position) {
-            entry_.confirmed = sent_.front().position;
-            entry_.sum = sent_.front().sum;
-            sent_.pop_front();
-        }
-    }
-
-    // A target that remembers nothing: the next run begins exactly where this one ended.
-    void note_extent(const QueueName& queue, QueueDelivery& delivery) {
-        const auto extent = entry_.done || entry_.sent == 0 ? std::nullopt : delivery.settle();
-        if (extent && delivery.deleted()) {
-            journal_.forget(queue, kind_);
-        } else if (extent) {
-            entry_.settled = extent->confirmed;
-            entry_.sent = extent->sent;
-            journal_.write(queue, entry_, kind_);
-        }
-    }
-
-    void note_refused(const std::string& reason) {
+    void refused(const std::string& reason) override {
         refusal_ = reason;
-        if (entry_.refused.empty() || entry_.refused.back() < number_) {
-            entry_.refused.push_back(number_);
+        if (refused_->empty() || refused_->back() < chosen_->number()) {
+            refused_->push_back(chosen_->number());
         }
     }
 
-    void throw_if_refused(const QueueName& queue) const {
+    void throw_if_refused(const QueueName& queue, const QueueJournal& entry) const {
         std::vector<std::string> numbers;
-        for (const auto number : entry_.refused) {
+        for (const auto number : entry.refused) {
             numbers.push_back(std::to_string(number));
         }
         if (!numbers.empty()) {
@@ -348,7 +206,7 @@ private:
         }
     }
 
-    void poll() {
+    void poll() override {
         sources_.keep_alive();
         target_.poll();
         keeper_.keep();
@@ -363,18 +221,17 @@ private:
     const MessageChoice& choice_;
     TransferListener& listener_;
     const std::function<void(const QueueOutcome&)>& finished_;
-    Summer summer_;
-    Destination kind_ = Destination::queue;
-    QueueJournal entry_;
-    QueueOutcome outcome_;
-    Boundary here_;              // behind the message at hand
-    Boundary before_;            // before it
-    Boundary chunk_start_;       // before the chunk that a stream's delivery is filling
-    std::deque<Boundary> sent_;  // ends of batches that are not confirmed
-    std::uint64_t number_ = 0;   // of the message at hand, in the backup
-    std::string refusal_;        // why the target last refused one
     std::uint64_t messages_ = 0;
     std::uint64_t bytes_ = 0;
+
+    // The current queue. The pointers are valid while its delivery runs.
+    const PlannedQueue* queue_ = nullptr;
+    const ChosenMessages* chosen_ = nullptr;
+    std::vector<std::uint64_t>* refused_ = nullptr;
+    Destination kind_ = Destination::queue;
+    QueueOutcome outcome_;
+    std::uint64_t confirmed_ = 0;
+    std::string refusal_;  // why the target last refused a message
 };
 
 // What there is to be delivered of delayed messages, as of a queue. What cannot be is in

@@ -1,0 +1,73 @@
+// Journaled delivery: the delivery loop of restores and imports, for one queue.
+//
+// It records each batch in the journal before sending it, and skips what earlier attempts
+// delivered.
+#pragma once
+
+#include "sidecar/base/checksum.hpp"
+#include "sidecar/rabbitmq/message/message_source.hpp"
+#include "sidecar/transfer/restore/journal.hpp"
+#include "sidecar/transfer/restore/stream_delivery.hpp"
+#include "sidecar/transfer/target/queue_audit.hpp"
+
+namespace hot_backup {
+
+// An exception interrupts the delivery.
+class DeliveryListener {
+public:
+    virtual ~DeliveryListener() = default;
+
+    // Called regularly while the messages of earlier attempts are skipped.
+    virtual void poll() = 0;
+    // Called before and after each message is added to a batch.
+    virtual void adding(const Message& message) = 0;
+    virtual void added() = 0;
+    // As in DeliveryCallbacks.
+    virtual void confirmed(std::uint64_t position) = 0;
+    virtual void blocked(const std::vector<std::string>& alarms) = 0;
+    virtual void refused(const std::string& reason) = 0;
+};
+
+class JournaledDelivery {
+public:
+    // Begins or resumes the delivery. It starts over if the queue was recreated since the last
+    // attempt. The references must outlive it.
+    JournaledDelivery(TransferTarget& target, Journal& journal, QueueName queue, Destination kind,
+                      DeliveryListener& listener);
+    JournaledDelivery(const JournaledDelivery&) = delete;
+    JournaledDelivery& operator=(const JournaledDelivery&) = delete;
+
+    // Changes are written to the journal with the next batch.
+    QueueJournal& entry() { return entry_; }
+    const QueueJournal& entry() const { return entry_; }
+    QueueDelivery& transport() const { return *transport_; }
+
+    // Delivers the messages and waits for their confirms. Every attempt must pass the same
+    // messages, from the first one; errors call them `source_name`. With `stream`, they are sent as
+    // chunks.
+    void run(MessageSource& messages, const std::string& source_name, QueueAudit& audit,
+             StreamDelivery* stream = nullptr);
+
+private:
+    void begin();
+    void record_doubt();
+    void skip_delivered(MessageSource& messages, const std::string& source_name);
+    void advance(const Message& message);
+    void record_batch(std::uint64_t end);
+    void confirm(std::uint64_t position);
+    void record_failure();
+
+    TransferTarget& target_;
+    Journal& journal_;
+    QueueName queue_;
+    Destination kind_;
+    DeliveryListener& listener_;
+    QueueJournal entry_;
+    Checksum checksum_;
+    MessagePrefix current_;      // includes the current message
+    MessagePrefix previous_;     // excludes it
+    MessagePrefix chunk_start_;  // excludes a stream's open chunk
+    std::unique_ptr<QueueDelivery> transport_;
+};
+
+}  // namespace hot_backup
