@@ -24,6 +24,7 @@
 #include "sidecar/repository/ring_rollback.hpp"
 #include "sidecar/repository/tags.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <chrono>
 #include <future>

@@ -14,6 +14,7 @@
 #include "sidecar/contents/checked_node.hpp"
 #include "sidecar/repository/ring_rollback.hpp"
 #include "sidecar/storage/noatime_read.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <map>
 #include <set>

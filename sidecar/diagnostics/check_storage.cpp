@@ -3,6 +3,8 @@
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 #include "sidecar/storage/object_store.hpp"
 
 #include <algorithm>
@@ -24,8 +26,8 @@ void write_read_list_delete(FileSystem& file_system, const Path& directory) {
         const auto file = file_system.new_file(path);
         file->append(name);
         file->commit();
-        expect(file_system.read_current(path) == name, "has different content when read back");
-        file_system.refresh_listing(directory);
+        expect(read_current(file_system, path) == name, "has different content when read back");
+        refresh_listing(file_system, directory);
         expect(std::ranges::count(file_system.list(directory), name) == 1, "is not listed");
     } catch (const Error&) {
         try {
@@ -65,11 +67,10 @@ Path nearest_existing(Path location) {
 std::string check_storage(const Path& location, NodeInquiry* node) {
     const std::string tested = "write, read, list and delete work";
     auto& file_system = storage_of(location);
-    if (is_in_store(location)) {
+    if (const auto* objects = object_storage_of(file_system)) {
         write_read_list_delete(file_system, location / probe_directory);
-        return tested + (file_system.object_lock().count() > 0
-                             ? "; object lock is tested by each backup"
-                             : "");
+        return tested +
+               (objects->object_lock().count() > 0 ? "; object lock is tested by each backup" : "");
     }
     // In a directory that is not a repository yet, a probe would make the first backup fail.
     if (!file_system.status(location / "repository.json")) {

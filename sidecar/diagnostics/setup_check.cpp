@@ -13,6 +13,7 @@
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 #include "sidecar/storage/store_address.hpp"
 
 #include <charconv>

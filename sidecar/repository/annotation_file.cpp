@@ -26,7 +26,8 @@ std::string text_of(std::string_view backup_id, std::string_view annotation,
 }  // namespace
 
 AnnotationsLock::AnnotationsLock(const Repository& repository, std::chrono::milliseconds patience)
-    : file_(repository.file_system().open_for_lock(repository.directory() / "repository.json")) {
+    : file_(repository.file_system().open(repository.directory() / "repository.json",
+                                          OpenMode::lock)) {
     const auto deadline = std::chrono::steady_clock::now() + patience;
     while (!file_->try_lock()) {
         if (std::chrono::steady_clock::now() >= deadline) {

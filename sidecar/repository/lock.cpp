@@ -4,6 +4,7 @@
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lock_file.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -106,7 +107,7 @@ std::vector<Lock::Lease> Lock::read_leases() const {
     if (!is_part_in_store && !file_system_.status(leases())) {
         return found;
     }
-    file_system_.refresh_listing(leases());
+    refresh_listing(file_system_, leases());
     for (const std::string& name : file_system_.list(leases())) {
         const Path path = leases() / name;
         if (file_ && path == file_->path()) {
@@ -124,7 +125,7 @@ std::vector<Lock::Lease> Lock::read_leases() const {
     }
     if (group().empty()) {
         // A holder may have finished after the listing that showed the directory.
-        file_system_.refresh_listing(directory_);
+        refresh_listing(file_system_, directory_);
     }
     return found;
 }

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 
 namespace hot_backup {
 namespace {
@@ -193,9 +194,10 @@ LockFile::LockFile(FileSystem& file_system, const Path& path, const Path& reposi
       repository_(repository),
       renewal_interval_(renewal_interval) {
     // A lease is found by its file.
-    if (self.group.empty() || self.moment) {
-        file_ = file_system_.open_claim(path_, content_for(self));
-        is_claim_ = file_ != nullptr;
+    if (auto* objects = object_storage_of(file_system_);
+        objects != nullptr && (self.group.empty() || self.moment)) {
+        file_ = objects->open_claim(path_, content_for(self));
+        is_claim_ = true;
     }
     if (is_claim_ && file_->try_lock()) {
         return;
@@ -224,7 +226,7 @@ LockFile::~LockFile() {
 }
 
 bool LockFile::try_to_take(const LockHolder& self) {
-    file_ = file_system_.open_or_create(path_);
+    file_ = file_system_.open(path_, OpenMode::write);
     const auto [state, holder] =
         inspect_lock(file_system_, *file_, path_, repository_, self.process);
     if (state == LockState::held) {
@@ -305,7 +307,7 @@ bool LockFile::is_held() {
 std::optional<LockHolder> find_holder(FileSystem& file_system, const Path& path,
                                       const Path& repository, const ProcessIdentity& self) {
     try {
-        const auto file = file_system.open_for_lock(path);
+        const auto file = file_system.open(path, OpenMode::lock);
         const auto [state, holder] = inspect_lock(file_system, *file, path, repository, self);
         if (state == LockState::held) {
             return holder.value_or(LockHolder{});

@@ -1,7 +1,6 @@
 #include "sidecar/repository/object_lock.hpp"
 
 #include "sidecar/base/parallel.hpp"
-#include "sidecar/repository/encryption/encrypted_file_system.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 
@@ -10,8 +9,14 @@
 namespace hot_backup {
 namespace {
 
+// Null unless new backups are to be put under object lock.
+ObjectFileSystem* storage_with_object_lock(const Repository& repository) {
+    auto* objects = object_storage_of(repository.file_system());
+    return objects != nullptr && objects->object_lock().count() > 0 ? objects : nullptr;
+}
+
 // At midnight: a pack is renewed once a day, however many backups need it.
-std::chrono::sys_seconds end_of_lock(const FileSystem& file_system) {
+std::chrono::sys_seconds end_of_lock(const ObjectFileSystem& file_system) {
     return std::chrono::ceil<std::chrono::days>(now()) + file_system.object_lock();
 }
 
@@ -31,10 +36,10 @@ std::set<Path> files_needed_by(const Repository& repository, ManifestReader& man
     return files;
 }
 
-std::set<Path> retained_with(const Repository& repository, const std::string& manifest_id,
-                             std::chrono::sys_seconds until) {
+std::set<Path> retained_with(const Repository& repository, ObjectFileSystem& objects,
+                             const std::string& manifest_id, std::chrono::sys_seconds until) {
     if (manifest_id.empty() ||
-        repository.file_system().retained_until(repository.manifest_path(manifest_id)) < until) {
+        objects.retained_until(repository.manifest_path(manifest_id)) < until) {
         return {};
     }
     try {
@@ -48,7 +53,7 @@ std::set<Path> retained_with(const Repository& repository, const std::string& ma
     }
 }
 
-void retain_all(FileSystem& file_system, std::span<const Path> files,
+void retain_all(ObjectFileSystem& file_system, std::span<const Path> files,
                 std::chrono::sys_seconds until, const std::function<void()>& poll) {
     constexpr std::size_t between_looks = 200;
     while (!files.empty()) {
@@ -65,39 +70,35 @@ Path locked_manifest_path(const Repository& repository, std::string_view backup_
                                              : repository.manifest_path(backup_id);
 }
 
-// Null for any other kind of storage.
-ObjectFileSystem* object_storage_below(FileSystem& file_system) {
-    const auto* encrypted = dynamic_cast<EncryptedFileSystem*>(&file_system);
-    return dynamic_cast<ObjectFileSystem*>(encrypted != nullptr ? &encrypted->below()
-                                                                : &file_system);
-}
-
 }  // namespace
 
 void retain_backup(const Repository& repository, NewFile& file, ManifestReader& manifest,
                    const std::string& parent, const std::function<void()>& poll) {
-    auto& file_system = repository.file_system();
-    if (file_system.object_lock().count() == 0) {
+    auto* objects = storage_with_object_lock(repository);
+    if (objects == nullptr) {
         return;
     }
-    const auto until = end_of_lock(file_system);
+    const auto until = end_of_lock(*objects);
     std::vector<Path> files;
     std::ranges::set_difference(files_needed_by(repository, manifest),
-                                retained_with(repository, parent, until),
+                                retained_with(repository, *objects, parent, until),
                                 std::back_inserter(files));
-    retain_all(file_system, files, until, poll);
+    retain_all(*objects, files, until, poll);
     file.retain(until);
 }
 
 void retain_cluster(const Repository& repository, NewFile& file) {
-    if (repository.file_system().object_lock().count() > 0) {
-        file.retain(end_of_lock(repository.file_system()));
+    if (const auto* objects = storage_with_object_lock(repository)) {
+        file.retain(end_of_lock(*objects));
     }
 }
 
 std::optional<Timestamp> locked_until(const Repository& repository, std::string_view backup_id) {
-    const Timestamp until =
-        repository.file_system().retained_until(locked_manifest_path(repository, backup_id));
+    auto* objects = object_storage_of(repository.file_system());
+    if (objects == nullptr) {
+        return std::nullopt;
+    }
+    const Timestamp until = objects->retained_until(locked_manifest_path(repository, backup_id));
     return until > now() ? std::optional(until) : std::nullopt;
 }
 
@@ -105,11 +106,9 @@ bool LockedBackups::contains(const std::string& backup_id) {
     if (const std::lock_guard lock(mutex_); known_.contains(backup_id)) {
         return known_.at(backup_id);
     }
-    ObjectFileSystem* objects = object_storage_below(repository_.file_system());
-    const bool is_locked =
-        objects != nullptr
-            ? objects->is_retained_cached(locked_manifest_path(repository_, backup_id))
-            : locked_until(repository_, backup_id).has_value();
+    auto* objects = object_storage_of(repository_.file_system());
+    const bool is_locked = objects != nullptr && objects->is_retained_cached(
+                                                     locked_manifest_path(repository_, backup_id));
     const std::lock_guard lock(mutex_);
     return known_[backup_id] = is_locked;
 }

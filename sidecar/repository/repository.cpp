@@ -8,6 +8,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lock_file.hpp"
 #include "sidecar/storage/file_server.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 #include "sidecar/storage/store_address.hpp"
 
 #include <algorithm>
@@ -99,7 +100,7 @@ std::optional<Description> fetch_description(FileSystem& file_system, const Path
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
     const Path path = description_path(directory);
     try {
-        return parse_description({path, file_system.read_current(path)});
+        return parse_description({path, read_current(file_system, path)});
     } catch (const SystemError& error) {
         if (error.code() != ErrorCode::not_found && std::chrono::steady_clock::now() > deadline) {
             throw;

@@ -4,6 +4,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/repository.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 
@@ -49,7 +50,7 @@ bool Repository::has_part(const ClusterPart& part) const {
     if (!has_manifest(part.backup)) {
         return false;
     }
-    const auto file = file_system_->open_cached(manifest_path(part.backup));
+    const auto file = file_system_->open(manifest_path(part.backup), OpenMode::cached);
     if (part.manifest_bytes < seal_size || file->status().size != part.manifest_bytes) {
         return false;
     }
@@ -60,7 +61,7 @@ bool Repository::has_part(const ClusterPart& part) const {
 
 std::optional<ManifestHead> Repository::read_manifest_head(std::string_view backup_id) const {
     try {
-        const auto file = file_system_->open_cached(manifest_path(backup_id));
+        const auto file = file_system_->open(manifest_path(backup_id), OpenMode::cached);
         std::string head(longest_manifest_head, '\0');
         head.resize(file->read_at(0, head));
         return parse_manifest_head(std::string_view(head).substr(0, head.find('\n')));

@@ -14,7 +14,7 @@ bool newest_manifest_has_unknown_master(const Repository& repository) {
         if (!ids.empty()) {
             std::array<char, 1> first{};
             repository.file_system()
-                .open_cached(repository.manifest_path(ids.back()))
+                .open(repository.manifest_path(ids.back()), OpenMode::cached)
                 ->read_at(0, first);
         }
     } catch (const UnknownMasterKey&) {

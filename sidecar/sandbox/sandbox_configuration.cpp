@@ -161,7 +161,7 @@ void write_configuration(const SandboxPlan& plan) {
     if (plan.force_boot) {
         // What `rabbitmqctl force_boot` leaves (rabbit_mnesia, force_load_filename/0). With Khepri
         // nobody looks at it, or removes it. So a node may have one already.
-        posix_file_system().open_or_create(plan.restored.data_directory / "force_load");
+        posix_file_system().open(plan.restored.data_directory / "force_load", OpenMode::write);
     }
 }
 

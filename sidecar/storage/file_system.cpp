@@ -103,11 +103,6 @@ bool FileSystem::is_called(const Path& path, OpenFile& file) {
     return found && found->identity == file.status().identity;
 }
 
-std::chrono::nanoseconds FileSystem::names_changed(const Path& directory) {
-    const auto found = status(directory);
-    return found ? found->changed : std::chrono::nanoseconds{0};
-}
-
 std::uint64_t FileSystem::used(const Path& directory) {
     std::uint64_t bytes = 0;
     for (const std::string& name : list(directory)) {
@@ -115,10 +110,6 @@ std::uint64_t FileSystem::used(const Path& directory) {
         bytes += found ? found->size : 0;
     }
     return bytes;
-}
-
-std::string FileSystem::read_current(const Path& path) {
-    return read_whole(*open(path));
 }
 
 std::string read_whole(OpenFile& file) {

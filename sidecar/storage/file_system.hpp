@@ -113,7 +113,7 @@ public:
         content_ =
             std::make_unique<Layer>(std::move(content_), std::forward<Arguments>(arguments)...);
     }
-    // As FileSystem::retain(), from commit() on.
+    // As ObjectFileSystem::retain(), from commit() on.
     virtual void retain(std::chrono::sys_seconds /*until*/) {}
 
     // Makes the content durable, then its name, which it takes from any file that has it.
@@ -136,6 +136,18 @@ private:
 // Of one NewFile's name. `several`: no lock is certain to keep them apart.
 enum class Writers { one, several };
 
+enum class OpenMode {
+    read,
+    // As `read`, but a small file may come from a local cache, if the storage describes it as it
+    // did when the copy was made. The caller must check what it reads.
+    cached,
+    // As `read`, but try_lock() works on any file system: NFS requires write access.
+    lock,
+    // Reading and writing. Creates a missing file, and rejects a symbolic link.
+    write,
+};
+
+// The operations that every back end has. Caches and object lock belong to ObjectFileSystem.
 class FileSystem {
 public:
     FileSystem() = default;
@@ -146,13 +158,9 @@ public:
     // A new, empty file; fails when there is one.
     virtual std::unique_ptr<OpenFile> create(const Path& path) = 0;
     virtual std::unique_ptr<NewFile> new_file(const Path& path, Writers writers = Writers::one) = 0;
-    // For reading. Error not_found when there is none; damaged when it is not a regular file.
-    virtual std::unique_ptr<OpenFile> open(const Path& path) = 0;
-    // For reading and writing; made when there is none. Anything but a regular file is an error,
-    // and so is a symbolic link.
-    virtual std::unique_ptr<OpenFile> open_or_create(const Path& path) = 0;
-    // As open(), and good for try_lock() on any file system: NFS wants one that may be written to.
-    virtual std::unique_ptr<OpenFile> open_for_lock(const Path& path) = 0;
+    // Error not_found: there is no such file. Error damaged (failed for OpenMode::write): it is not
+    // a regular file.
+    virtual std::unique_ptr<OpenFile> open(const Path& path, OpenMode mode = OpenMode::read) = 0;
 
     // Nothing when there is none.
     virtual std::optional<FileStatus> status(const Path& path) = 0;
@@ -181,66 +189,14 @@ public:
     virtual bool probe(const Path& path) { return status(path).has_value(); }
     // Whether the file is still the one with this name: nobody has removed or replaced it.
     virtual bool is_called(const Path& path, OpenFile& file);
-    // When a name in the directory came or went last; 0 when there is no such directory.
-    virtual std::chrono::nanoseconds names_changed(const Path& directory);
     // What the files in a directory take of the space, in bytes; 0 when there is none.
     virtual std::uint64_t used(const Path& directory);
-
-    // The rest is for what is no disk.
-
-    // Whether bytes of a file that were never written take no space.
-    virtual bool has_holes() const noexcept { return true; }
     // How many files are best read at once where that is mostly waiting; 0: as many as there are
     // processors to spare.
     virtual unsigned reads_at_once() const noexcept { return 0; }
-    // Forgets what others have begun to write below this directory and will not end. Only for who
-    // is the only one to write there.
-    virtual void forget_unfinished(const Path& /*directory*/) {}
 
-    // All of a small file, by one request, and from no cache. Errors as of open().
-    virtual std::string read_current(const Path& path);
-    // As open(), but a small file may come from a local cache, if the storage describes it as it
-    // did when the copy was made. For a caller that checks what it reads.
-    virtual std::unique_ptr<OpenFile> open_cached(const Path& path) { return open(path); }
-    // From now on this process reads the file from the storage. Returns whether that is a change.
-    virtual bool bypass_cache(const Path& /*path*/) { return false; }
-
-    // For HeldListing.
-    virtual void hold_listing() {}
-    virtual void release_listing() {}
-    // What others have changed in the directory until now is seen from here on. The repository's
-    // own directory stands for all of them.
-    virtual void refresh_listing(const Path& /*directory*/) {}
-
-    // Where a lock needs no file: one to try_lock() for `holder`. After a failure it reads as the
-    // `holder` of the one that has it. Null where a lock is a file.
-    virtual std::unique_ptr<OpenFile> open_claim(const Path& /*path*/,
-                                                 std::string_view /*holder*/) {
-        return nullptr;
-    }
-
-    // For how long the operator wants backups kept by object lock; 0: not at all.
-    virtual std::chrono::days object_lock() const noexcept { return {}; }
-    // Nobody can destroy the file before that time, nor one that replaces it. Never shortens it.
-    virtual void retain(const Path& /*path*/, std::chrono::sys_seconds /*until*/) {}
-    // In the past where it is not retained, or not there.
-    virtual std::chrono::sys_seconds retained_until(const Path& /*path*/) { return {}; }
-};
-
-// While it exists, object storage answers status() and list() from one listing of the whole
-// repository, and from what this process has changed since. Taking the lock of a writer renews that
-// listing; probe() and refresh_listing() see what others do meanwhile. No effect on a disk.
-class HeldListing {
-public:
-    explicit HeldListing(FileSystem& file_system) : file_system_(file_system) {
-        file_system_.hold_listing();
-    }
-    HeldListing(const HeldListing&) = delete;
-    HeldListing& operator=(const HeldListing&) = delete;
-    ~HeldListing() { file_system_.release_listing(); }
-
-private:
-    FileSystem& file_system_;
+    // The file system below any layer that transforms content, such as encryption.
+    virtual FileSystem& back_end() noexcept { return *this; }
 };
 
 // A file system that can rename: there a NewFile is a temporary file beside its final name.

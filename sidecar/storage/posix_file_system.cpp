@@ -221,26 +221,20 @@ public:
     }
 
     // Opening a FIFO waits for its other end, unless it is told not to.
-    std::unique_ptr<OpenFile> open(const Path& path) override {
-        auto file =
-            std::make_unique<PosixFile>(open_descriptor(path, O_RDONLY | O_NONBLOCK, "open"), path);
-        file->require_regular(ErrorCode::damaged);
-        return file;
-    }
-
-    std::unique_ptr<OpenFile> open_or_create(const Path& path) override {
-        auto file = std::make_unique<PosixFile>(
-            open_descriptor(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK, "create"), path);
-        file->require_regular(ErrorCode::failed);
-        file->set_mode();
-        return file;
-    }
-
-    std::unique_ptr<OpenFile> open_for_lock(const Path& path) override {
-        auto file =
-            std::make_unique<PosixFile>(open_descriptor(path, O_RDWR | O_NONBLOCK, "lock"), path);
-        file->require_regular(ErrorCode::damaged);
-        return file;
+    std::unique_ptr<OpenFile> open(const Path& path, OpenMode mode) override {
+        const auto open_regular = [&](int flags, std::string_view action, ErrorCode otherwise) {
+            auto file = std::make_unique<PosixFile>(
+                open_descriptor(path, flags | O_NONBLOCK, action), path);
+            file->require_regular(otherwise);
+            return file;
+        };
+        if (mode == OpenMode::write) {
+            auto file = open_regular(O_RDWR | O_CREAT | O_NOFOLLOW, "create", ErrorCode::failed);
+            file->set_mode();
+            return file;
+        }
+        return mode == OpenMode::lock ? open_regular(O_RDWR, "lock", ErrorCode::damaged)
+                                      : open_regular(O_RDONLY, "open", ErrorCode::damaged);
     }
 
     std::optional<FileStatus> status(const Path& path) override {

@@ -132,7 +132,7 @@ TEST_CASE("an encrypted file has the content that a plain one would have") {
             if (random() % 2 == 0) {
                 punch_holes(disk, model, random);
             } else {
-                write_some(*disk.encrypted.open_or_create(file_path), model, random);
+                write_some(*disk.encrypted.open(file_path, OpenMode::write), model, random);
             }
         }
         REQUIRE((disk.read() == model));
@@ -160,7 +160,7 @@ TEST_CASE("what is appended is written in order, each block once") {
 TEST_CASE("only what is in the directories of backups is encrypted") {
     Disk disk;
     for (const char* path : {"/r/lock", "/r/repository.json", "/r/writers/x", "/elsewhere"}) {
-        disk.encrypted.open_or_create(path)->append("plain");
+        disk.encrypted.open(path, OpenMode::write)->append("plain");
         CHECK(disk.plain.content(path) == "plain");
         CHECK(disk.encrypted.status(path)->size == 5);
     }
@@ -214,12 +214,12 @@ TEST_CASE("a file that is written to again stays as it was until it is synced") 
     first->sync();
     const auto reader = disk.encrypted.open(file_path);
     {
-        const auto file = disk.encrypted.open_or_create(file_path);
+        const auto file = disk.encrypted.open(file_path, OpenMode::write);
         file->write_at(10, "new");
         CHECK((disk.read() == old));
     }
     CHECK((disk.read() == old));
-    const auto file = disk.encrypted.open_or_create(file_path);
+    const auto file = disk.encrypted.open(file_path, OpenMode::write);
     file->write_at(10, "new");
     file->sync();
     CHECK(disk.read(10, 3) == "new");
@@ -236,7 +236,7 @@ TEST_CASE("a block that is lost is written anew without the others") {
     first->sync();
     disk.plain.content(file_path)[100] ^= 1;
     CHECK_THROWS_AS(disk.read(0, 10), Error);
-    const auto file = disk.encrypted.open_or_create(file_path);
+    const auto file = disk.encrypted.open(file_path, OpenMode::write);
     file->write_at(5, content.substr(5, 10));
     file->sync();
     CHECK(disk.read(0, 20) == std::string(5, '\0') + content.substr(5, 10) + std::string(5, '\0'));

@@ -80,19 +80,9 @@ std::unique_ptr<OpenFile> FaultyFileSystem::create(const Path& path) {
     return std::make_unique<FaultyFile>(*this, below_.create(path), path);
 }
 
-std::unique_ptr<OpenFile> FaultyFileSystem::open(const Path& path) {
-    pass(Call::open, path);
-    return std::make_unique<FaultyFile>(*this, below_.open(path), path);
-}
-
-std::unique_ptr<OpenFile> FaultyFileSystem::open_or_create(const Path& path) {
-    pass(Call::create, path);
-    return std::make_unique<FaultyFile>(*this, below_.open_or_create(path), path);
-}
-
-std::unique_ptr<OpenFile> FaultyFileSystem::open_for_lock(const Path& path) {
-    pass(Call::open, path);
-    return std::make_unique<FaultyFile>(*this, below_.open_for_lock(path), path);
+std::unique_ptr<OpenFile> FaultyFileSystem::open(const Path& path, OpenMode mode) {
+    pass(mode == OpenMode::write ? Call::create : Call::open, path);
+    return std::make_unique<FaultyFile>(*this, below_.open(path, mode), path);
 }
 
 hot_backup::Space FaultyFileSystem::space(const Path& path) {

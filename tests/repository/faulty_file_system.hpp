@@ -11,6 +11,7 @@ namespace repository_test {
 
 using hot_backup::FileStatus;
 using hot_backup::OpenFile;
+using hot_backup::OpenMode;
 using hot_backup::Path;
 
 enum class Call {
@@ -48,9 +49,7 @@ public:
         : below_(below), fault_(std::move(fault)) {}
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
-    std::unique_ptr<OpenFile> open(const Path& path) override;
-    std::unique_ptr<OpenFile> open_or_create(const Path& path) override;
-    std::unique_ptr<OpenFile> open_for_lock(const Path& path) override;
+    std::unique_ptr<OpenFile> open(const Path& path, OpenMode mode = OpenMode::read) override;
     std::optional<FileStatus> status(const Path& path) override;
     hot_backup::Space space(const Path& path) override;
     std::vector<std::string> list(const Path& directory) override;

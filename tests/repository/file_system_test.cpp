@@ -67,7 +67,7 @@ TEST_CASE("what is made is private, whatever the umask is") {
         const Umask umask(mask);
         disk.make_directory(directory);
         disk.create(directory / "file");
-        disk.open_or_create(directory / "lock");
+        disk.open(directory / "lock", OpenMode::write);
         CHECK(mode_of(directory) == 0700);
         CHECK(mode_of(directory / "file") == 0600);
         CHECK(mode_of(directory / "lock") == 0600);
@@ -164,7 +164,7 @@ TEST_CASE("an error hints at what to do") {
 TEST_CASE("a lock's file is not made through a symbolic link") {
     const harness::TempDir place;
     std::filesystem::create_symlink(place / "elsewhere", place / "lock");
-    CHECK_THROWS_AS(posix_file_system().open_or_create(place / "lock"), Error);
+    CHECK_THROWS_AS(posix_file_system().open(place / "lock", OpenMode::write), Error);
     CHECK_FALSE(std::filesystem::exists(place / "elsewhere"));
 }
 
@@ -180,7 +180,7 @@ TEST_CASE("what is not a regular file is refused, and nobody waits for a FIFO") 
             FileSystem& disk = posix_file_system();
             const Error fifo = error_of([&] { disk.open(place / "fifo"); });
             const Error directory = error_of([&] { disk.open(place / "directory"); });
-            const Error lock = error_of([&] { disk.open_or_create(place / "fifo"); });
+            const Error lock = error_of([&] { disk.open(place / "fifo", OpenMode::write); });
             const bool good = fifo.code() == ErrorCode::damaged &&
                               has(fifo.what(), "fifo is not a regular file") &&
                               !fifo.hint().empty() && directory.code() == ErrorCode::damaged &&

@@ -479,7 +479,7 @@ TEST_CASE("the lock of another machine expires, that of version 1.0.0 later") {
 TEST_CASE("a running writer of version 1.0.0 keeps its lock at any age") {
     Place place;
     place.leave({"elsewhere", 7, 1, other_boot, ""});
-    const auto file = place.disk.open_for_lock(place.lock());
+    const auto file = place.disk.open(place.lock(), OpenMode::lock);
     REQUIRE(file->try_lock());
     place.set_age(1000h);
     CHECK(place.locked());
@@ -510,7 +510,7 @@ TEST_CASE("a lock in a directory is renewed while its holder runs") {
 TEST_CASE("a holder notices that another machine has overwritten its lock") {
     Place place;
     const Lock lock(place.disk, place.directory.path(), "create");
-    place.disk.open_for_lock(place.lock())->write_at(0, "{\"host\":\"elsewhere\"");
+    place.disk.open(place.lock(), OpenMode::lock)->write_at(0, "{\"host\":\"elsewhere\"");
     CHECK(error_of([&] { lock.throw_unless_held(); }).code() == ErrorCode::locked);
 }
 

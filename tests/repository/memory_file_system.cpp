@@ -137,20 +137,14 @@ std::unique_ptr<OpenFile> MemoryFileSystem::create(const Path& path) {
     return std::make_unique<MemoryFile>(node);
 }
 
-std::unique_ptr<OpenFile> MemoryFileSystem::open(const Path& path) {
-    NodePointer node = find(path);
-    if (!node) {
+std::unique_ptr<OpenFile> MemoryFileSystem::open(const Path& path, OpenMode mode) {
+    if (NodePointer node = find(path)) {
+        return std::make_unique<MemoryFile>(node);
+    }
+    if (mode != OpenMode::write) {
         throw SystemError(ENOENT, "open", path);
     }
-    return std::make_unique<MemoryFile>(node);
-}
-
-std::unique_ptr<OpenFile> MemoryFileSystem::open_or_create(const Path& path) {
-    return find(path) ? open(path) : create(path);
-}
-
-std::unique_ptr<OpenFile> MemoryFileSystem::open_for_lock(const Path& path) {
-    return open(path);
+    return create(path);
 }
 
 hot_backup::Space MemoryFileSystem::space(const Path&) {

@@ -15,6 +15,7 @@ namespace repository_test {
 
 using hot_backup::FileStatus;
 using hot_backup::OpenFile;
+using hot_backup::OpenMode;
 using hot_backup::Path;
 
 class MemoryFileSystem final : public hot_backup::DiskFileSystem {
@@ -24,9 +25,7 @@ public:
     MemoryFileSystem(const MemoryFileSystem& other);
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
-    std::unique_ptr<OpenFile> open(const Path& path) override;
-    std::unique_ptr<OpenFile> open_or_create(const Path& path) override;
-    std::unique_ptr<OpenFile> open_for_lock(const Path& path) override;
+    std::unique_ptr<OpenFile> open(const Path& path, OpenMode mode = OpenMode::read) override;
     std::optional<FileStatus> status(const Path& path) override;
     // As much as anyone needs.
     hot_backup::Space space(const Path& path) override;

@@ -4,6 +4,7 @@
 
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/repository.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/safety/faulty_store.hpp"

@@ -137,7 +137,7 @@ TEST_CASE("many questions about many files take few requests") {
 TEST_CASE("what a store cannot do is refused, and a failure says what the store said") {
     Fixture store;
     store.write(root / "packs/one", "content");
-    const auto changed = store.files.open_or_create(root / "packs/one");
+    const auto changed = store.files.open(root / "packs/one", OpenMode::write);
     const auto error = error_of([&] { changed->write_at(3, "x"); });
     CHECK(repository_test::has(error.what(), "s3://bucket/place/packs/one"));
     CHECK(store.read(root / "packs/one") == "content");

@@ -28,7 +28,7 @@ struct Queue {
     std::size_t read = 0;
     harness::TempDir files;
     MessageSpool spool{std::make_unique<Bodies>(bodies, read),
-                       posix_file_system().open_or_create(files / "read")};
+                       posix_file_system().open(files / "read", OpenMode::write)};
 
     OrderedJson page(const PageWish& wish, bool has_time = true) {
         return read_page([&](std::uint64_t position) { return spool.read(position); }, wish,

@@ -12,6 +12,7 @@
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 #include <array>

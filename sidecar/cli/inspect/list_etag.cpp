@@ -3,6 +3,7 @@
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -46,6 +47,13 @@ std::vector<std::string> split(const std::string& text) {
     return parts;
 }
 
+// When a name was last added to the directory or removed from it; 0 if it does not exist.
+nanoseconds names_changed(FileSystem& file_system, const Path& directory) {
+    auto* objects = object_storage_of(file_system);
+    return objects != nullptr ? objects->names_changed(directory)
+                              : file_system.status(directory).value_or(FileStatus()).changed;
+}
+
 }  // namespace
 
 ListEtag::ListEtag(const Repository& repository) : repository_(repository) {
@@ -54,7 +62,7 @@ ListEtag::ListEtag(const Repository& repository) : repository_(repository) {
     bool recent = false;
     bool settled = true;
     for (const Path& directory : directories_of(repository)) {
-        const auto changed = repository.file_system().names_changed(directory);
+        const auto changed = names_changed(repository.file_system(), directory);
         times += "." + std::to_string(changed.count());
         if (changed >= now - 1s) {
             recent = true;

@@ -7,6 +7,7 @@
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 #include <array>

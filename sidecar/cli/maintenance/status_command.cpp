@@ -5,6 +5,7 @@
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 namespace hot_backup {
 namespace {

@@ -7,6 +7,7 @@
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <array>
 #include <optional>

@@ -97,9 +97,10 @@ private:
         source.await_readable(queue);
         auto reader = source.open(queue, throw_if_interrupted);
         const auto file = booted_->directory() / ("read." + std::to_string(spools_.size()));
-        spools_.emplace(queue, Spool{{std::move(reader), posix_file_system().open_or_create(file)},
-                                     boot_reason,
-                                     source.contents().at(queue).dead_letters});
+        spools_.emplace(queue,
+                        Spool{{std::move(reader), posix_file_system().open(file, OpenMode::write)},
+                              boot_reason,
+                              source.contents().at(queue).dead_letters});
     }
 
     const BackupSet& backup_;

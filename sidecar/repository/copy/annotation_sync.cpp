@@ -5,6 +5,7 @@
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/tags.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 #include <set>

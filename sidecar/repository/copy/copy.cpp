@@ -10,6 +10,7 @@
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/write/publication.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 
@@ -41,7 +42,7 @@ std::optional<Sealed> sealed_at(const Repository& repository, const Path& path) 
 bool has_damaged_manifest(const Repository& repository, const std::string& manifest_id) {
     try {
         if (repository.has_manifest(manifest_id)) {
-            repository.file_system().bypass_cache(repository.manifest_path(manifest_id));
+            bypass_cache(repository.file_system(), repository.manifest_path(manifest_id));
             ChecksummedTextReader(repository.file_system(), repository.manifest_path(manifest_id))
                 .digest();
         }
@@ -275,7 +276,7 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
         std::uint64_t bytes = 0;
         for (const std::string& id : manifests) {
             // What is checked has to be what is copied.
-            source_.file_system().bypass_cache(source_.manifest_path(id));
+            bypass_cache(source_.file_system(), source_.manifest_path(id));
             auto manifest = from_source([&] { return source_.read_manifest(id); });
             bytes += copy_packs(id, manifest);
             if (!manifest.lists().empty()) {

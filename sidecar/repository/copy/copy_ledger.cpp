@@ -4,6 +4,7 @@
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/backup_order.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 #include <ranges>

@@ -30,25 +30,14 @@ std::unique_ptr<NewFile> EncryptedFileSystem::new_file(const Path& path, Writers
     return file;
 }
 
-std::unique_ptr<OpenFile> EncryptedFileSystem::open(const Path& path) {
-    return decrypted(below_.open(path), path);
-}
-
-std::unique_ptr<OpenFile> EncryptedFileSystem::open_cached(const Path& path) {
-    return decrypted(below_.open_cached(path), path);
-}
-
-std::unique_ptr<OpenFile> EncryptedFileSystem::decrypted(std::unique_ptr<OpenFile> file,
-                                                         const Path& path) const {
-    return is_encrypted(path) ? std::make_unique<EncryptedFile>(std::move(file), path, masters_,
-                                                                EncryptedFile::Mode::read)
-                              : std::move(file);
-}
-
-std::unique_ptr<OpenFile> EncryptedFileSystem::open_or_create(const Path& path) {
-    auto file = below_.open_or_create(path);
-    if (!is_encrypted(path)) {
+std::unique_ptr<OpenFile> EncryptedFileSystem::open(const Path& path, OpenMode mode) {
+    auto file = below_.open(path, mode);
+    if (mode == OpenMode::lock || !is_encrypted(path)) {
         return file;
+    }
+    if (mode != OpenMode::write) {
+        return std::make_unique<EncryptedFile>(std::move(file), path, masters_,
+                                               EncryptedFile::Mode::read);
     }
     if (file->status().size == 0) {
         return std::make_unique<EncryptedFile>(std::move(file), path, masters_,

@@ -19,15 +19,9 @@ public:
                         std::shared_ptr<const MasterKeys> masters)
         : below_(below), repository_(std::move(repository)), masters_(std::move(masters)) {}
 
-    FileSystem& below() const noexcept { return below_; }
-
     std::unique_ptr<OpenFile> create(const Path& path) override;
     std::unique_ptr<NewFile> new_file(const Path& path, Writers writers = Writers::one) override;
-    std::unique_ptr<OpenFile> open(const Path& path) override;
-    std::unique_ptr<OpenFile> open_or_create(const Path& path) override;
-    std::unique_ptr<OpenFile> open_for_lock(const Path& path) override {
-        return below_.open_for_lock(path);
-    }
+    std::unique_ptr<OpenFile> open(const Path& path, OpenMode mode = OpenMode::read) override;
     std::optional<FileStatus> status(const Path& path) override;
     std::vector<std::string> list(const Path& directory) override { return below_.list(directory); }
     Space space(const Path& path) override { return below_.space(path); }
@@ -42,32 +36,12 @@ public:
     bool is_called(const Path& path, OpenFile& file) override {
         return below_.is_called(path, file);
     }
-    std::chrono::nanoseconds names_changed(const Path& directory) override {
-        return below_.names_changed(directory);
-    }
     std::uint64_t used(const Path& directory) override { return below_.used(directory); }
-    bool has_holes() const noexcept override { return below_.has_holes(); }
     unsigned reads_at_once() const noexcept override { return below_.reads_at_once(); }
-    void forget_unfinished(const Path& directory) override { below_.forget_unfinished(directory); }
-    std::unique_ptr<OpenFile> open_cached(const Path& path) override;
-    bool bypass_cache(const Path& path) override { return below_.bypass_cache(path); }
-    void hold_listing() override { below_.hold_listing(); }
-    void release_listing() override { below_.release_listing(); }
-    void refresh_listing(const Path& directory) override { below_.refresh_listing(directory); }
-    std::unique_ptr<OpenFile> open_claim(const Path& path, std::string_view holder) override {
-        return below_.open_claim(path, holder);
-    }
-    std::chrono::days object_lock() const noexcept override { return below_.object_lock(); }
-    void retain(const Path& path, std::chrono::sys_seconds until) override {
-        below_.retain(path, until);
-    }
-    std::chrono::sys_seconds retained_until(const Path& path) override {
-        return below_.retained_until(path);
-    }
+    FileSystem& back_end() noexcept override { return below_.back_end(); }
 
 private:
     bool is_encrypted(const Path& path) const;
-    std::unique_ptr<OpenFile> decrypted(std::unique_ptr<OpenFile> file, const Path& path) const;
 
     FileSystem& below_;
     Path repository_;

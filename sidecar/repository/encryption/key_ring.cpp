@@ -6,6 +6,7 @@
 #include "sidecar/repository/encryption/password.hpp"
 #include "sidecar/repository/format/checksummed_text.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 #include <array>
@@ -134,7 +135,7 @@ KeyRing::KeyRing(FileSystem& file_system, const Path& keys) {
 }
 
 KeyRing KeyRing::read(FileSystem& file_system, const Path& file) {
-    ChecksummedTextReader reader(file, file_system.read_current(file));
+    ChecksummedTextReader reader(file, read_current(file_system, file));
     KeyRing ring;
     try {
         const Fields head = parse_object(read_format_line(reader, ring_format, ring_version));

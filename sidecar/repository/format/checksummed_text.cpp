@@ -1,6 +1,7 @@
 #include "sidecar/repository/format/checksummed_text.hpp"
 
 #include "sidecar/base/json_fields.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 
@@ -55,7 +56,7 @@ void ChecksummedTextWriter::flush() {
 }
 
 ChecksummedTextReader::ChecksummedTextReader(FileSystem& file_system, const Path& path) try
-    : path_(path), file_(file_system.open_cached(path)) {
+    : path_(path), file_(file_system.open(path, OpenMode::cached)) {
     // Most are short, and one call reads all of them.
     if (const auto whole = size(); whole <= buffer_size) {
         memory_ = read_text(0, whole);
@@ -64,7 +65,7 @@ ChecksummedTextReader::ChecksummedTextReader(FileSystem& file_system, const Path
     check_seal();
 } catch (const Error&) {
     // One wrong answer of the storage must not outlive this process. The error is passed on.
-    file_system.bypass_cache(path);
+    bypass_cache(file_system, path);
 }
 
 ChecksummedTextReader::ChecksummedTextReader(Path name, std::string text)

@@ -110,7 +110,7 @@ PackReader::PackReader(FileSystem& file_system, const Path& path, std::string na
     : file_system_(&file_system),
       path_(path),
       name_(std::move(name)),
-      file_(from == From::local_copy ? file_system.open_cached(path) : file_system.open(path)) {
+      file_(file_system.open(path, from == From::local_copy ? OpenMode::cached : OpenMode::read)) {
     size_ = file_->status().size;
     if (from == From::disk) {
         file_->read_from_disk();

@@ -54,7 +54,7 @@ private:
 // Reads one pack.
 class PackReader {
 public:
-    // `cache`: the page cache. `local_copy`: as FileSystem::open_cached().
+    // `cache`: the page cache. `local_copy`: as OpenMode::cached.
     enum class From { cache, disk, local_copy };
 
     // Error not_found: no such pack. Error failed: a newer version wrote it.

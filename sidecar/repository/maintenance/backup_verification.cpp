@@ -6,6 +6,7 @@
 #include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 
@@ -89,7 +90,7 @@ private:
         const auto interrupt = callbacks_of({}).interrupt;
         for (const std::string& pack : report.disputed_packs) {
             try {
-                repository->file_system().refresh_listing(repository->directory());
+                refresh_listing(repository->file_system(), repository->directory());
                 check_pack(
                     *repository, pack, interrupt ? interrupt : [] {});
             } catch (const Error& error) {
@@ -116,7 +117,7 @@ private:
     void check_cluster() {
         auto& parts = verdict_.parts.emplace();
         ClusterManifest manifest;
-        home_.file_system().bypass_cache(home_.cluster_path(id_));
+        bypass_cache(home_.file_system(), home_.cluster_path(id_));
         try {
             manifest = home_.read_cluster(id_);
         } catch (const Error& error) {

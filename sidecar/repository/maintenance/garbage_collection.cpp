@@ -7,6 +7,8 @@
 #include "sidecar/repository/maintenance/pack_editor.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/pins.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 
 #include <algorithm>
 #include <set>
@@ -49,7 +51,7 @@ std::vector<std::string> tidy(FileSystem& file_system, const Lock& lock, const P
 // the manifests are listed again, and those of the packs that would go are asked for by name.
 void confirm_listing(const Repository& repository, const std::vector<std::string>& ids,
                      const std::vector<std::string>& unused, std::string_view spared) {
-    repository.file_system().refresh_listing(repository.manifests());
+    refresh_listing(repository.file_system(), repository.manifests());
     for (const std::string& id : repository.list_manifests()) {
         if (!is_spared(id, spared) && !std::ranges::binary_search(ids, id)) {
             throw omitted_from_listing(repository.manifest_path(id));
@@ -133,8 +135,8 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
                                  ? sweep(repository.cluster_manifests(), cluster_suffix)
                                  : std::vector<std::string>();
     const auto stored = sweep(repository.packs(), pack_suffix);
-    if (spared.empty()) {
-        housekeeping.attempt([&] { file_system.forget_unfinished(repository.directory()); });
+    if (auto* objects = object_storage_of(file_system); objects != nullptr && spared.empty()) {
+        housekeeping.attempt([&] { objects->forget_unfinished(repository.directory()); });
     }
     std::vector<std::string_view> all;
     std::ranges::merge(ids, of_clusters, std::back_inserter(all));

@@ -4,6 +4,8 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/pack_rewrite.hpp"
 #include "sidecar/repository/pack_damage.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 
 #include <algorithm>
 
@@ -17,6 +19,10 @@ std::vector<Piece> pieces_of(const NamedExtents& named) {
     std::vector<Piece> pieces;
     std::ranges::transform(named.extents, std::back_inserter(pieces), piece_of);
     return pieces;
+}
+
+bool supports_sparse_files(const Repository& repository) {
+    return object_storage_of(repository.file_system()) == nullptr;
 }
 
 // Whether the pack takes more than 1.3 times what it would if it were cut down.
@@ -78,7 +84,7 @@ LivePacks& PackEditor::live() {
 
 LivePacks& PackEditor::confirmed_live() {
     const auto known = live().manifests();
-    repository_.file_system().refresh_listing(repository_.manifests());
+    refresh_listing(repository_.file_system(), repository_.manifests());
     auto all = repository_.list_manifests();
     // Nobody deletes a manifest while we hold the lock, and later reads rely on this listing.
     for (const std::string& id : known) {
@@ -90,7 +96,7 @@ LivePacks& PackEditor::confirmed_live() {
 }
 
 bool PackEditor::can_change_in_place(const FileStatus& status) const {
-    return repository_.file_system().has_holes() && status.links <= 1;
+    return supports_sparse_files(repository_) && status.links <= 1;
 }
 
 std::optional<std::uint64_t> PackEditor::remove_if_unused(const std::string& pack) {
@@ -243,7 +249,7 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
     rewrite_pack(repository_, lock_,
                  {.name = pack,
                   .length = length,
-                  .compact = !repository_.file_system().has_holes(),
+                  .compact = !supports_sparse_files(repository_),
                   .old = old ? &*old : nullptr,
                   .kept = std::move(kept),
                   .lost = std::move(lost).value_or(std::vector<Piece>()),
@@ -255,7 +261,7 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
 void PackEditor::write_in_place(const std::string& pack, std::uint64_t length, bool has_header,
                                 const std::vector<Piece>& pieces, const PieceSource& source) const {
     FileSystem& file_system = repository_.file_system();
-    const auto file = file_system.open_or_create(repository_.pack_path(pack));
+    const auto file = file_system.open(repository_.pack_path(pack), OpenMode::write);
     file_system.inherit_owner(repository_.pack_path(pack));
     SparseWriter writer(*file);
     if (!has_header) {

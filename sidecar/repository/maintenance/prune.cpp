@@ -13,6 +13,7 @@
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/pins.hpp"
 #include "sidecar/repository/tags.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -319,10 +320,10 @@ private:
         const auto bypass = [&](const PruneDecision& decision) {
             FileSystem& file_system = repository_.file_system();
             if (decision.manifests != std::vector{decision.backup.id}) {
-                changed |= file_system.bypass_cache(repository_.cluster_path(decision.backup.id));
+                changed |= bypass_cache(file_system, repository_.cluster_path(decision.backup.id));
             }
             for (const std::string& id : decision.manifests) {
-                changed |= file_system.bypass_cache(repository_.manifest_path(id));
+                changed |= bypass_cache(file_system, repository_.manifest_path(id));
             }
         };
         using Source = std::tuple<std::size_t, std::string_view, std::string, bool>;

@@ -6,6 +6,7 @@
 #include "sidecar/repository/maintenance/highest_id.hpp"
 #include "sidecar/repository/maintenance/live_packs.hpp"
 #include "sidecar/repository/object_lock.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 
@@ -46,7 +47,7 @@ std::vector<LivePin> honored_pins(const Repository& repository, HonoredPins hono
     if (honored == HonoredPins::none) {
         return {};
     }
-    repository.file_system().refresh_listing(repository.annotations());
+    refresh_listing(repository.file_system(), repository.annotations());
     auto pins = live_pins(repository);
     if (honored == HonoredPins::of_restores) {
         std::erase_if(pins, std::not_fn(&LivePin::of_restore));

@@ -7,6 +7,7 @@
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -85,7 +86,7 @@ public:
     VerifyReport run() {
         std::vector<FileList> lists;
         bool lists_intact = false;
-        repository_.file_system().bypass_cache(repository_.manifest_path(report_.backup_id));
+        bypass_cache(repository_.file_system(), repository_.manifest_path(report_.backup_id));
         try {
             ManifestReader manifest = repository_.read_manifest(report_.backup_id);
             total_ = manifest.summary().stored_bytes;
@@ -298,7 +299,7 @@ private:
     }
 
     void refuse_if_deleted() const {
-        repository_.file_system().refresh_listing(repository_.directory());
+        refresh_listing(repository_.file_system(), repository_.directory());
         if (!repository_.has_backup(report_.backup_id)) {
             throw repository_.deleted_error(report_.backup_id, "verified");
         }

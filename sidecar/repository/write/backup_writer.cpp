@@ -7,6 +7,7 @@
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/write/publication.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
 
@@ -402,7 +403,7 @@ void BackupWriter::publish_manifest(const Summary& summary,
                                     const std::function<void()>& after_sync) {
     const auto used = uses();
     // A verification needs no lock to record damage.
-    file_system_.refresh_listing(repository_.annotations());
+    refresh_listing(file_system_, repository_.annotations());
     for (const PackUse& use : used) {
         if (backup_of_pack(use.pack) != id_ && has_damage_record(repository_, use.pack)) {
             throw Error(ErrorCode::failed,

@@ -2,6 +2,7 @@
 
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/verify.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 
 namespace hot_backup {
 
@@ -14,7 +15,7 @@ void confirm_publication(const Repository& repository, const Lock& lock,
         lock.throw_unless_held();
     } catch (const Error& error) {
         if (error.code() == ErrorCode::locked) {
-            repository.file_system().refresh_listing(repository.directory());
+            refresh_listing(repository.file_system(), repository.directory());
             // The new holder may have copied the same backup, which must then stay.
             if (!verify_backup(repository, manifest_id).whole()) {
                 repository.file_system().remove(repository.manifest_path(manifest_id));

@@ -141,14 +141,18 @@ std::unique_ptr<OpenFile> ObjectFileSystem::open_object(const Path& path,
     return std::make_unique<ObjectReader>(path, object, blocks_, [this] { index_.forget(); });
 }
 
-std::unique_ptr<OpenFile> ObjectFileSystem::open(const Path& path) {
+std::unique_ptr<OpenFile> ObjectFileSystem::open(const Path& path, OpenMode mode) {
+    switch (mode) {
+        case OpenMode::cached:
+            return open_cached(path);
+        case OpenMode::lock:
+            return open_for_lock(path);
+        case OpenMode::write:
+            return open_or_create(path);
+        case OpenMode::read:
+            break;
+    }
     return open_object(path, locate(path));
-}
-
-std::string ObjectFileSystem::read_current(const Path& path) {
-    std::string bytes(BlockCache::block_size, '\0');
-    bytes.resize(ask_store(path, "open", [&] { return store_->read(key_of(path), 0, bytes); }));
-    return bytes.size() < BlockCache::block_size ? bytes : FileSystem::read_current(path);
 }
 
 std::unique_ptr<OpenFile> ObjectFileSystem::open_cached(const Path& path) {
@@ -167,21 +171,6 @@ std::unique_ptr<OpenFile> ObjectFileSystem::open_cached(const Path& path) {
 bool ObjectFileSystem::is_bypassed(const std::string& key) {
     const std::lock_guard lock(bypassed_mutex_);
     return bypassed_.contains(key);
-}
-
-bool ObjectFileSystem::bypass_cache(const Path& path) {
-    if (!cache_) {
-        return false;
-    }
-    const auto key = key_of(path);
-    cache_->remove(key);
-    const std::lock_guard lock(bypassed_mutex_);
-    return bypassed_.insert(key).second;
-}
-
-void ObjectFileSystem::refresh_listing(const Path& directory) {
-    const auto key = key_below_root(directory).value_or("");
-    ask_store(directory, "list", [&] { key.empty() ? index_.forget() : index_.refresh(key); });
 }
 
 std::unique_ptr<OpenFile> ObjectFileSystem::open_claim(const Path& path, std::string_view holder) {
@@ -348,6 +337,10 @@ bool ObjectFileSystem::is_retained_cached(const Path& path) {
         }
         return is_retained;
     });
+}
+
+ObjectFileSystem* object_storage_of(FileSystem& file_system) {
+    return dynamic_cast<ObjectFileSystem*>(&file_system.back_end());
 }
 
 }  // namespace hot_backup

@@ -32,9 +32,7 @@ public:
 
     std::unique_ptr<OpenFile> create(const Path& path) override;
     std::unique_ptr<NewFile> new_file(const Path& path, Writers writers = Writers::one) override;
-    std::unique_ptr<OpenFile> open(const Path& path) override;
-    std::unique_ptr<OpenFile> open_or_create(const Path& path) override;
-    std::unique_ptr<OpenFile> open_for_lock(const Path& path) override;
+    std::unique_ptr<OpenFile> open(const Path& path, OpenMode mode = OpenMode::read) override;
     std::optional<FileStatus> status(const Path& path) override;
     std::vector<std::string> list(const Path& directory) override;
     Space space(const Path& path) override;
@@ -47,21 +45,22 @@ public:
     void sync_parent(const Path&) override {}
     bool probe(const Path& path) override;
     bool is_called(const Path& path, OpenFile& file) override;
-    std::chrono::nanoseconds names_changed(const Path& directory) override;
-    bool has_holes() const noexcept override { return false; }
     unsigned reads_at_once() const noexcept override;
-    void forget_unfinished(const Path& directory) override;
-    std::string read_current(const Path& path) override;
-    std::unique_ptr<OpenFile> open_cached(const Path& path) override;
-    bool bypass_cache(const Path& path) override;
-    void hold_listing() override { index_.hold(); }
-    void release_listing() override { index_.release(); }
-    void refresh_listing(const Path& directory) override;
-    std::unique_ptr<OpenFile> open_claim(const Path& path, std::string_view holder) override;
-    std::chrono::days object_lock() const noexcept override { return object_lock_; }
-    void retain(const Path& path, std::chrono::sys_seconds until) override;
-    std::chrono::sys_seconds retained_until(const Path& path) override;
 
+    // Replaces the modification time of a directory: it changes when a name is added or removed.
+    std::chrono::nanoseconds names_changed(const Path& directory);
+    // Aborts the incomplete uploads below the directory. The caller must be its only writer.
+    void forget_unfinished(const Path& directory);
+    // A lock that needs no file, to try_lock() for `holder`. After a failed attempt, its content is
+    // the current holder.
+    std::unique_ptr<OpenFile> open_claim(const Path& path, std::string_view holder);
+
+    // How long backups are to be kept under object lock; 0: not at all.
+    std::chrono::days object_lock() const noexcept { return object_lock_; }
+    // Protects the file, and any replacement, until that time. Never shortens a retention.
+    void retain(const Path& path, std::chrono::sys_seconds until);
+    // In the past if the file is missing or not retained.
+    std::chrono::sys_seconds retained_until(const Path& path);
     // Whether the file is under object lock now. True may come from the cache, and is then stale if
     // a retention in governance mode was lifted. False always comes from the storage.
     bool is_retained_cached(const Path& path);
@@ -69,12 +68,20 @@ public:
 private:
     class PendingObject;
 
+    friend class HeldListing;
+    friend void refresh_listing(FileSystem& file_system, const Path& directory);
+    friend bool bypass_cache(FileSystem& file_system, const Path& path);
+    friend std::string read_current(FileSystem& file_system, const Path& path);
+
     // Nothing for what is not below the root.
     std::optional<std::string> key_below_root(const Path& path) const;
     std::string key_of(const Path& path) const;
     void publish(const Path& path, NewObject& object);
     StoredObject locate(const Path& path);
     std::unique_ptr<OpenFile> open_object(const Path& path, const StoredObject& object);
+    std::unique_ptr<OpenFile> open_cached(const Path& path);
+    std::unique_ptr<OpenFile> open_for_lock(const Path& path);
+    std::unique_ptr<OpenFile> open_or_create(const Path& path);
     bool is_bypassed(const std::string& key);
 
     std::unique_ptr<ObjectStore> store_;
@@ -88,5 +95,8 @@ private:
     std::mutex bypassed_mutex_;
     std::set<std::string> bypassed_;
 };
+
+// The back end of `file_system`; null unless it is object storage.
+ObjectFileSystem* object_storage_of(FileSystem& file_system);
 
 }  // namespace hot_backup
