@@ -17,7 +17,7 @@ constexpr std::string_view ledger_format = "rabbitmq-hot-backup copy ledger";
 // is therefore kept until this many, plus twice that source's backups, have followed it.
 constexpr std::size_t spare_ledger_entries = 250;
 
-// Oldest first. Unreadable ones are omitted.
+// Unreadable backups are omitted.
 std::vector<BackupOrigin> read_source_backups(const Repository& source,
                                               const std::vector<std::string>& ids) {
     const HeldListing listing(source.file_system());
@@ -31,7 +31,6 @@ std::vector<BackupOrigin> read_source_backups(const Repository& source,
             }
         }
     }
-    sort_by_data(backups);
     return backups;
 }
 
@@ -72,8 +71,10 @@ void CopyLedger::load() {
 void CopyLedger::presume_deleted() {
     auto backups = read_source_backups(source_, source_ids_);
     // Copies were made in the order of writing.
-    std::ranges::stable_sort(backups, {}, [](const BackupOrigin& backup) {
-        return backup.offline ? sequence_at(time_of_backup(backup.id)) : backup.sequence;
+    std::ranges::sort(backups, {}, [](const BackupOrigin& backup) {
+        const auto written =
+            backup.offline ? sequence_at(time_of_backup(backup.id)) : backup.sequence;
+        return std::tuple(written, backup.instant, std::string_view(backup.id));
     });
     std::set<std::string> copied_later;
     for (const BackupOrigin& backup : backups | std::views::reverse) {
@@ -114,8 +115,9 @@ std::vector<std::string> CopyLedger::outstanding(const std::vector<std::string>&
     }
     // No retention deletes the newest backup: its copy was lost, or deleted in order to replace it.
     if (wanted.empty() && found_deleted) {
-        if (const auto all = read_source_backups(source_, source_ids_);
-            !all.empty() && !is_present(all.back().id) &&
+        auto all = read_source_backups(source_, source_ids_);
+        sort_by_data(all);
+        if (!all.empty() && !is_present(all.back().id) &&
             std::ranges::count(ids, all.back().id) > 0) {
             wanted.push_back(all.back().id);
         }
