@@ -7,7 +7,6 @@
 #include "sidecar/repository/maintenance/pack_editor.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/pins.hpp"
-#include "sidecar/storage/object/cache_control.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 
 #include <algorithm>
@@ -47,12 +46,13 @@ std::vector<std::string> tidy(FileSystem& file_system, const Lock& lock, const P
     return stems;
 }
 
-// A listing that omits a manifest makes all that it names look unused. So before anything is freed
-// the manifests are listed again, and those of the packs that would go are asked for by name.
-void confirm_listing(const Repository& repository, const std::vector<std::string>& ids,
-                     const std::vector<std::string>& unused, std::string_view spared) {
-    refresh_listing(repository.file_system(), repository.manifests());
-    for (const std::string& id : repository.list_manifests()) {
+// `unused` was derived from `ids`, so it is invalid if another manifest exists. Two listings may
+// omit the same one, so the owners of the packs are also looked up by name.
+void confirm_unused(const Repository& repository, std::vector<std::string> ids,
+                    const std::vector<std::string>& unused, std::string_view spared) {
+    // Other writers of the group may publish or withdraw their manifests at any time.
+    std::erase_if(ids, [&](const std::string& id) { return is_spared(id, spared); });
+    for (const std::string& id : relist_manifests(repository, ids)) {
         if (!is_spared(id, spared) && !std::ranges::binary_search(ids, id)) {
             throw omitted_from_listing(repository.manifest_path(id));
         }
@@ -162,7 +162,7 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
         }
     }
     if (!unused.empty() || !released.empty()) {
-        confirm_listing(repository, ids, unused, spared);
+        confirm_unused(repository, ids, unused, spared);
     }
     remove_unused_packs(editor, unused, result);
     if (!released.empty()) {

@@ -75,6 +75,18 @@ std::optional<FileStatus> confirmed_status(const Repository& repository, const s
     return status;
 }
 
+std::vector<std::string> relist_manifests(const Repository& repository,
+                                          std::span<const std::string> known) {
+    refresh_listing(repository.file_system(), repository.manifests());
+    auto all = repository.list_manifests();
+    for (const std::string& id : known) {
+        if (!std::ranges::binary_search(all, id)) {
+            throw omitted_from_listing(repository.manifest_path(id));
+        }
+    }
+    return all;
+}
+
 LivePacks& PackEditor::live() {
     if (!live_) {
         live_.emplace(repository_, repository_.list_manifests());
@@ -83,16 +95,8 @@ LivePacks& PackEditor::live() {
 }
 
 LivePacks& PackEditor::confirmed_live() {
-    const auto known = live().manifests();
-    refresh_listing(repository_.file_system(), repository_.manifests());
-    auto all = repository_.list_manifests();
-    // Nobody deletes a manifest while we hold the lock, and later reads rely on this listing.
-    for (const std::string& id : known) {
-        if (!std::ranges::binary_search(all, id)) {
-            throw omitted_from_listing(repository_.manifest_path(id));
-        }
-    }
-    return all == known ? live() : live_.emplace(repository_, std::move(all));
+    auto all = relist_manifests(repository_, live().manifests());
+    return all == live().manifests() ? live() : live_.emplace(repository_, std::move(all));
 }
 
 bool PackEditor::can_change_in_place(const FileStatus& status) const {

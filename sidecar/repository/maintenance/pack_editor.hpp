@@ -37,6 +37,12 @@ std::optional<std::uint64_t> original_length(const Repository& repository, const
 // omitted_from_listing().
 std::optional<FileStatus> confirmed_status(const Repository& repository, const std::string& pack);
 
+// A listing that omits a manifest makes its data look unused, so the manifests are listed again
+// before anything is freed or rewritten. Returns the new listing, which may have additional IDs.
+// Throws omitted_from_listing() if it lacks one of `known`, because later reads rely on it.
+std::vector<std::string> relist_manifests(const Repository& repository,
+                                          std::span<const std::string> known);
+
 class PackEditor {
 public:
     // Both outlive it. No manifest is published or deleted while it is in use. Without `manifests`,
@@ -68,7 +74,7 @@ public:
               const PieceSource& source);
 
 private:
-    // As live(), with a second listing: a rewrite would drop the data of an omitted manifest.
+    // As live(), after relist_manifests().
     LivePacks& confirmed_live();
     bool can_change_in_place(const FileStatus& status) const;
     std::uint64_t shrink(const std::string& pack, const NamedExtents& named,
