@@ -74,6 +74,60 @@ TEST_CASE("copy does not write into the pack of another backup with the same ID"
     CHECK(Scene::verifies(scene.second, own));
 }
 
+TEST_CASE("copy keeps the pack of an unreadable backup with the same ID") {
+    Scene scene;
+    Site elsewhere(scene.storage, scene.encrypted);
+    SourceNode other("rabbit@b");
+    scene.node.files = {{"data/1", sample_bytes(80'000, 1)}, {"data/2", sample_bytes(20'000, 2)}};
+    other.files = scene.node.files;
+    SECTION("the other pack is shorter") {
+        other.files.erase("data/2");
+    }
+    SECTION("an extent of the other pack crosses its end") {
+        other.files["data/2"] = sample_bytes(40'000, 9);
+    }
+    const auto own = scene.back_up();
+    REQUIRE(scene.copy({own}).empty());
+    REQUIRE(other.back_up(elsewhere.open(), scene.time) == own);
+    // With a new file list, the next backup needs only file content from the first pack.
+    other.files["data/3"] = "new";
+    const auto next = other.back_up(elsewhere.open(), scene.time + std::chrono::minutes(1));
+
+    const auto manifest = "manifests/" + own + ".manifest";
+    scene.second.flip_bit(manifest, 100);
+    CHECK(copy_backups(elsewhere.open(), scene.second.open(), {next}) == Ids{next});
+    scene.second.flip_bit(manifest, 100);
+    CHECK(scene.restores(scene.second, own));
+}
+
+TEST_CASE("copy replaces a corrupt manifest whose pack is truncated") {
+    Scene scene;
+    const auto id = scene.back_up();
+    REQUIRE(scene.copy({id}).empty());
+    scene.second.flip_bit("manifests/" + id + ".manifest", 100);
+    scene.second.write(Scene::pack_of(id),
+                       scene.second.read(Scene::pack_of(id)).substr(0, 250'000));
+    CHECK(scene.copy({id}).empty());
+    CHECK(scene.restores(scene.second, id));
+}
+
+TEST_CASE("the repair of a pack's header keeps the data of an unreadable backup") {
+    Scene scene;
+    const auto first = scene.back_up();
+    scene.node.files = {*scene.node.files.find("data/1")};
+    const auto second = scene.back_up();
+    REQUIRE(scene.copy({first, second}).empty());
+
+    const auto manifest = "manifests/" + first + ".manifest";
+    scene.second.flip_bit(manifest, 100);
+    scene.second.flip_bit(Scene::pack_of(first), 1);
+    REQUIRE_FALSE(Scene::verifies(scene.second, second));
+    scene.copy({});
+    scene.second.flip_bit(manifest, 100);
+    CHECK(scene.restores(scene.second, first));
+    CHECK(scene.second.open().open_pack(first + ".0001").header_problem().empty());
+}
+
 TEST_CASE("the ID of a deleted backup is not given again") {
     Scene scene;
     const auto ahead = scene.node.back_up(scene.home.open(), scene.time + std::chrono::days(1));

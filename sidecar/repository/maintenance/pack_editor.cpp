@@ -40,9 +40,27 @@ bool overlaps(const std::vector<ByteRange>& ranges, const Piece& piece) {
     return range != ranges.end() && range->offset < piece.end();
 }
 
-bool is_blank(PackReader& pack, const Piece& piece) {
-    return read_if_stored(pack, piece).value_or("").find_first_not_of('\0') ==
-           std::string_view::npos;
+// Whether writing a piece that the pack lacks would destroy other data. Zeros count as a hole.
+bool overwrites_data(PackReader& pack, const Piece& piece, const PieceSource& source) {
+    const auto has_data = [](std::string_view bytes) {
+        return bytes.find_first_not_of('\0') != std::string_view::npos;
+    };
+    if (const auto bytes = read_if_stored(pack, piece)) {
+        return has_data(*bytes);
+    }
+    // The pack may store a part of the range: the remains of this piece, or another extent.
+    std::string_view wanted;
+    for (const Piece& block : stored_blocks_in(pack, {piece.offset, piece.size})) {
+        if (const auto bytes = read_if_stored(pack, block); bytes && has_data(*bytes)) {
+            wanted = wanted.empty() ? source.read({&piece, 1}) : wanted;
+            if (!std::ranges::equal(
+                    *bytes, wanted.substr(block.offset - piece.offset, block.size),
+                    [](char stored, char fresh) { return stored == '\0' || stored == fresh; })) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 }  // namespace
@@ -170,7 +188,7 @@ std::uint64_t PackEditor::shrink(const std::string& pack, const NamedExtents& na
 
 void PackEditor::refuse_conflicts(const std::string& pack, std::uint64_t length,
                                   const std::vector<Piece>& pieces, const NamedExtents& named,
-                                  PackReader* old) const {
+                                  PackReader* old, const PieceSource& source) const {
     const std::string path = repository_.pack_path(pack).string();
     const auto kept = pieces_of(named);
     const auto taken = ranges_of(kept);
@@ -180,9 +198,21 @@ void PackEditor::refuse_conflicts(const std::string& pack, std::uint64_t length,
             path + " belongs to another backup with the ID " + std::string(backup_of_pack(pack)),
             "Copy each repository to its own directory.");
     };
-    if (original_length(repository_, pack).value_or(length) != length ||
-        (!kept.empty() && kept.back().end() > length)) {
+    const auto possible_conflict = [&](std::uint64_t offset) {
+        return PackConflict(ErrorCode::failed,
+                            path + " has different data at offset " + std::to_string(offset) +
+                                ", which an unreadable backup may need",
+                            "Run `verify --all` in that repository, and delete the backup whose "
+                            "manifest is corrupt.");
+    };
+    const auto original = original_length(repository_, pack);
+    if (original.value_or(length) != length || (!kept.empty() && kept.back().end() > length)) {
         throw conflict();
+    }
+    const bool has_unknown_extents = !named.complete && old != nullptr;
+    // Only the owner's manifest can then prove that the end of the pack is unused.
+    if (has_unknown_extents && !original && old->size() > length) {
+        throw possible_conflict(length);
     }
     for (const Piece& piece : pieces) {
         if (contains(kept, piece)) {
@@ -191,13 +221,8 @@ void PackEditor::refuse_conflicts(const std::string& pack, std::uint64_t length,
         if (overlaps(taken, piece)) {
             throw conflict();
         }
-        if (!named.complete && old != nullptr && !is_blank(*old, piece)) {
-            throw PackConflict(ErrorCode::failed,
-                               path + " has different data at offset " +
-                                   std::to_string(piece.offset) +
-                                   ", which an unreadable backup may need",
-                               "Run `verify --all` in that repository, and delete the backup whose "
-                               "manifest is corrupt.");
+        if (has_unknown_extents && overwrites_data(*old, piece, source)) {
+            throw possible_conflict(piece.offset);
         }
     }
 }
@@ -225,7 +250,7 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
         is_current = pieces.empty() && old && old->header_problem().empty() &&
                      old->size() == length && old->is_complete();
         named = std::move((is_current ? live() : confirmed_live()).extents_of({pack}).at(pack));
-        refuse_conflicts(pack, length, pieces, named, old ? &*old : nullptr);
+        refuse_conflicts(pack, length, pieces, named, old ? &*old : nullptr, source);
     }
     lock_.throw_unless_held();
     const bool has_header = old && old->header_problem().empty();

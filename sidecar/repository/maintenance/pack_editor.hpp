@@ -81,7 +81,7 @@ private:
                          std::uint64_t released);
     void refuse_conflicts(const std::string& pack, std::uint64_t length,
                           const std::vector<Piece>& pieces, const NamedExtents& named,
-                          PackReader* old) const;
+                          PackReader* old, const PieceSource& source) const;
     void write_in_place(const std::string& pack, std::uint64_t length, bool has_header,
                         const std::vector<Piece>& pieces, const PieceSource& source) const;
 

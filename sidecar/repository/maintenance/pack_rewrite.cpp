@@ -13,30 +13,6 @@ struct Segment {
     From from;
 };
 
-// What the old pack holds outside `covered`, by the blocks of encryption: a corrupt one takes no
-// other one along.
-void add_unnamed(const PackRewrite& rewrite, const std::vector<ByteRange>& covered,
-                 std::vector<Segment>& segments) {
-    const PackReader& old = *rewrite.old;
-    for (const ByteRange& stored :
-         old.table() ? old.table()->ranges() : gaps_between({}, pack_header_size, old.size())) {
-        std::vector<ByteRange> within = covered;
-        std::erase_if(within, [&](const ByteRange& range) {
-            return range.offset + range.size <= stored.offset;
-        });
-        for (const ByteRange& gap : gaps_between(
-                 within, stored.offset, std::min(stored.offset + stored.size, rewrite.length))) {
-            for (auto at = gap.offset; at < gap.offset + gap.size;
-                 at = segments.back().piece.end()) {
-                const auto size =
-                    std::min(gap.offset + gap.size - at, block_content - at % block_content);
-                segments.push_back({{at, static_cast<std::uint32_t>(size), false, {}},
-                                    Segment::From::old_unchecked});
-            }
-        }
-    }
-}
-
 std::vector<ByteRange> ranges_of(const std::vector<Segment>& segments) {
     std::vector<Piece> pieces;
     std::ranges::transform(segments, std::back_inserter(pieces), &Segment::piece);
@@ -53,7 +29,12 @@ std::vector<Segment> segments_of(const PackRewrite& rewrite) {
                                                                  : Segment::From::old_checked});
     }
     if (rewrite.keep_unnamed) {
-        add_unnamed(rewrite, ranges_of(segments), segments);
+        for (const ByteRange& gap :
+             gaps_between(ranges_of(segments), pack_header_size, rewrite.length)) {
+            for (const Piece& block : stored_blocks_in(*rewrite.old, gap)) {
+                segments.push_back({block, Segment::From::old_unchecked});
+            }
+        }
     }
     std::ranges::sort(segments, {}, [](const Segment& segment) { return segment.piece.offset; });
     return segments;
@@ -129,6 +110,19 @@ std::vector<ByteRange> ranges_of(const std::vector<Piece>& pieces) {
         ranges.push_back({piece.offset, piece.size});
     }
     return joined(std::move(ranges));
+}
+
+std::vector<Piece> stored_blocks_in(const PackReader& pack, const ByteRange& range) {
+    std::vector<Piece> blocks;
+    for (const ByteRange& stored :
+         pack.table() ? pack.table()->ranges() : gaps_between({}, pack_header_size, pack.size())) {
+        const auto end = std::min(stored.offset + stored.size, range.offset + range.size);
+        for (auto at = std::max(stored.offset, range.offset); at < end; at = blocks.back().end()) {
+            const auto size = std::min(end - at, block_content - at % block_content);
+            blocks.push_back({at, static_cast<std::uint32_t>(size), false, {}});
+        }
+    }
+    return blocks;
 }
 
 std::optional<std::string_view> read_if_stored(PackReader& pack, const Piece& piece) {

@@ -24,6 +24,9 @@ void rewrite_pack(const Repository& repository, const Lock& lock, const PackRewr
 
 // joined().
 std::vector<ByteRange> ranges_of(const std::vector<Piece>& pieces);
+// The parts of `range` that the pack stores, without digests. They are split at the blocks of
+// encryption, so that a corrupt block affects no other one.
+std::vector<Piece> stored_blocks_in(const PackReader& pack, const ByteRange& range);
 // The bytes at the piece's place, unchecked; nothing where the pack has none. Valid until the next
 // read.
 std::optional<std::string_view> read_if_stored(PackReader& pack, const Piece& piece);

@@ -40,8 +40,11 @@ PackCondition examine_pack(const Repository& repository, const std::string& pack
         reader.emplace(repository.open_pack(pack, PackReader::From::disk));
     }
     const bool has_header = reader && reader->header_problem().empty();
+    // An unreadable backup may need data after the last known extent.
+    const bool keeps_size =
+        has_header || (reader && !named.complete && reader->size() > pack_header_size);
     PackCondition condition{
-        {}, status.has_value(), false, has_header ? reader->size() : pack_header_size};
+        {}, status.has_value(), false, keeps_size ? reader->size() : pack_header_size};
     for (const Extent& extent : named.extents) {
         poll();
         condition.length = std::max(condition.length, extent.offset + extent.stored_size());
