@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t longest_line = std::size_t{64} << 10;
 
 using Number = std::optional<std::uint64_t> QueueStatistics::*;
-constexpr std::array<std::pair<const char*, Number>, 12> numbers{{
+constexpr std::array<std::pair<const char*, Number>, 12> numeric_statistics{{
     {"ready", &QueueStatistics::ready},
     {"unacknowledged", &QueueStatistics::unacknowledged},
     {"bytes", &QueueStatistics::bytes},
@@ -35,7 +35,7 @@ constexpr std::array<std::pair<const char*, Number>, 12> numbers{{
 std::string to_line(const QueueStatistics& queue) {
     OrderedJson json{{"vhost", replace_invalid_utf8(queue.vhost)},
                      {"name", replace_invalid_utf8(queue.name)}};
-    for (const auto& [key, number] : numbers) {
+    for (const auto& [key, number] : numeric_statistics) {
         if (queue.*number) {
             json[key] = *(queue.*number);
         }
@@ -84,7 +84,7 @@ void QueueStatisticsReader::take_line(std::string_view line) {
     QueueStatistics queue;
     queue.vhost = text("vhost");
     queue.name = text("name");
-    for (const auto& [key, number] : numbers) {
+    for (const auto& [key, number] : numeric_statistics) {
         const auto found = json.find(key);
         if (found == json.end()) {
             continue;

@@ -52,12 +52,12 @@ const std::vector<Term>& elements_of(const char* what, const Term& term) {
 
 // The fields of a tuple by number (element 0, the record's name, included), each with the type that
 // it must have.
-class Fields {
+class RecordFields {
 public:
     // `what` names the record in errors. Mnesia's backup puts the name of the `table` in the place
     // of the record's `name` (mnesia_log:rec_filter/4); without a name the tuple is no record.
-    Fields(const char* what, const Term& term, std::initializer_list<std::size_t> sizes,
-           std::string_view name = {}, std::string_view table = {})
+    RecordFields(const char* what, const Term& term, std::initializer_list<std::size_t> sizes,
+                 std::string_view name = {}, std::string_view table = {})
         : what_(what), tuple_(term.as<Tuple>()) {
         if (tuple_ == nullptr) {
             unknown_shape(what, "not a tuple");
@@ -106,7 +106,7 @@ public:
     }
 
     Resource resource(std::size_t n, std::string_view kind = {}) const {
-        const Fields fields(what_, term(n), {4}, "resource");
+        const RecordFields fields(what_, term(n), {4}, "resource");
         const Resource resource{fields.binary(1), fields.atom(2), fields.binary(3)};
         const bool known = kind.empty() ? resource.kind == "queue" || resource.kind == "exchange"
                                         : resource.kind == kind;
@@ -149,7 +149,7 @@ const Term* property(const Term& properties, std::string_view key) {
     return nullptr;
 }
 
-std::string_view type_of(const Fields& queue) {
+std::string_view type_of(const RecordFields& queue) {
     // amqqueue_v1.erl: before queues had types there was only one.
     if (queue.size() == 19) {
         return "classic";
@@ -198,13 +198,13 @@ std::string_view singular_of(Category category) noexcept {
 
 // #resource in rabbit.hrl.
 Resource resource_of(const Term& name) {
-    const Fields fields("a name", name, {4}, "resource");
+    const RecordFields fields("a name", name, {4}, "resource");
     return {fields.binary(1), fields.atom(2), fields.binary(3)};
 }
 
 // internal_user.erl (v2, since 3.8.10, with limits), internal_user_v1.erl.
 User user_of(const Term& record) {
-    const Fields fields("a user", record, {5, 6}, "internal_user", "rabbit_user");
+    const RecordFields fields("a user", record, {5, 6}, "internal_user", "rabbit_user");
     const auto algorithm = fields.atom(4);
     std::vector<std::string_view> tags;
     for (const auto& tag : elements_of("the tags of a user", fields.term(3))) {
@@ -225,7 +225,7 @@ User user_of(const Term& record) {
 
 // vhost.erl (v2, with metadata), vhost_v1.erl.
 VirtualHost vhost_of(const Term& record) {
-    const Fields fields("a virtual host", record, {3, 4}, "vhost", "rabbit_vhost");
+    const RecordFields fields("a virtual host", record, {3, 4}, "vhost", "rabbit_vhost");
     // vhost:new/2 leaves limits and metadata undefined.
     const auto known = [&](std::size_t n) {
         return n < fields.size() && !fields.term(n).is_atom("undefined") ? fields.pointer(n)
@@ -237,9 +237,9 @@ VirtualHost vhost_of(const Term& record) {
 // #user_permission, #user_vhost and #permission in rabbit.hrl.
 Permission permission_of(const Term& record) {
     constexpr auto what = "a permission";
-    const Fields fields(what, record, {3}, "user_permission", "rabbit_user_permission");
-    const Fields key(what, fields.term(1), {3}, "user_vhost");
-    const Fields permission(what, fields.term(2), {4}, "permission");
+    const RecordFields fields(what, record, {3}, "user_permission", "rabbit_user_permission");
+    const RecordFields key(what, fields.term(1), {3}, "user_vhost");
+    const RecordFields permission(what, fields.term(2), {4}, "permission");
     return {key.binary(1), key.binary(2), permission.binary(1), permission.binary(2),
             permission.binary(3)};
 }
@@ -247,10 +247,10 @@ Permission permission_of(const Term& record) {
 // #topic_permission, #topic_permission_key, #user_vhost and #permission in rabbit.hrl.
 TopicPermission topic_permission_of(const Term& record) {
     constexpr auto what = "a topic permission";
-    const Fields fields(what, record, {3}, "topic_permission", "rabbit_topic_permission");
-    const Fields key(what, fields.term(1), {3}, "topic_permission_key");
-    const Fields user_vhost(what, key.term(1), {3}, "user_vhost");
-    const Fields permission(what, fields.term(2), {4}, "permission");
+    const RecordFields fields(what, record, {3}, "topic_permission", "rabbit_topic_permission");
+    const RecordFields key(what, fields.term(1), {3}, "topic_permission_key");
+    const RecordFields user_vhost(what, key.term(1), {3}, "user_vhost");
+    const RecordFields permission(what, fields.term(2), {4}, "permission");
     return {user_vhost.binary(1), user_vhost.binary(2), key.binary(2), permission.binary(2),
             permission.binary(3)};
 }
@@ -258,13 +258,14 @@ TopicPermission topic_permission_of(const Term& record) {
 // #runtime_parameters in rabbit.hrl; keys: rabbit_runtime_parameters:p/1.
 Parameter parameter_of(const Term& record) {
     constexpr auto what = "a parameter";
-    const Fields fields(what, record, {3}, "runtime_parameters", parameters_table);
-    const Fields key(what, fields.term(1), {3});
+    const RecordFields fields(what, record, {3}, "runtime_parameters", parameters_table);
+    const RecordFields key(what, fields.term(1), {3});
     return {key.binary(0), key.binary(1), key.text(2), fields.pointer(2)};
 }
 
 GlobalParameter global_parameter_of(const Term& record) {
-    const Fields fields("a global parameter", record, {3}, "runtime_parameters", parameters_table);
+    const RecordFields fields("a global parameter", record, {3}, "runtime_parameters",
+                              parameters_table);
     return {fields.atom(1), fields.pointer(2)};
 }
 
@@ -279,14 +280,14 @@ Policy policy_of(const Term& record) {
                   .priority = property(*parameter.value, "priority")};
     if (policy.pattern == nullptr || policy.apply_to == nullptr || policy.definition == nullptr ||
         policy.priority == nullptr) {
-        Fields("a policy", record, {3}).unknown_field(2);
+        RecordFields("a policy", record, {3}).unknown_field(2);
     }
     return policy;
 }
 
 // amqqueue.erl (v2), amqqueue_v1.erl.
 Queue queue_of(const Term& record) {
-    const Fields fields("a queue", record, {19, 21}, "amqqueue", "rabbit_durable_queue");
+    const RecordFields fields("a queue", record, {19, 21}, "amqqueue", "rabbit_durable_queue");
     const bool exclusive = fields.term(4).as<Opaque>() != nullptr;
     if (!exclusive && fields.atom(4) != "none") {
         fields.unknown_field(4);
@@ -307,7 +308,7 @@ Placement placement_of(const Term& record) {
     constexpr std::size_t process = 6;
     constexpr std::size_t recoverable_mirrors = 9;
     constexpr std::size_t type_state = 20;
-    const Fields fields("a queue", record, {19, 21}, "amqqueue", "rabbit_durable_queue");
+    const RecordFields fields("a queue", record, {19, 21}, "amqqueue", "rabbit_durable_queue");
     Placement placement;
     if (const auto* pid = fields.term(process).as<Opaque>()) {
         placement.leader = erlang::node_of(*pid);
@@ -338,7 +339,7 @@ Placement placement_of(const Term& record) {
 
 // #exchange in rabbit.hrl.
 Exchange exchange_of(const Term& record) {
-    const Fields fields("an exchange", record, {12}, "exchange", "rabbit_durable_exchange");
+    const RecordFields fields("an exchange", record, {12}, "exchange", "rabbit_durable_exchange");
     return {.resource = fields.resource(1, "exchange"),
             .type = fields.atom(2),
             .durable = fields.boolean(3),
@@ -352,8 +353,9 @@ Binding binding_of(const Term& record) {
     constexpr auto what = "a binding";
     const auto* name = record.element(0);
     const bool bare = name != nullptr && name->is_atom("binding");
-    const Fields fields(
-        what, bare ? record : Fields(what, record, {3}, "route", "rabbit_durable_route").term(1),
+    const RecordFields fields(
+        what,
+        bare ? record : RecordFields(what, record, {3}, "route", "rabbit_durable_route").term(1),
         {5}, "binding");
     return {.source = fields.resource(1, "exchange"),
             .routing_key = fields.binary(2),
@@ -368,7 +370,7 @@ std::vector<Argument> table_of(const Term& table) {
         return rows;
     }
     for (const auto& row : elements_of("an AMQP table", table)) {
-        const Fields fields("an argument", row, {3});
+        const RecordFields fields("an argument", row, {3});
         rows.push_back({fields.binary(0), fields.atom(1), fields.pointer(2)});
     }
     return rows;
@@ -377,14 +379,14 @@ std::vector<Argument> table_of(const Term& table) {
 std::vector<Argument> array_of(const Term& array) {
     std::vector<Argument> elements;
     for (const auto& element : elements_of("an AMQP array", array)) {
-        const Fields fields("an element of an AMQP array", element, {2});
+        const RecordFields fields("an element of an AMQP array", element, {2});
         elements.push_back({{}, fields.atom(0), fields.pointer(1)});
     }
     return elements;
 }
 
 double decimal_of(const Term& value) {
-    const Fields fields("a decimal", value, {2});
+    const RecordFields fields("a decimal", value, {2});
     const auto digits = fields.digits(0) + "." + fields.digits(1);
     double number = 0;
     std::from_chars(digits.data(), digits.data() + digits.size(), number);

@@ -12,7 +12,7 @@
 namespace hot_backup {
 namespace {
 
-std::pair<std::string, std::string> name_of(const Resource& resource) {
+std::pair<std::string, std::string> vhost_and_name(const Resource& resource) {
     return {std::string(resource.vhost), std::string(resource.name)};
 }
 
@@ -51,13 +51,13 @@ std::string StrayBinding::describe() const {
 void StrayBindings::write(Category category, const erlang::Term& record) {
     if (category == Category::exchanges && record.element(1) != nullptr) {
         // By its key alone: an exchange that cannot be interpreted exists all the same.
-        const auto name = name_of(resource_of(*record.element(1)));
+        const auto name = vhost_and_name(resource_of(*record.element(1)));
         strays_.erase(name);
         exchanges_.insert(name);
     } else if (const auto known =
                    category == Category::bindings ? known_binding(record) : std::nullopt) {
         const Binding& binding = *known;
-        const auto name = name_of(binding.source);
+        const auto name = vhost_and_name(binding.source);
         if (exchanges_.contains(name)) {
             return;
         }
@@ -72,13 +72,14 @@ void StrayBindings::write(Category category, const erlang::Term& record) {
 
 void StrayBindings::remove(Category category, const erlang::Term& key) {
     if (category == Category::exchanges) {
-        exchanges_.erase(name_of(resource_of(key)));
+        exchanges_.erase(vhost_and_name(resource_of(key)));
     } else if (category == Category::bindings && !strays_.empty()) {
         const auto binding = known_binding(key);
         if (!binding) {
             return;
         }
-        if (const auto strays = strays_.find(name_of(binding->source)); strays != strays_.end()) {
+        if (const auto strays = strays_.find(vhost_and_name(binding->source));
+            strays != strays_.end()) {
             strays->second.erase(encoded(key));
         }
     }

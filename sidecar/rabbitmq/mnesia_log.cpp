@@ -24,19 +24,19 @@ constexpr std::string_view old_mark{"\x0C\x2C\x37\x42", 4};
 constexpr std::size_t shortest_with_digest = 65528;
 constexpr std::size_t digest_size = 16;
 
-struct Entry {
+struct MnesiaEntry {
     std::string_view message;
     std::size_t end = 0;  // 0: none begins here
 };
 
-Entry entry_at(std::string_view content, std::size_t at) {
+MnesiaEntry entry_at(std::string_view content, std::size_t at) {
     const auto header = parse_mnesia_entry_header(content.substr(at));
     if (!header || header->size + header->term_size > content.size() - at) {
         return {};
     }
     const std::string_view message = content.substr(at + header->size, header->term_size);
-    return is_mnesia_term(message) ? Entry{message, at + header->size + header->term_size}
-                                   : Entry{};
+    return is_mnesia_term(message) ? MnesiaEntry{message, at + header->size + header->term_size}
+                                   : MnesiaEntry{};
 }
 
 std::string entry_of(const erlang::Term& term) {
@@ -87,7 +87,7 @@ std::uint64_t read_mnesia_log(const Path& path,
     // As disk_log's repair does, which a log that was not closed goes through: byte by byte where
     // no entry begins.
     for (std::size_t at = end; at + MnesiaEntryHeader::shortest <= content.size();) {
-        const Entry entry = entry_at(content, at);
+        const MnesiaEntry entry = entry_at(content, at);
         if (entry.end == 0) {
             ++at;
             continue;

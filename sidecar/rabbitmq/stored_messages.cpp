@@ -9,9 +9,9 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::size_t length_size = 8;
+constexpr std::size_t stored_length_size = 8;
 constexpr std::size_t identifier_size = 16;
-constexpr std::size_t term_offset = length_size + identifier_size;
+constexpr std::size_t term_offset = stored_length_size + identifier_size;
 constexpr char end_mark = '\xFF';
 
 // The size of the message that begins at `at`; 0 when none does.
@@ -21,12 +21,12 @@ std::size_t message_at(std::string_view content, std::size_t at) {
         return 0;
     }
     const std::uint64_t length = stored_length(rest.data());
-    if (length <= identifier_size || length >= rest.size() - length_size ||
-        rest[length_size + length] != end_mark ||
+    if (length <= identifier_size || length >= rest.size() - stored_length_size ||
+        rest[stored_length_size + length] != end_mark ||
         !is_whole_term(rest.substr(term_offset, length - identifier_size))) {
         return 0;
     }
-    return length_size + length + 1;
+    return stored_length_size + length + 1;
 }
 
 // The next place from `at` on where the term of a message could begin behind a length and an
@@ -48,7 +48,7 @@ bool is_whole_term(std::string_view bytes) {
 }
 
 std::uint64_t stored_length(const char* bytes) {
-    return load_big_endian<length_size>(bytes);
+    return load_big_endian<stored_length_size>(bytes);
 }
 
 std::vector<FilePart> stored_messages(std::string_view content) {
@@ -60,7 +60,7 @@ std::vector<FilePart> stored_messages(std::string_view content) {
             at = next_candidate(content, at + 1);
             continue;
         }
-        if (identifiers.insert(content.substr(at + length_size, identifier_size)).second) {
+        if (identifiers.insert(content.substr(at + stored_length_size, identifier_size)).second) {
             if (!found.empty() && found.back().offset + found.back().size == at) {
                 found.back().size += size;
             } else {

@@ -10,8 +10,8 @@ namespace {
 constexpr std::string_view annotation_format = "rabbitmq-hot-backup mark";
 constexpr unsigned annotation_version = 1;
 
-std::string text_of(std::string_view backup_id, std::string_view annotation,
-                    const std::vector<OrderedJson>& lines) {
+std::string annotation_text(std::string_view backup_id, std::string_view annotation,
+                            const std::vector<OrderedJson>& lines) {
     std::string text = to_line(OrderedJson{{"format", annotation_format},
                                            {"version", annotation_version},
                                            {"backup", backup_id},
@@ -68,7 +68,7 @@ void write_annotation(const Repository& repository, const AnnotationsLock& /*hel
         throw repository.no_such_backup(backup_id);
     }
     write_mark_file(repository, annotation_name(backup_id, annotation),
-                    text_of(backup_id, annotation, lines));
+                    annotation_text(backup_id, annotation, lines));
 }
 
 std::vector<Fields> read_annotation(const Repository& repository, std::string_view backup_id,

@@ -17,7 +17,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view format = "rabbitmq-hot-backup repository";
+constexpr std::string_view repository_format = "rabbitmq-hot-backup repository";
 
 Path description_path(const Path& directory) {
     return directory / "repository.json";
@@ -74,7 +74,7 @@ struct Description {
 Description parse_description(ChecksummedTextReader reader) {
     try {
         const Fields fields =
-            parse_object(read_format_line(reader, format, encrypted_repository_version));
+            parse_object(read_format_line(reader, repository_format, encrypted_repository_version));
         const bool encrypted = fields.number("version") == encrypted_repository_version;
         if (encrypted && fields.text("encryption") != encryption_name) {
             throw BadField("\"encryption\" has an unknown value");
@@ -163,7 +163,7 @@ void furnish_once(FileSystem& file_system, const Path& directory, const Reposito
 
 std::string repository_description(const RepositoryBirth& birth, unsigned version, bool encrypted,
                                    const std::string& master_id) {
-    OrderedJson json{{"format", format},
+    OrderedJson json{{"format", repository_format},
                      {"version", encrypted ? encrypted_repository_version : version},
                      {"id", birth.id},
                      {"created", to_text(birth.created)}};

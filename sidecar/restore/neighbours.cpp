@@ -14,7 +14,7 @@ using erlang::Term;
 using State = Neighbour::State;
 using namespace std::chrono_literals;
 
-constexpr std::chrono::milliseconds patience = 5s;
+constexpr std::chrono::milliseconds neighbour_timeout = 5s;
 // For so long the nodes of a cluster are restored one after the other.
 constexpr std::chrono::seconds one_restore = 24h;
 
@@ -25,7 +25,7 @@ public:
         : connection_({.node = node,
                        .cookie = question.cookie,
                        .tls = question.tls,
-                       .timeout = patience,
+                       .timeout = neighbour_timeout,
                        .interrupt = question.interrupt}) {}
 
     bool serves() { return ask("rabbit", "is_running", {}).is_atom("true"); }
@@ -95,7 +95,7 @@ private:
 
     // {badrpc, Reason} where its release does not have the function.
     Term ask(const char* module, const char* function, std::vector<Term> arguments) {
-        return connection_.rpc(module, function, std::move(arguments), patience);
+        return connection_.rpc(module, function, std::move(arguments), neighbour_timeout);
     }
 
     erlang::NodeConnection connection_;
@@ -129,7 +129,7 @@ bool runs(const std::string& node, const NeighbourQuestion& question) {
     const auto at = node.find('@');
     const auto host = at == std::string::npos ? std::string() : node.substr(at + 1);
     return erlang::is_registered(node.substr(0, at), host, erlang::resolve_host(host),
-                                 erlang::Clock::now() + patience, question.interrupt);
+                                 erlang::Clock::now() + neighbour_timeout, question.interrupt);
 }
 
 // An interrupt is no answer: it is thrown again.

@@ -23,12 +23,12 @@ namespace {
 constexpr const char* service_user = "rabbitmq";
 constexpr const char* environment_file = "/etc/rabbitmq/rabbitmq-env.conf";
 
-std::string host_of(const std::string& node) {
+std::string node_host(const std::string& node) {
     return node.substr(node.find('@') + 1);
 }
 
 bool has_long_name(const RestoredNode& node) {
-    return host_of(node.node).find('.') != std::string::npos;
+    return node_host(node.node).find('.') != std::string::npos;
 }
 
 std::string this_host() {
@@ -211,7 +211,7 @@ std::optional<std::string> service_owner(const Path& target) {
 StartSteps start_steps(const RestoredNode& node) {
     StartSteps steps;
     give_to_service(node, steps.before);
-    const auto host = host_of(node.node);
+    const auto host = node_host(node.node);
     if (!leads_here(host)) {
         steps.before.push_back(append("127.0.1.1 " + host, "/etc/hosts"));
     }

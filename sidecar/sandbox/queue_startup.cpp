@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
 constexpr auto answer_time = 5s;  // of a queue
-constexpr auto patience = 30s;
+constexpr auto startup_timeout = 30s;
 
 std::vector<ServedQueue> list(Broker& broker) {
     std::vector<ServedQueue> queues;
@@ -57,7 +57,7 @@ Progress progress_of(const std::vector<ServedNode>& nodes, const ExpectedQueues&
 std::vector<ServedNode> wait_for_queues(const std::vector<Broker*>& brokers,
                                         const ExpectedQueues& expected) {
     std::size_t most_running = 0;
-    auto deadline = Clock::now() + patience;
+    auto deadline = Clock::now() + startup_timeout;
     for (;;) {
         const bool last = Clock::now() >= deadline;
         auto nodes = list_all(brokers);
@@ -72,7 +72,7 @@ std::vector<ServedNode> wait_for_queues(const std::vector<Broker*>& brokers,
         }
         if (running > most_running) {
             most_running = running;
-            deadline = Clock::now() + patience;
+            deadline = Clock::now() + startup_timeout;
         }
         brokers.front()->wait(500ms);
     }

@@ -20,7 +20,7 @@ constexpr auto poll_interval = 50ms;
 constexpr auto step_timeout = 10s;
 
 // Beyond the data: what the broker writes while it recovers.
-constexpr std::uint64_t leeway = std::uint64_t{256} << 20;
+constexpr std::uint64_t scratch_margin = std::uint64_t{256} << 20;
 
 // A sandbox speaks IPv4, on 127.0.0.1.
 void throw_unless_nameable(const std::string& node) {
@@ -35,7 +35,7 @@ void throw_unless_nameable(const std::string& node) {
 std::uint64_t needed_space(const BackupSet& backup) {
     std::uint64_t bytes = 0;
     for (const auto& node : backup.nodes) {
-        bytes += node.summary.bytes + node.summary.bytes / 20 + leeway;
+        bytes += node.summary.bytes + node.summary.bytes / 20 + scratch_margin;
     }
     return bytes;
 }

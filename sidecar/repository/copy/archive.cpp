@@ -10,7 +10,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::size_t buffer_size = std::size_t{1} << 20;
+constexpr std::size_t archive_buffer_size = std::size_t{1} << 20;
 // A mark that goes along has at most a log's two hundred lines; what is longer is none.
 constexpr std::size_t max_annotation_size = std::size_t{1} << 20;
 
@@ -20,10 +20,10 @@ public:
     explicit Gatherer(const Archive::Sink& sink) : sink_(sink) {}
 
     void take(std::string_view bytes) {
-        if (buffer_.size() + bytes.size() > buffer_size) {
+        if (buffer_.size() + bytes.size() > archive_buffer_size) {
             flush();
         }
-        if (bytes.size() < buffer_size) {
+        if (bytes.size() < archive_buffer_size) {
             buffer_ += bytes;
         } else {
             sink_(bytes);
@@ -292,8 +292,8 @@ void Archive::write_pack(const std::string& pack_name, const Pack& pack, const S
     // Of a pack that goes along as it is, another backup may need what this one does not.
     const auto write_unnamed_until = [&](std::uint64_t end) {
         while (!pack.table && done < end) {
-            const auto bytes =
-                reader.read_unchecked(done, std::min<std::uint64_t>(end - done, buffer_size));
+            const auto bytes = reader.read_unchecked(
+                done, std::min<std::uint64_t>(end - done, archive_buffer_size));
             sink(bytes);
             done += bytes.size();
         }
@@ -325,7 +325,7 @@ void Archive::write_sealed(const Path& path, std::uint64_t size, const Sink& sin
         }
     };
     for (std::uint64_t done = 0; done < text_size; done += buffer.size()) {
-        read(done, std::min<std::uint64_t>(text_size - done, buffer_size));
+        read(done, std::min<std::uint64_t>(text_size - done, archive_buffer_size));
         checksum.update(buffer);
         sink(buffer);
     }

@@ -13,7 +13,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::string_view cluster_format = "rabbitmq-hot-backup cluster";
-constexpr unsigned version = 1;
+constexpr unsigned cluster_format_version = 1;
 
 // Writing. Keys appear in the order of docs/internals/format.md.
 
@@ -294,7 +294,8 @@ void check(const ClusterManifest& manifest, std::string_view cluster_id) {
 
 ClusterManifest read_all(ChecksummedTextReader& text, std::string_view cluster_id) {
     try {
-        const Fields first = parse_object(read_format_line(text, cluster_format, version));
+        const Fields first =
+            parse_object(read_format_line(text, cluster_format, cluster_format_version));
         if (first.text("backup") != cluster_id) {
             throw BadField("it is the manifest of another cluster backup");
         }
@@ -337,7 +338,7 @@ void add_up(ClusterManifest& manifest) {
 std::string to_text(const ClusterManifest& manifest, std::string_view cluster_id) {
     std::string text;
     const auto add = [&](const OrderedJson& line) { text += to_line(line) + '\n'; };
-    add({{"format", cluster_format}, {"version", version}, {"backup", cluster_id}});
+    add({{"format", cluster_format}, {"version", cluster_format_version}, {"backup", cluster_id}});
     add({{"summary", to_json(manifest.summary)}});
     for (const ClusterPart& part : manifest.parts) {
         add({{"part", to_json(part)}});

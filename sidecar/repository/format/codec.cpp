@@ -14,7 +14,7 @@ namespace {
 constexpr int level = 1;
 
 // The line of a compressed extent in the manifest is longer by this, and reading it takes time.
-constexpr std::size_t least_gain = 128;
+constexpr std::size_t least_compression_gain = 128;
 constexpr std::size_t least_share = 16;
 
 struct Free {
@@ -42,7 +42,7 @@ Compression compression_of(std::string_view name) {
 }
 
 std::string_view compress(std::string_view content) {
-    const std::size_t gain = std::max(least_gain, content.size() / least_share);
+    const std::size_t gain = std::max(least_compression_gain, content.size() / least_share);
     if (content.size() <= gain) {
         return {};
     }

@@ -11,7 +11,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view format = "rabbitmq-hot-backup manifest";
+constexpr std::string_view manifest_format = "rabbitmq-hot-backup manifest";
 // Of a backup of its own version 1, of a part of a cluster backup version 2: both have a line for
 // each file. Version 3, of both, has lists.
 constexpr unsigned version_of_part = 2;
@@ -222,7 +222,7 @@ Summary parse_summary(std::string_view text, std::string_view backup_id) {
 std::optional<ManifestHead> parse_manifest_head(std::string_view line) {
     try {
         const Fields fields = parse_object(line);
-        if (fields.text("format") != format) {
+        if (fields.text("format") != manifest_format) {
             return std::nullopt;
         }
         ManifestHead head;
@@ -253,7 +253,7 @@ std::vector<PackUse> uses_of(const std::map<std::string, std::uint64_t>& bytes) 
 Digest write_manifest(OpenFile& file, std::string_view backup_id, const Summary& summary,
                       const std::vector<FileList>& lists, const std::vector<PackUse>& uses) {
     ChecksummedTextWriter text(file);
-    OrderedJson first{{"format", format},
+    OrderedJson first{{"format", manifest_format},
                       {"version", version_with_lists},
                       {"backup", backup_id},
                       {"node", summary.node}};
@@ -284,7 +284,8 @@ ManifestReader::ManifestReader(FileSystem& file_system, ChecksummedTextReader te
                                std::string backup_id)
     : file_system_(&file_system), text_(std::move(text)), backup_id_(std::move(backup_id)) {
     try {
-        const Fields head = parse_object(read_format_line(text_, format, version_with_lists));
+        const Fields head =
+            parse_object(read_format_line(text_, manifest_format, version_with_lists));
         if (head.text("backup") != backup_id_) {
             throw BadField("it is the manifest of another backup");
         }
@@ -311,7 +312,8 @@ std::vector<PackUse> read_uses(FileSystem& file_system, const Path& path,
                                const std::string& backup_id) {
     ChecksummedTextReader text(file_system, path);
     try {
-        const Fields head = parse_object(read_format_line(text, format, version_with_lists));
+        const Fields head =
+            parse_object(read_format_line(text, manifest_format, version_with_lists));
         if (head.number("version") == version_with_lists && head.text("backup") == backup_id) {
             text.next_line();  // the summary
             text.next_line();  // the lists

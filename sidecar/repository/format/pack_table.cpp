@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t number_size = 8;
 constexpr std::size_t digest_size = 16;
 
-std::uint64_t number_at(std::string_view text, std::size_t index) {
+std::uint64_t table_number_at(std::string_view text, std::size_t index) {
     return from_big_endian(text.substr(index * number_size, number_size));
 }
 
@@ -61,9 +61,10 @@ std::optional<PackTable> PackTable::read(OpenFile& file, std::uint64_t offset,
     }
     std::vector<ByteRange> found;
     for (std::size_t index = 0; index < ranges; ++index) {
-        found.push_back({number_at(numbers, 1 + 2 * index), number_at(numbers, 2 + 2 * index)});
+        found.push_back(
+            {table_number_at(numbers, 1 + 2 * index), table_number_at(numbers, 2 + 2 * index)});
     }
-    return PackTable(std::move(found), number_at(numbers, 0));
+    return PackTable(std::move(found), table_number_at(numbers, 0));
 }
 
 std::optional<std::uint64_t> PackTable::find(std::uint64_t offset, std::uint64_t size) const {
