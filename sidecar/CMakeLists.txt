@@ -1,4 +1,4 @@
-# The program, as one library for each layer. docs/internals/architecture.md says what each folder is for, and
+# The program, as a stack of libraries. docs/internals/architecture.md says what each folder is for, and
 # the test tools.layers that it includes only the folders below it.
 find_package(Boost 1.74 REQUIRED COMPONENTS filesystem)
 find_package(CLI11 REQUIRED)
@@ -14,13 +14,18 @@ find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)
 find_library(ZLIB_LIBRARY z REQUIRED)
 find_library(ZSTD_LIBRARY zstd REQUIRED)
 
-# add_folders(TARGET FOLDER...): the files of a folder are compiled together, which takes a fraction
-# of the time. So a file-local name has to be unique within its folder.
+option(HOT_BACKUP_FOLDER_UNITS "Compile each folder separately: faster incremental builds, but a slower first build" OFF)
+
+# add_folders(TARGET FOLDER...): compiles the folders as one unit, because every unit parses and instantiates the same
+# library headers. So a file-local name must be unique within its target.
 function(add_folders target)
     set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+    set(group all)
     foreach(folder ${ARGN})
         file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cpp)
-        string(MAKE_C_IDENTIFIER ${folder} group)
+        if(HOT_BACKUP_FOLDER_UNITS)
+            string(MAKE_C_IDENTIFIER ${folder} group)
+        endif()
         set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${group})
         target_sources(${target} PRIVATE ${sources})
     endforeach()
@@ -39,42 +44,31 @@ add_layer(base base)
 set(top_layer erlang_port)
 add_layer(storage storage)
 add_layer(object_storage storage/http storage/s3 storage/azure storage/google storage/object)
-add_layer(rabbitmq rabbitmq rabbitmq/message)
-add_layer(queue_files rabbitmq/queue)
+add_layer(rabbitmq rabbitmq rabbitmq/message rabbitmq/queue)
 add_layer(salvage rabbitmq/salvage)
-add_layer(definitions definitions)
-add_layer(repository repository/format repository/encryption repository
+add_layer(repository definitions repository/format repository/encryption repository
     repository/maintenance repository/write repository/copy)
-add_layer(contents contents)
-add_layer(capture capture)
-add_layer(broker broker)
-add_layer(restore restore)
-add_layer(backup backup)
-add_layer(sandbox sandbox)
+add_layer(capture contents capture)
+add_layer(backup broker restore backup sandbox)
 add_layer(transfer transfer/messages transfer/definitions transfer/target transfer/amqp
-    transfer/source transfer/restore)
-# Except for amqp/, these folders include the same headers, so they are compiled as one unit.
-get_target_property(transfer_sources hot_backup_transfer SOURCES)
-list(FILTER transfer_sources EXCLUDE REGEX "/amqp/[^/]*$")
-set_source_files_properties(${transfer_sources} PROPERTIES UNITY_GROUP transfer)
-add_layer(standby standby)
-add_layer(drill drill)
-add_layer(diagnostics diagnostics)
+    transfer/source transfer/restore standby drill diagnostics)
+add_layer(cli cli/output cli cli/create cli/inspect cli/restore cli/transfer cli/standby cli/maintenance)
 
-add_executable(rabbitmq-hot-backup)
-add_folders(rabbitmq-hot-backup
-    cli/output cli cli/create cli/inspect cli/restore cli/transfer cli/standby cli/maintenance)
-target_link_libraries(rabbitmq-hot-backup PRIVATE ${top_layer} CLI11::CLI11)
+# The linker keeps the first copy of an inline function, so the units that are optimized for speed come first.
+set(objects base storage rabbitmq repository capture salvage object_storage backup transfer cli)
+list(TRANSFORM objects REPLACE ".+" "$<TARGET_OBJECTS:hot_backup_\\0>")
+add_executable(rabbitmq-hot-backup $<TARGET_OBJECTS:erlang_port> ${objects})
+target_link_libraries(rabbitmq-hot-backup PRIVATE hot_backup_transfer)
 
 configure_file(base/version.hpp.in ${PROJECT_BINARY_DIR}/generated/sidecar/base/version.hpp @ONLY)
 target_include_directories(hot_backup_base PUBLIC ${PROJECT_BINARY_DIR}/generated)
 
 target_link_libraries(hot_backup_base PRIVATE ${PCRE2_LIBRARY} ${UTF8PROC_LIBRARY} Boost::filesystem OpenSSL::SSL)
 target_link_libraries(hot_backup_object_storage PRIVATE OpenSSL::SSL)
-target_link_libraries(hot_backup_rabbitmq PRIVATE ${ZLIB_LIBRARY})
-target_link_libraries(hot_backup_queue_files PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
+target_link_libraries(hot_backup_rabbitmq PRIVATE ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_repository PRIVATE ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_transfer PRIVATE ${RABBITMQ_C_LIBRARY} OpenSSL::SSL)
+target_link_libraries(hot_backup_cli PRIVATE CLI11::CLI11)
 target_include_directories(hot_backup_transfer SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
 
 # All of Asio and Beast is in this file: it takes longer than all the others.
@@ -116,10 +110,10 @@ if(HOT_BACKUP_STATIC)
     # For size, GCC copies with `rep movsb` on x86, which is slow for short strings. The linker may take
     # such a copy of a function of std::string for the whole program.
     check_c_compiler_flag(-mstringop-strategy=libcall has_stringop_strategy)
-    foreach(target rabbitmq-hot-backup
-            hot_backup_object_storage hot_backup_broker hot_backup_restore hot_backup_backup hot_backup_sandbox hot_backup_transfer
-            hot_backup_drill)
+    foreach(target hot_backup_object_storage hot_backup_salvage hot_backup_backup hot_backup_transfer)
         target_compile_options(${target} PRIVATE -Os $<$<BOOL:${has_stringop_strategy}>:-mstringop-strategy=libcall>)
     endforeach()
+    # The CLI only parses and prints, and -Og compiles in two thirds of the time.
+    target_compile_options(hot_backup_cli PRIVATE -Og)
     target_link_options(rabbitmq-hot-backup PRIVATE LINKER:--gc-sections)
 endif()

@@ -1,6 +1,6 @@
 # Snapshots made by hand (unit), and those of a real broker compared with its own export (integration).
 add_library(snapshot_builder STATIC snapshot_builder.cpp)
-target_link_libraries(snapshot_builder PUBLIC erlang_port hot_backup_definitions)
+target_link_libraries(snapshot_builder PUBLIC erlang_port hot_backup_repository)
 
 foreach(unit snapshot_reader definitions json_writer queue_statistics queue_inventory stray_bindings
         definition_differences)

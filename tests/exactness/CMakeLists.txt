@@ -13,7 +13,7 @@ add_library(exactness_support STATIC
     scenarios.cpp
     steady_traffic.cpp
     ${PROJECT_SOURCE_DIR}/tests/integration/broker_definitions.cpp)
-target_link_libraries(exactness_support PUBLIC exactness_verdict hot_backup_contents test_tools integration_support)
+target_link_libraries(exactness_support PUBLIC exactness_verdict hot_backup_capture test_tools integration_support)
 
 add_hot_backup_test(exactness.verdict LABEL unit SOURCES verdict_test.cpp LIBRARIES exactness_verdict)
 add_hot_backup_test(exactness.controls

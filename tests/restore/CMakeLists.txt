@@ -1,7 +1,7 @@
 # Tests of sidecar/restore. Most use backups of a node that never was; the target is always a real file system.
 add_library(restore_test_support STATIC node_backup.cpp)
 target_link_libraries(restore_test_support
-    PUBLIC hot_backup_restore test_harness repository_test_support)
+    PUBLIC hot_backup_backup test_harness repository_test_support)
 add_library(message_store_double STATIC EXCLUDE_FROM_ALL message_store_double.cpp)
 target_link_libraries(message_store_double PUBLIC hot_backup_flags)
 optimize(message_store_double)
@@ -23,7 +23,7 @@ add_hot_backup_test(restore.restore
         sync_test.cpp
     LIBRARIES restore_test_support message_store_double)
 
-add_hot_backup_test(restore.neighbours LABEL unit SOURCES neighbours_test.cpp LIBRARIES hot_backup_restore)
+add_hot_backup_test(restore.neighbours LABEL unit SOURCES neighbours_test.cpp LIBRARIES hot_backup_backup)
 
 add_hot_backup_test(restore.broker
     LABEL integration

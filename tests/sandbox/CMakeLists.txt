@@ -1,6 +1,6 @@
 # Restore drills on real brokers, and the parts of a sandbox by themselves.
 add_library(sandbox_support STATIC named_cluster.cpp sockets.cpp support.cpp)
-target_link_libraries(sandbox_support PUBLIC integration_support hot_backup_sandbox)
+target_link_libraries(sandbox_support PUBLIC integration_support hot_backup_backup)
 
 add_hot_backup_test(sandbox.parts
     LABEL unit
@@ -11,7 +11,7 @@ add_hot_backup_test(sandbox.parts
         resource_guard_test.cpp
         sandbox_configuration_test.cpp
         scratch_directory_test.cpp
-    LIBRARIES hot_backup_drill restore_test_support snapshot_builder)
+    LIBRARIES hot_backup_transfer restore_test_support snapshot_builder)
 add_hot_backup_test(sandbox.drill
     LABEL integration
     TIMEOUT 900

@@ -4,13 +4,13 @@ target_link_libraries(standby_support PUBLIC integration_support)
 
 add_hot_backup_test(standby.difference LABEL unit
     SOURCES queue_difference_test.cpp
-    LIBRARIES hot_backup_standby)
+    LIBRARIES hot_backup_transfer)
 add_hot_backup_test(standby.node LABEL integration TIMEOUT 1200
     SOURCES follow_test.cpp
     LIBRARIES standby_support)
 add_hot_backup_test(standby.streams LABEL integration TIMEOUT 600
     SOURCES stream_test.cpp
-    LIBRARIES hot_backup_standby transfer_support)
+    LIBRARIES hot_backup_transfer transfer_support)
 add_hot_backup_test(standby.recipes LABEL integration TIMEOUT 1200
     SOURCES recipes_test.cpp
     LIBRARIES standby_support)
@@ -24,10 +24,10 @@ math(EXPR places "5 * ${processors} / 2")
 set_tests_properties(standby.exactness PROPERTIES PROCESSORS ${places} COST ${cost_of_exactness})
 add_hot_backup_test(standby.plan LABEL unit
     SOURCES definition_plan_test.cpp
-    LIBRARIES hot_backup_standby snapshot_builder)
+    LIBRARIES hot_backup_transfer snapshot_builder)
 # Its brokers are its own: they need plugins, and the primary loses its vhost /.
 add_hot_backup_test(standby.definitions LABEL integration
     SOURCES definitions_test.cpp
-    LIBRARIES hot_backup_standby transfer_support)
+    LIBRARIES hot_backup_transfer transfer_support)
 # Vhosts, users and hash rings have other functions with Mnesia.
 also_on_debian(standby.definitions)

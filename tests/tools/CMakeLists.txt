@@ -2,7 +2,7 @@
 find_package(CLI11 2.1 REQUIRED)
 
 add_library(test_tools STATIC document.cpp image.cpp ra_log.cpp stream_log.cpp topology.cpp traffic.cpp)
-target_link_libraries(test_tools PUBLIC test_harness hot_backup_restore Threads::Threads)
+target_link_libraries(test_tools PUBLIC test_harness hot_backup_backup Threads::Threads)
 optimize(test_tools)
 
 add_executable(throwaway_broker throwaway_broker.cpp)
