@@ -6,6 +6,7 @@
 
 #include <pcre2.h>
 
+#include <algorithm>
 #include <array>
 #include <new>
 #include <string>
@@ -27,7 +28,26 @@ std::string message_of(int code) {
 std::uint32_t flags_of(const Pattern::Options& options) {
     return (options.literal ? PCRE2_LITERAL : 0U) | (options.any_case ? PCRE2_CASELESS : 0U) |
            (options.unicode ? PCRE2_UTF : 0U) |
+           (options.limit_total_work ? PCRE2_AUTO_CALLOUT : 0U) |
            (options.unicode && !options.literal ? PCRE2_UCP : 0U);
+}
+
+// The work of one search, in bytes passed. It is not measured in time, so that it is repeatable.
+struct SearchWork {
+    std::uint64_t done = 0;
+    std::size_t position = 0;
+};
+
+int charge_search_work(pcre2_callout_block* step, void* state) {
+    constexpr std::uint64_t step_cost = 10;
+    constexpr std::uint64_t base_budget = 200'000'000;
+    constexpr std::uint64_t budget_per_byte = 500;
+    auto& work = *static_cast<SearchWork*>(state);
+    work.done +=
+        step_cost + step->current_position - std::min(work.position, step->current_position);
+    work.position = step->current_position;
+    return work.done > base_budget + budget_per_byte * step->subject_length ? PCRE2_ERROR_MATCHLIMIT
+                                                                            : 0;
 }
 
 }  // namespace
@@ -43,6 +63,7 @@ struct Pattern::Compiled {
     }
 
     bool search(std::string_view text, std::size_t from, std::uint32_t flags) const {
+        work = {};
         const int result = pcre2_match(code, units(text), text.size(), from, flags, match, limits);
         if (result < 0 && result != PCRE2_ERROR_NOMATCH) {
             throw Error(ErrorCode::usage, message_of(result));
@@ -53,6 +74,7 @@ struct Pattern::Compiled {
     pcre2_code* code = nullptr;
     pcre2_match_data* match = nullptr;
     pcre2_match_context* limits = nullptr;
+    mutable SearchWork work;
 };
 
 Pattern::Pattern(std::string_view expression, const Options& options)
@@ -71,6 +93,11 @@ Pattern::Pattern(std::string_view expression, const Options& options)
         throw std::bad_alloc();
     }
     pcre2_set_match_limit(compiled_->limits, options.most_steps);
+    if (options.limit_total_work) {
+        constexpr std::uint32_t heap_kibibytes = 64 * 1024;
+        pcre2_set_heap_limit(compiled_->limits, heap_kibibytes);
+        pcre2_set_callout(compiled_->limits, charge_search_work, &compiled_->work);
+    }
 }
 
 Pattern::~Pattern() = default;
@@ -79,6 +106,14 @@ Pattern& Pattern::operator=(Pattern&&) noexcept = default;
 
 bool Pattern::matches(std::string_view text) const {
     return compiled_->search(text, 0, 0);
+}
+
+std::optional<std::string_view> Pattern::find(std::string_view text) const {
+    if (!matches(text)) {
+        return std::nullopt;
+    }
+    const PCRE2_SIZE* bounds = pcre2_get_ovector_pointer(compiled_->match);
+    return text.substr(bounds[0], bounds[1] - bounds[0]);
 }
 
 std::vector<Pattern::Groups> Pattern::find_all(std::string_view text) const {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,9 @@ public:
         bool any_case = false;  // whether upper and lower case are the same
         bool unicode = false;   // letters of UTF-8; else bytes
         std::uint32_t most_steps = 10'000'000;
+        // `most_steps` starts again at each position of the text, so it allows quadratic time. This
+        // limits a whole search, and makes it slower.
+        bool limit_total_work = false;
     };
 
     // Error usage: it is none. The message says what is wrong, and where.
@@ -29,6 +33,8 @@ public:
     // Error usage: it needs more steps for this text than are allowed, or the text is not UTF-8
     // where it has to be.
     bool matches(std::string_view text) const;
+    // The first match, as a view into the text. Throws like matches().
+    std::optional<std::string_view> find(std::string_view text) const;
 
     // The matched text, then each capture group. A group that did not take part is empty.
     using Groups = std::vector<std::string>;

@@ -8,13 +8,10 @@
 #include <cstdlib>
 #include <memory>
 #include <new>
-#include <optional>
 
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view utf16le_byte_order_mark = "\xFF\xFE";
-constexpr std::string_view utf16be_byte_order_mark = "\xFE\xFF";
 constexpr std::uint32_t high_surrogates = 0xD800;
 constexpr std::uint32_t low_surrogates = 0xDC00;
 constexpr std::uint32_t surrogate_bits = 0x3FF;
@@ -24,7 +21,8 @@ const utf8proc_uint8_t* code_units(std::string_view text) {
     return reinterpret_cast<const utf8proc_uint8_t*>(text.data());
 }
 
-// Nothing unless it is well-formed.
+}  // namespace
+
 std::optional<std::string> utf16_to_utf8(std::string_view bytes, bool big_endian) {
     const auto next_unit = [&] {
         const std::uint32_t high = static_cast<std::uint8_t>(bytes[big_endian ? 0 : 1]);
@@ -49,8 +47,6 @@ std::optional<std::string> utf16_to_utf8(std::string_view bytes, bool big_endian
     }
     return bytes.empty() ? std::optional(text) : std::nullopt;
 }
-
-}  // namespace
 
 std::string decode_text_file(std::string_view bytes) {
     if (bytes.starts_with(utf8_byte_order_mark)) {

@@ -1,12 +1,18 @@
 // Unicode: byte order marks, UTF-16 and normalization. The wrapper of utf8proc.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 namespace hot_backup {
 
 inline constexpr std::string_view utf8_byte_order_mark = "\xEF\xBB\xBF";
+inline constexpr std::string_view utf16le_byte_order_mark = "\xFF\xFE";
+inline constexpr std::string_view utf16be_byte_order_mark = "\xFE\xFF";
+
+// Nothing unless it is well-formed.
+std::optional<std::string> utf16_to_utf8(std::string_view bytes, bool big_endian);
 
 // The text of a file, without a leading byte order mark. Well-formed UTF-16 that begins with one
 // is converted to UTF-8; any other bytes stay as they are.

@@ -191,7 +191,7 @@ constexpr std::tuple command_table{
         .examples = "  sudo rabbitmq-hot-backup messages latest --queue orders --count 20\n"
                     "  sudo rabbitmq-hot-backup messages latest --queue orders --grep order-1234\n",
         .bind = bind_messages,
-        .validate = validate_backup_choice,
+        .validate = validate_messages,
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.prints_data = true,
                     .setup = arguments.directory.path.empty() ? RepositorySetup::locate
@@ -207,7 +207,7 @@ constexpr std::tuple command_table{
             "  sudo rabbitmq-hot-backup search order-1234\n"
             "  sudo rabbitmq-hot-backup search order-1234 --queue orders --since \"2 hours ago\"\n",
         .bind = bind_search,
-        .validate = [](const CLI::App&, auto& arguments) { check_period(arguments.period); },
+        .validate = validate_search,
         .traits = query_traits,
         .run = search_command,
     },

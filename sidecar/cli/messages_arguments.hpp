@@ -4,6 +4,7 @@
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/transfer/messages/message_choice.hpp"
 
 namespace hot_backup {
 
@@ -17,10 +18,13 @@ struct MessagesArguments {
     std::uint64_t from = 1;
     std::optional<std::string> body_directory;
     std::optional<std::uint64_t> count;  // none: to the end
-    std::string text;                    // --grep; empty: all
+    MessageChoice filter;
+    PeriodArguments period;
     bool boot = false;
     bool serve = false;
     std::optional<std::string> page;  // a single request in the format of --serve
+
+    bool has_period() const noexcept { return period.since || period.until; }
 };
 ExitCode messages_command(const MessagesArguments& arguments, Output& output);
 
@@ -28,7 +32,7 @@ struct SearchArguments {
     RepositoryArguments repository;
     PeriodArguments period;
     std::string source;
-    std::string text;
+    MessageChoice filter;
     std::vector<std::string> queues;
     std::vector<std::string> vhosts;
 };

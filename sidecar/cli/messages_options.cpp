@@ -1,5 +1,6 @@
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/parser.hpp"
+#include "sidecar/transfer/messages/content_filter.hpp"
 
 namespace hot_backup {
 namespace {
@@ -46,10 +47,8 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
     command.add_option("--count", arguments.count, "Print at most N messages.")
         ->type_name("N")
         ->check(count_problem);
-    command
-        .add_option("--grep", arguments.text,
-                    "Print only messages whose body, properties or headers contain TEXT.")
-        ->type_name("TEXT");
+    auto filters = add_message_filter(command, arguments.filter);
+    filters.push_back(add_match_by(command, arguments.filter));
     command
         .add_option("--body-dir", arguments.body_directory,
                     "Write each body to a separate file in this directory.")
@@ -67,7 +66,7 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
             },
             "For programs: serve page requests from standard input.")
         ->needs("--json")
-        ->excludes("--queue", "--from", "--count", "--grep", "--body-dir");
+        ->excludes("--queue", "--from", "--count", "--body-dir");
     command
         .add_option_function<std::string>(
             "--page",
@@ -78,10 +77,28 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
             "For programs: serve one page request, without booting a broker.")
         ->type_name("JSON")
         ->needs("--json")
-        ->excludes("--serve", "--queue", "--from", "--count", "--grep", "--body-dir");
+        ->excludes("--serve", "--queue", "--from", "--count", "--body-dir");
+    for (auto* option : filters) {
+        option->excludes("--serve", "--page");
+    }
     command.add_flag("--boot", arguments.boot,
                      "Read from a broker booted from the backup, not from the queue's files.");
     add_directory_source(command, arguments, add_sandbox(command, arguments.sandbox));
+    add_messages_period(command, arguments);
+}
+
+void validate_messages(const CLI::App&, MessagesArguments& arguments) {
+    check_backup_choice(arguments.backup);
+    check_period(arguments.period);
+    validate_filter(arguments.filter);
+    if (arguments.has_period() && !arguments.backup.is_latest()) {
+        throw Error(ErrorCode::usage, "--since and --until cannot be combined with a backup ID",
+                    "Omit the ID: the period selects the backups.");
+    }
+    if (!arguments.has_period() && !arguments.backup.source.empty()) {
+        throw Error(ErrorCode::usage, "--source needs --since or --until",
+                    "To read a single backup, name its ID.");
+    }
 }
 
 // It reads no backup, and so has no repository.

@@ -56,6 +56,12 @@ void add_retry_lock(CLI::App& command, std::chrono::seconds& retry_lock);
 std::vector<CLI::Option*> add_sandbox(CLI::App& command, SandboxArguments& sandbox);
 // --since and --until, after all other options of `restore`.
 void add_restore_period(CLI::App& restore, PeriodArguments& period);
+// --since, --until and --source, after all other options of `messages`.
+void add_messages_period(CLI::App& messages, MessagesArguments& arguments);
+// `text_option` names the option or positional argument for the search text.
+std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& choice,
+                                             const std::string& text_option = "--grep");
+CLI::Option* add_match_by(CLI::App& command, MessageChoice& choice);
 // For --into with a URL.
 void add_amqp_options(CLI::App& command);
 // After parsing. Stores the URL's vhost in `vhost`, the value of `vhost_option`. Error usage: the
@@ -76,7 +82,9 @@ void validate_definitions(const CLI::App& command, DefinitionsArguments& argumen
 void bind_restore(CLI::App& command, RestoreArguments& arguments);
 void validate_restore(const CLI::App& command, RestoreArguments& arguments);
 void bind_messages(CLI::App& command, MessagesArguments& arguments);
+void validate_messages(const CLI::App& command, MessagesArguments& arguments);
 void bind_search(CLI::App& command, SearchArguments& arguments);
+void validate_search(const CLI::App& command, SearchArguments& arguments);
 void bind_import(CLI::App& command, ImportArguments& arguments);
 void validate_import(const CLI::App& command, ImportArguments& arguments);
 void bind_standby(CLI::App& command, StandbyArguments& arguments);

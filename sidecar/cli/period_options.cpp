@@ -1,5 +1,6 @@
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/parser.hpp"
+#include "sidecar/transfer/messages/content_filter.hpp"
 
 namespace hot_backup {
 namespace {
@@ -31,15 +32,28 @@ void add_restore_period(CLI::App& restore, PeriodArguments& period) {
         ->needs(since);
 }
 
+void add_messages_period(CLI::App& messages, MessagesArguments& arguments) {
+    auto& period = arguments.period;
+    for (auto* limit :
+         {add_limit(messages, "--since", period.since, period.typed,
+                    "Instead of an ID: print each message found in any backup since this time, "
+                    "once. For a stream: the messages written since then."),
+          add_limit(messages, "--until", period.until, period.typed,
+                    "End of the period. Default: now.")}) {
+        limit->excludes("--at", "--boot", "--serve", "--page", "--from-directory");
+    }
+    messages
+        .add_option("--source", arguments.backup.source,
+                    "For a period: the node, cluster, identity or timeline whose backups to read.")
+        ->type_name("NODE");
+}
+
 void bind_search(CLI::App& command, SearchArguments& arguments) {
     add_repository(command, arguments.repository);
-    command
-        .add_option("TEXT", arguments.text,
-                    "String to find in the body, properties or headers. Case-sensitive.")
-        ->required()
-        ->check([](const std::string& text) {
-            return text.empty() ? "the search string is empty" : "";
-        });
+    add_message_filter(command, arguments.filter, "TEXT");
+    add_match_by(command, arguments.filter);
+    command.get_option("TEXT")->check(
+        [](const std::string& text) { return text.empty() ? "the search string is empty" : ""; });
     command
         .add_option("--queue", arguments.queues,
                     "Search only this queue: NAME, VHOST/NAME or a shell pattern. Can be repeated.")
@@ -68,6 +82,16 @@ void bind_search(CLI::App& command, SearchArguments& arguments) {
                     "Another repository that holds parts of a cluster's backups. Can be repeated.")
         ->type_name("DIR")
         ->allow_extra_args(false);
+}
+
+void validate_search(const CLI::App&, SearchArguments& arguments) {
+    check_period(arguments.period);
+    validate_filter(arguments.filter);
+    if (!arguments.filter.filters_content()) {
+        throw Error(
+            ErrorCode::usage, "search needs TEXT or a filter",
+            "Name the text to find, or use --header, --property, --routing-key or --only-ids.");
+    }
 }
 
 }  // namespace hot_backup

@@ -1,4 +1,5 @@
 #include "sidecar/cli/parser.hpp"
+#include "sidecar/transfer/messages/content_filter.hpp"
 
 namespace hot_backup {
 namespace {
@@ -38,22 +39,20 @@ void add_scope(CLI::App& restore, TransferRequest& scope, CLI::Option* into) {
     }
 }
 
-// A part of one queue.
 void add_choice(CLI::App& restore, MessageChoice& choice, CLI::Option* into) {
     auto* numbers = restore.add_option_function<std::string>(
         "--message",
         [&choice](const std::string& text) { choice.numbers = parse_numbers(text).value(); },
         "Restore only these messages of a single queue, such as 3,7,10-20. `messages` prints the "
         "numbers.");
-    numbers->type_name("N,M")->check(numbers_problem);
-    auto* text = restore.add_option("--grep", choice.text,
-                                    "Restore only the messages of a single queue whose body, "
-                                    "properties or headers contain this text.");
-    text->type_name("TEXT");
-    for (auto* option : {numbers, text}) {
+    numbers->type_name("N,M")->check(numbers_problem)->excludes("--all");
+    auto options = add_message_filter(restore, choice);
+    options.push_back(numbers);
+    add_match_by(restore, choice)->needs(into);
+    for (auto* option : options) {
         option->needs(into);
         for (const auto* other :
-             {"--all", "--everything", "--definitions-only", "--delayed", "--delayed-only"}) {
+             {"--everything", "--definitions-only", "--delayed", "--delayed-only"}) {
             option->excludes(restore.get_option(other));
         }
     }
@@ -185,6 +184,7 @@ void bind_restore(CLI::App& command, RestoreArguments& arguments) {
 void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
     check_backup_choice(arguments.backup);
     check_period(arguments.period);
+    validate_filter(arguments.request.messages);
     if (arguments.period.since && !arguments.backup.is_latest()) {
         throw Error(ErrorCode::usage, "--since cannot be combined with a backup ID",
                     "Omit the ID: the period selects the backups.");

@@ -1,4 +1,4 @@
-#include "sidecar/transfer/messages/message_choice.hpp"
+#include "sidecar/transfer/messages/content_filter.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -39,11 +39,11 @@ TEST_CASE("a text is looked for in the body and in what a publisher has written"
                                       "\xA0\0\3a/b\0\0\0\x10\5colorS\0\0\0\5green"s, "the body"};
     for (const char* text : {"body", "a/b", "color", "green"}) {
         CAPTURE(text);
-        CHECK(has_text(message, text));
+        CHECK(hot_backup::ContentFilter({.text = text}).test(message).matches);
     }
     for (const char* text : {"Body", "content_type", "colorS", "exchange"}) {
         CAPTURE(text);
-        CHECK_FALSE(has_text(message, text));
+        CHECK_FALSE(hot_backup::ContentFilter({.text = text}).test(message).matches);
     }
 }
 

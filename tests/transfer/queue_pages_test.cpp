@@ -45,12 +45,13 @@ TEST_CASE("pages of a queue are the same in any order, and it is read no further
     CHECK(queue.read == 21);
     std::mt19937 random(1);
     for (int round = 0; round < 200; ++round) {
-        const PageWish wish{1 + random() % 360, 1 + random() % 30, round % 2 == 0 ? "" : "7"};
-        CAPTURE(wish.from, wish.count, wish.text);
+        const PageWish wish{
+            1 + random() % 360, 1 + random() % 30, {.text = round % 2 == 0 ? "" : "7"}};
+        CAPTURE(wish.from, wish.count, wish.filter.text);
         std::vector<std::string> expected;
         auto next = wish.from;
         for (; next <= 350 && expected.size() < wish.count; ++next) {
-            if (queue.bodies[next - 1].find(wish.text) != std::string::npos) {
+            if (queue.bodies[next - 1].find(wish.filter.text) != std::string::npos) {
                 expected.push_back(queue.bodies[next - 1]);
             }
         }
@@ -68,10 +69,10 @@ TEST_CASE("pages of a queue are the same in any order, and it is read no further
 TEST_CASE("a long body is searched whole and shown in part, and a search can be gone on with") {
     Queue queue;
     queue.bodies = {"first", std::string(4095, 'a') + "ü needle"};
-    const auto hurried = queue.page({.text = "needle"}, false);
+    const auto hurried = queue.page({.filter = {.text = "needle"}}, false);
     CHECK(hurried.at("messages").empty());
     CHECK(hurried.at("next") == 2);
-    const auto message = queue.page({.from = 2, .text = "needle"}).at("messages").at(0);
+    const auto message = queue.page({.from = 2, .filter = {.text = "needle"}}).at("messages").at(0);
     CHECK(message.at("body") == std::string(4095, 'a'));
     CHECK(message.at("body_bytes") == 4104);
     CHECK(message.at("truncated") == true);

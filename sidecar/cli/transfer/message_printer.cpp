@@ -1,7 +1,7 @@
 #include "sidecar/cli/transfer/message_printer.hpp"
 
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/transfer/messages/message_choice.hpp"
+#include "sidecar/transfer/messages/chosen_messages.hpp"
 #include "sidecar/transfer/messages/message_json.hpp"
 
 #include <iostream>
@@ -40,8 +40,8 @@ MessagePrinter::MessagePrinter(const MessagesArguments& wanted, Output& output)
 
 std::uint64_t MessagePrinter::print(MessageSource& reader, const QueueName& queue,
                                     const std::string& place) const {
-    const MessageChoice choice{{{wanted_.from, std::numeric_limits<std::uint64_t>::max()}},
-                               wanted_.text};
+    auto choice = wanted_.filter;
+    choice.numbers = {{wanted_.from, std::numeric_limits<std::uint64_t>::max()}};
     ChosenMessages messages(reader, choice, throw_if_interrupted);
     std::uint64_t printed = 0;
     while (printed != wanted_.count) {
@@ -52,10 +52,16 @@ std::uint64_t MessagePrinter::print(MessageSource& reader, const QueueName& queu
         ++printed;
         if (!print_message(message_json(messages.number(), *message, bodies_ ? &*bodies_ : nullptr),
                            output_)) {
-            return printed;
+            break;
         }
     }
-    if (printed == 0 && wanted_.count != 0) {
+    const auto numbers = wanted_.has_period() ? CaveatNumbers::omitted : CaveatNumbers::shown;
+    for (const auto& text : messages.caveats().warnings(queue, numbers)) {
+        output_.warning(printable(text));
+    }
+    if (printed == 0 && wanted_.has_period()) {
+        output_.note(describe(queue) + " has no matching messages in " + place);
+    } else if (printed == 0 && wanted_.count != 0) {
         output_.note(describe(queue) + " has " + plural(messages.number(), "message", "messages") +
                      " in " + place + ", and none of them matches");
     }

@@ -5,6 +5,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/transfer/line_reader.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/transfer/messages/content_filter.hpp"
 #include "sidecar/transfer/messages/message_spool.hpp"
 #include "sidecar/transfer/messages/queue_pages.hpp"
 #include "sidecar/transfer/source/sandbox_source.hpp"
@@ -15,35 +16,71 @@ namespace {
 constexpr std::uint64_t longest_page = 100;
 constexpr std::chrono::seconds search_time{10};
 
-struct PageQuestion {
-    QueueName queue;
-    PageWish wish;
-};
+std::vector<std::string> page_request_strings(const Fields& fields, const char* key) {
+    std::vector<std::string> strings;
+    for (const auto& item : fields.has(key) ? fields.array(key) : std::vector<JsonValue>()) {
+        const auto text = item.text();
+        if (!text) {
+            throw BadField(std::string("\"") + key + "\" must be an array of strings");
+        }
+        strings.emplace_back(*text);
+    }
+    return strings;
+}
 
-PageQuestion read_question(BackupQueues& files, const std::string& line) try {
+MessageChoice page_request_filter(const Fields& fields) {
+    MessageChoice filter;
+    filter.text = fields.has("grep") ? fields.text("grep") : "";
+    filter.regex = fields.has("regex") && fields.boolean("regex");
+    filter.ignore_case = fields.has("ignore_case") && fields.boolean("ignore_case");
+    filter.headers = page_request_strings(fields, "header");
+    filter.properties = page_request_strings(fields, "property");
+    if (fields.has("routing_key")) {
+        filter.routing_key = fields.text("routing_key");
+    }
+    if (fields.has("only_ids")) {
+        filter.only_ids.emplace(page_request_strings(fields, "only_ids"));
+    }
+    if (fields.has("skip_ids")) {
+        filter.skip_ids.emplace(page_request_strings(fields, "skip_ids"));
+    }
+    if (fields.has("match_by")) {
+        filter.match_by = MessageKey::parse(fields.text("match_by"));
+    }
+    validate_filter(filter);
+    return filter;
+}
+
+OrderedJson page_refusal(const Error& error) {
+    auto refusal = OrderedJson::parse(error_line(error));
+    refusal["message_type"] = "refusal";
+    return refusal;
+}
+
+PageWish read_question(BackupQueues& files, const std::string& line) try {
     const Fields fields = parse_object(line);
     PageWish wish;
     wish.from = fields.has("from") ? fields.number("from") : wish.from;
     wish.count = fields.has("count") ? fields.number("count") : wish.count;
-    wish.text = fields.has("grep") ? fields.text("grep") : "";
+    wish.filter = page_request_filter(fields);
     if (wish.from == 0 || wish.count == 0 || wish.count > longest_page) {
         throw BadField("message numbers start at 1, and a page has 1 to " +
                        std::to_string(longest_page) + " messages");
     }
-    return {find_queue(files, fields.text("queue")), wish};
+    wish.queue = find_queue(files, fields.text("queue"));
+    return wish;
 } catch (const BadField& bad) {
     throw Error(ErrorCode::usage, bad.what());
 }
 
 template <typename Messages>
-OrderedJson page_of(Messages& messages, const PageQuestion& question) {
+OrderedJson page_of(Messages& messages, const PageWish& question) {
     OrderedJson json{{"message_type", "page"},
                      {"vhost", question.queue.vhost},
                      {"queue", question.queue.name},
                      {"booted", false}};
     const auto deadline = std::chrono::steady_clock::now() + search_time;
-    json.update(read_page([&](std::uint64_t position) { return messages.read(position); },
-                          question.wish,
+    json.update(read_page([&](std::uint64_t position) { return messages.read(position); }, question,
                           [&] {
                               throw_if_interrupted();
                               return std::chrono::steady_clock::now() < deadline;
@@ -57,7 +94,7 @@ public:
                   Output& output)
         : backup_(backup), arguments_(arguments), output_(output), files_(files) {}
 
-    OrderedJson answer(const PageQuestion& question) {
+    OrderedJson answer(const PageWish& question) {
         const auto& queue = question.queue;
         if (!spools_.contains(queue)) {
             const auto opened = open_from_files(files_, queue, arguments_.boot, output_);
@@ -118,16 +155,18 @@ void serve_messages(const BackupSet& backup, const MessagesArguments& arguments,
     MessageServer server(backup, files, arguments, output);
     LineReader lines(throw_if_interrupted);
     for (; const auto line = lines.next(); output.finish()) {
-        PageQuestion question;
+        PageWish question;
         try {
             question = read_question(files, *line);
         } catch (const Error& error) {
-            auto refusal = OrderedJson::parse(error_line(error));
-            refusal["message_type"] = "refusal";
-            output.message(refusal);
+            output.message(page_refusal(error));
             continue;
         }
-        output.message(server.answer(question));
+        try {
+            output.message(server.answer(question));
+        } catch (const MatchLimitExceeded& error) {
+            output.message(page_refusal(error));
+        }
     }
 }
 

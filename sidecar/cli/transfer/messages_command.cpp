@@ -6,6 +6,7 @@
 #include "sidecar/cli/transfer/message_printer.hpp"
 #include "sidecar/cli/transfer/message_server.hpp"
 #include "sidecar/cli/transfer/messages_from_directory.hpp"
+#include "sidecar/cli/transfer/messages_of_period.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
 #include "sidecar/transfer/source/queue_gaps.hpp"
@@ -16,6 +17,9 @@ namespace hot_backup {
 ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
     if (!arguments.directory.path.empty()) {
         return messages_from_directory_command(arguments, output);
+    }
+    if (arguments.has_period()) {
+        return messages_of_period_command(arguments, output);
     }
     const auto repositories = open_repositories(arguments.repository);
     const auto id = choose_backup(repositories.front(), arguments.backup.id(), output);

@@ -92,9 +92,7 @@ public:
 
     void predicted(const TransferPlan& plan,
                    const std::map<QueueName, ExpectedCount>& counts) override {
-        const bool filtered = request_.period || request_.non_empty == NonEmptyPolicy::only_missing;
-        print_expected_messages(plan, counts, filtered ? MessageChoice() : request_.messages,
-                                output_);
+        print_expected_messages(plan, counts, request_.messages, output_);
     }
 
     void declared(const TransferPlan& plan, std::uint64_t definitions) override {

@@ -18,13 +18,17 @@ void print_found(const FoundMessage& found, const SearchResult& result, Output& 
     const auto& first = result.backups[found.first_backup];
     const auto& last = result.backups[found.last.backup];
     const auto number = found.last.position + 1;
-    const auto excerpt = replace_invalid_utf8(found.excerpt);
+    const auto excerpt = replace_invalid_utf8(found.excerpt.body);
+    const auto field = replace_invalid_utf8(found.excerpt.field);
     output.line(printable(describe(found.queue)));
     output.line("  first seen  " + sighting_text(first));
     output.line("  last seen   " + sighting_text(last) + ", message " + std::to_string(number));
+    if (!field.empty()) {
+        output.line("  found in    " + printable(field));
+    }
     output.line("  body        " + printable(excerpt) +
-                (found.excerpt.size() < found.body_bytes
-                     ? " (of " + std::to_string(found.body_bytes) + " bytes)"
+                (found.excerpt.body.size() < found.excerpt.body_bytes
+                     ? " (of " + std::to_string(found.excerpt.body_bytes) + " bytes)"
                      : ""));
     output.message({{"message_type", "match"},
                     {"vhost", replace_invalid_utf8(found.queue.vhost)},
@@ -37,7 +41,8 @@ void print_found(const FoundMessage& found, const SearchResult& result, Output& 
                     {"exchange", replace_invalid_utf8(found.exchange)},
                     {"routing_key", replace_invalid_utf8(found.routing_key)},
                     {"body_bytes", found.body_bytes},
-                    {"excerpt", excerpt}});
+                    {"excerpt", excerpt},
+                    {"found_in", field}});
 }
 
 void throw_if_not_all_searched(const std::vector<Error>& errors) {
@@ -80,13 +85,18 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
         output.progress("search", bytes += size, 0);
     };
     const auto result =
-        search_messages(repositories, period, selection, arguments.text, {left_out, before_read});
+        search_messages(repositories, period, selection, arguments.filter, {left_out, before_read});
     for (const auto& found : result.messages) {
         throw_if_interrupted();
         if (Output::reader_left()) {
             return exit_failed;
         }
         print_found(found, result, output);
+    }
+    for (const auto& [queue, caveats] : result.caveats) {
+        for (const auto& text : caveats.warnings(queue, CaveatNumbers::omitted)) {
+            output.warning(printable(text));
+        }
     }
     if (errors.empty()) {
         selection.throw_if_unmatched();
@@ -96,7 +106,8 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
     output.summary({{"messages", result.messages.size()},
                     {"backups", result.backups.size()},
                     {"bytes", bytes},
-                    {"not_searched", errors.size()}});
+                    {"not_searched", errors.size()},
+                    {"warnings", output.warnings()}});
     throw_if_not_all_searched(errors);
     return exit_done;
 }

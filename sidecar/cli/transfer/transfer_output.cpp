@@ -155,7 +155,8 @@ void print_expected_messages(const TransferPlan& plan,
                              const MessageChoice& choice, Output& output) {
     for (const auto& queue : plan.queues) {
         const auto found = messages.find(queue.move.from);
-        const auto text = (choice.is_all() ? "" : "a selection of ") +
+        const bool is_exact = found != messages.end() && !found->second.estimated;
+        const auto text = (is_exact || choice.is_all() ? "" : "a selection of ") +
                           (found == messages.end() ? std::string("an unknown number of")
                                                    : (found->second.estimated ? "about " : "") +
                                                          std::to_string(found->second.messages));

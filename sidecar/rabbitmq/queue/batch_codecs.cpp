@@ -53,10 +53,12 @@ std::string decompress_frames(std::string_view input, std::size_t limit, Step st
     }
 }
 
-std::string decompress_gzip(std::string_view input, std::size_t limit) {
-    constexpr int gzip_format = 16;
+// The values are zlib's windowBits.
+enum class DeflateHeader { none = -MAX_WBITS, zlib = MAX_WBITS, gzip = MAX_WBITS + 16 };
+
+std::string inflate_frames(DeflateHeader header, std::string_view input, std::size_t limit) {
     z_stream stream{};
-    if (inflateInit2_(&stream, MAX_WBITS + gzip_format, ZLIB_VERSION, sizeof stream) != Z_OK) {
+    if (inflateInit2_(&stream, static_cast<int>(header), ZLIB_VERSION, sizeof stream) != Z_OK) {
         throw std::bad_alloc();
     }
     const std::unique_ptr<z_stream, decltype(&inflateEnd)> cleanup(&stream, inflateEnd);
@@ -157,7 +159,7 @@ std::string decompress_batch(BatchCodec codec, std::string_view input, std::size
             require_batch_within(input.size(), limit);
             return std::string(input);
         case BatchCodec::gzip:
-            return decompress_gzip(input, limit);
+            return inflate_frames(DeflateHeader::gzip, input, limit);
         case BatchCodec::snappy:
             return decompress_snappy(input, limit);
         case BatchCodec::lz4:
@@ -167,6 +169,16 @@ std::string decompress_batch(BatchCodec codec, std::string_view input, std::size
     }
     throw Error(ErrorCode::failed,
                 "it has the user-defined codec " + std::to_string(static_cast<int>(codec)));
+}
+
+std::string decompress_deflate(std::string_view input, std::size_t limit) {
+    if (input.starts_with("\x1F\x8B")) {
+        return inflate_frames(DeflateHeader::gzip, input, limit);
+    }
+    // RFC 1950, section 2.2.
+    const bool is_zlib = input.size() >= 2 && (input[0] & 0x0F) == Z_DEFLATED &&
+                         from_big_endian(input.substr(0, 2)) % 31 == 0;
+    return inflate_frames(is_zlib ? DeflateHeader::zlib : DeflateHeader::none, input, limit);
 }
 
 }  // namespace hot_backup

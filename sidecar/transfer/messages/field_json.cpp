@@ -412,4 +412,14 @@ std::string table_bytes(const OrderedJson& json) {
     return table;
 }
 
+std::string scalar_field_text(std::string_view field) {
+    if (field.starts_with('S') || field.starts_with('x')) {
+        return std::string(FieldReader(field.substr(1)).long_string());
+    }
+    FieldReader reader(field);
+    const auto json = value_json(reader, 0);
+    const auto& value = json.is_object() ? json.front() : json;
+    return value.is_string() ? value.get<std::string>() : to_line(value);
+}
+
 }  // namespace hot_backup

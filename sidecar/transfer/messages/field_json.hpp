@@ -47,4 +47,8 @@ OrderedJson table_json(std::string_view table);
 // Error failed: says what is wrong.
 std::string table_bytes(const OrderedJson& json);
 
+// An encoded value other than a table or an array: the bytes of a string or byte array, or else its
+// JSON without the type. Error failed: it is malformed.
+std::string scalar_field_text(std::string_view field);
+
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
 #include "sidecar/transfer/messages/message_choice.hpp"
 
-#include "sidecar/transfer/messages/properties_json.hpp"
+#include "sidecar/base/checksum.hpp"
+#include "sidecar/rabbitmq/message/field_bytes.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -8,8 +9,6 @@
 
 namespace hot_backup {
 namespace {
-
-constexpr std::uint64_t poll_each = 1000;
 
 std::optional<std::uint64_t> parse_number(std::string_view text) {
     std::uint64_t number = 0;
@@ -26,19 +25,29 @@ std::optional<NumberRange> parse_range(std::string_view text) {
                                             : std::nullopt;
 }
 
-// In the texts of JSON, and in the names that somebody has given: those of the headers.
-bool is_in(const OrderedJson& json, const std::string& text) {
-    if (json.is_object()) {
-        return std::ranges::any_of(json.items(), [&](const auto& item) {
-            const bool is_type = item.key().starts_with('$');
-            return (!is_type && item.key().find(text) != std::string::npos) ||
-                   is_in(item.value(), text);
-        });
+// Encodes the options that version 1.0.0 lacked. Empty if none is set.
+std::string encode_filter_options(const MessageChoice& choice) {
+    std::string bytes;
+    const auto add = [&](char tag, const std::vector<std::string>& values) {
+        for (const auto& value : values) {
+            bytes += sized_field(tag, value);
+        }
+    };
+    bytes += choice.regex ? "r" : "";
+    bytes += choice.ignore_case ? "i" : "";
+    bytes += choice.routing_key ? sized_field('k', *choice.routing_key) : "";
+    bytes += choice.match_by ? sized_field('m', choice.match_by->text()) : "";
+    for (auto [tag, conditions] : {std::pair('h', choice.headers), {'p', choice.properties}}) {
+        std::ranges::sort(conditions);
+        add(tag, conditions);
     }
-    if (json.is_array()) {
-        return std::ranges::any_of(json, [&](const auto& item) { return is_in(item, text); });
+    for (const auto& [tag, ids] : {std::pair('o', choice.only_ids), {'s', choice.skip_ids}}) {
+        if (ids) {
+            bytes += tag;
+            add('=', ids->sorted());
+        }
     }
-    return json.is_string() && json.get_ref<const std::string&>().find(text) != std::string::npos;
+    return bytes;
 }
 
 }  // namespace
@@ -47,6 +56,9 @@ std::string to_text(const MessageChoice& choice) {
     std::string text;
     for (const auto& [first, last] : choice.numbers) {
         text += (text.empty() ? "" : ",") + std::to_string(first) + "-" + std::to_string(last);
+    }
+    if (const auto options = encode_filter_options(choice); !options.empty()) {
+        text += " filter " + checksum(options).hex();
     }
     return choice.text.empty() ? text : text + " with " + choice.text;
 }
@@ -77,45 +89,15 @@ std::optional<std::vector<NumberRange>> parse_numbers(const std::string& text) {
     return apart;
 }
 
-bool has_text(const Message& message, const std::string& text) {
-    if (message.body.find(text) != std::string::npos) {
-        return true;
+std::optional<Error> find_absent_number(const MessageChoice& choice, const QueueName& queue,
+                                        std::uint64_t count) {
+    if (choice.numbers.empty() || choice.numbers.back().first <= count) {
+        return std::nullopt;
     }
-    // What is in no byte of the properties need not be looked for in their fields.
-    return message.properties.find(text) != std::string::npos &&
-           std::ranges::any_of(properties_json(message.properties),
-                               [&](const auto& value) { return is_in(value, text); });
-}
-
-ChosenMessages::ChosenMessages(MessageSource& reader, const MessageChoice& choice,
-                               std::function<void()> poll)
-    : reader_(reader), choice_(choice), poll_(std::move(poll)) {}
-
-std::optional<Message> ChosenMessages::next() {
-    const auto& numbers = choice_.numbers;
-    for (;;) {
-        while (range_ < numbers.size() && numbers[range_].last <= number_) {
-            ++range_;
-        }
-        if (!numbers.empty() && range_ == numbers.size()) {
-            return std::nullopt;
-        }
-        if (!numbers.empty() && number_ + 1 < numbers[range_].first) {
-            number_ += reader_.skip(numbers[range_].first - number_ - 1);
-        }
-        auto message = reader_.next();
-        if (!message) {
-            return std::nullopt;
-        }
-        ++number_;
-        if ((numbers.empty() || numbers[range_].first <= number_) &&
-            (choice_.text.empty() || has_text(*message, choice_.text))) {
-            return message;
-        }
-        if (number_ % poll_each == 0) {
-            poll_();
-        }
-    }
+    return Error(ErrorCode::failed,
+                 describe(queue) + " of the backup has " + std::to_string(count) +
+                     " messages, and no message " + std::to_string(choice.numbers.back().first),
+                 "`rabbitmq-hot-backup messages` shows them with their numbers.");
 }
 
 }  // namespace hot_backup

@@ -1,54 +1,54 @@
-// Which messages of a queue are meant: by their place in it, and by what is in them.
+// Message choice: selects messages of a queue by position and by content.
 #pragma once
 
-#include "sidecar/rabbitmq/message/message_source.hpp"
+#include "sidecar/base/error.hpp"
+#include "sidecar/rabbitmq/message/message_key.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/transfer/messages/id_list.hpp"
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace hot_backup {
 
-// Places in a queue, both included. The first message has number 1.
+// Positions in a queue, inclusive. The first message has number 1.
 struct NumberRange {
     std::uint64_t first = 1;
     std::uint64_t last = 1;
 };
 
+// A message must meet all conditions: docs/messages.md, "Filter messages".
 struct MessageChoice {
-    std::vector<NumberRange> numbers;  // in their order, apart from each other; none: all
-    std::string text;  // is in the body, the properties or the headers; empty: whatever is there
+    std::vector<NumberRange> numbers = {};  // sorted and disjoint; empty: all
+    std::string text = {};                  // empty: any
+    bool regex = false;
+    bool ignore_case = false;
+    std::vector<std::string> headers = {};     // NAME=VALUE
+    std::vector<std::string> properties = {};  // NAME=VALUE
+    std::optional<std::string> routing_key = {};
+    std::optional<IdList> only_ids = {};
+    std::optional<IdList> skip_ids = {};
+    // Where the IDs are, by default in message_id. If set, it also decides which messages are
+    // equal.
+    std::optional<MessageKey> match_by = {};
 
-    bool is_all() const noexcept { return numbers.empty() && text.empty(); }
+    bool filters_content() const noexcept {
+        return !text.empty() || !headers.empty() || !properties.empty() || routing_key ||
+               only_ids || skip_ids;
+    }
+    bool is_all() const noexcept { return numbers.empty() && !filters_content(); }
 };
 
-// The same for the same choice, whatever its order was; empty for all messages.
+// Identifies the choice in a journal, regardless of the order of options. Empty for the default.
 std::string to_text(const MessageChoice& choice);
 
-// "3,7,10-20", in any order. Nothing when that is not what it is.
+// Parses "3,7,10-20", in any order. Nothing if it is invalid.
 std::optional<std::vector<NumberRange>> parse_numbers(const std::string& text);
 
-bool has_text(const Message& message, const std::string& text);
-
-// Reads a queue and gives what was chosen of it.
-class ChosenMessages final : public MessageSource {
-public:
-    // `poll` is called now and then while messages are passed over. All outlive the object.
-    ChosenMessages(MessageSource& reader, const MessageChoice& choice, std::function<void()> poll);
-
-    // The next one; nothing when there are no more. Errors as of MessageSource::next().
-    std::optional<Message> next() override;
-    // Of the one that next() gave. Behind the end, of the last one of the queue that was read.
-    std::uint64_t number() const noexcept { return number_; }
-
-private:
-    MessageSource& reader_;
-    const MessageChoice& choice_;
-    std::function<void()> poll_;
-    std::uint64_t number_ = 0;
-    std::size_t range_ = 0;  // the first one that does not end before the message
-};
+// The error for a range that starts after the last of a queue's `count` messages, if there is one.
+std::optional<Error> find_absent_number(const MessageChoice& choice, const QueueName& queue,
+                                        std::uint64_t count);
 
 }  // namespace hot_backup

@@ -95,14 +95,21 @@ void append_property(const Property& property, const OrderedJson& value, std::st
 
 void check_property_name(const std::string& name) {
     if (std::ranges::find(all_properties, name, &Property::name) == all_properties.end()) {
-        std::vector<std::string> names;
-        std::ranges::transform(all_properties, std::back_inserter(names), &Property::name);
         throw_invalid_message("unknown property " + json_excerpt(name) + "; expected one of " +
-                              joined(names, ", "));
+                              joined(basic_property_names(), ", "));
     }
 }
 
 }  // namespace
+
+const std::vector<std::string>& basic_property_names() {
+    static const auto names = [] {
+        std::vector<std::string> list;
+        std::ranges::transform(all_properties, std::back_inserter(list), &Property::name);
+        return list;
+    }();
+    return names;
+}
 
 OrderedJson properties_json(std::string_view properties) {
     auto json = OrderedJson::object();

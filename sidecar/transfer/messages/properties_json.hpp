@@ -5,8 +5,12 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace hot_backup {
+
+// In the order of their encoding.
+const std::vector<std::string>& basic_property_names();
 
 // An object with the properties that are set. Error failed: the bytes are malformed.
 OrderedJson properties_json(std::string_view properties);

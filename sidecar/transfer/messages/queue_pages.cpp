@@ -1,7 +1,7 @@
 #include "sidecar/transfer/messages/queue_pages.hpp"
 
 #include "sidecar/base/text.hpp"
-#include "sidecar/transfer/messages/message_choice.hpp"
+#include "sidecar/transfer/messages/filter_caveats.hpp"
 #include "sidecar/transfer/messages/message_json.hpp"
 
 namespace hot_backup {
@@ -33,16 +33,19 @@ OrderedJson read_page(const MessageAt& message_at, const PageWish& wish,
                       const std::function<bool()>& goes_on) {
     OrderedJson json{{"messages", OrderedJson::array()}, {"next", nullptr}};
     auto& messages = json["messages"];
+    const ContentFilter filter(wish.filter);
+    FilterCaveats caveats;
     for (auto number = wish.from; auto message = message_at(number - 1); ++number) {
         if (number > wish.from &&
-            (messages.size() >= wish.count || (!goes_on() && !wish.text.empty()))) {
+            (messages.size() >= wish.count || (!goes_on() && wish.filter.filters_content()))) {
             json["next"] = number;
             break;
         }
-        if (has_text(*message, wish.text)) {
+        if (caveats.record(filter.test(*message), number)) {
             messages.push_back(preview(number, std::move(*message)));
         }
     }
+    json["warnings"] = caveats.warnings(wish.queue, CaveatNumbers::shown);
     return json;
 }
 

@@ -135,7 +135,7 @@ private:
         };
         return std::make_unique<PeriodSource>(
             repositories_, files_,
-            PeriodSource::Options{*period_, scope_.selection, request_.messages.text, left_out});
+            PeriodSource::Options{*period_, scope_.selection, request_.messages, left_out});
     }
 
     void make_plan() {
@@ -145,9 +145,10 @@ private:
             limit_to_amqp(plan_);
         }
         planned_at_ = std::chrono::steady_clock::now();
-        // The target's delayed messages cannot be compared with the backup's.
+        // The target's delayed messages cannot be compared with the backup's, nor can a dry
+        // run filter them.
         for (auto& delayed : plan_.delayed) {
-            delayed.wanted = delayed.wanted && !only_missing();
+            delayed.wanted = delayed.wanted && !only_missing() && request_.messages.is_all();
         }
     }
 
@@ -155,10 +156,10 @@ private:
         if (only_missing()) {
             require_live_messages(*target_);
         }
-        if (!request_.messages.is_all() &&
+        if (!request_.messages.numbers.empty() &&
             (plan_.queues.size() != 1 || !plan_.whole_vhosts.empty())) {
             throw Error(ErrorCode::usage,
-                        "--message and --grep apply to one queue, but " +
+                        "--message applies to one queue, but " +
                             std::to_string(plan_.queues.size()) + " were selected",
                         "Name one with --queue.");
         }
@@ -214,12 +215,49 @@ private:
 
     std::uint64_t count_to_deliver(const PlannedQueue& queue) {
         const auto& name = queue.move.from;
-        if (!only_missing()) {
-            return period_ ? count_remaining(*source_->open(name, poll_))
-                           : survey_.readable.at(name).messages;
+        if (!period_) {
+            const auto total = survey_.readable.at(name).messages;
+            if (const auto error = find_absent_number(request_.messages, name, total)) {
+                throw Error(*error);
+            }
+            if (!only_missing() && request_.messages.is_all()) {
+                return total;
+            }
         }
         const auto reader = source_->open(name, poll_);
         ChosenMessages chosen(*reader, request_.messages, poll_);
+        const auto count = only_missing() ? count_missing(queue, chosen) : count_remaining(chosen);
+        if (request_.dry_run) {
+            warn_of_caveats(name, chosen.caveats());
+        }
+        return count;
+    }
+
+    void warn_of_caveats(const QueueName& queue, const FilterCaveats& caveats) {
+        for (const auto& text :
+             caveats.warnings(queue, period_ ? CaveatNumbers::omitted : CaveatNumbers::shown)) {
+            listener_.warning(text);
+        }
+    }
+
+    // An expression that exceeds its limit must do so before the first delivery: the corrected
+    // command would not resume this one.
+    void try_regex() {
+        for (const auto& [queue, counts] : survey_.readable) {
+            const auto reader = source_->open(queue, poll_);
+            ChosenMessages chosen(*reader, request_.messages, poll_);
+            try {
+                count_remaining(chosen);
+            } catch (const Error& error) {
+                // The delivery reports corruption, and continues with the other queues.
+                if (error.code() != ErrorCode::damaged) {
+                    throw;
+                }
+            }
+        }
+    }
+
+    std::uint64_t count_missing(const PlannedQueue& queue, MessageSource& chosen) {
         MissingMessages missing(
             chosen,
             read_fingerprints(*target_->plugin(), queue.move, queue.type, backup_.rabbitmq_version),
@@ -275,6 +313,9 @@ private:
         apply_non_empty_policy();
         pins_.persist(journal_location().name);
         survey();
+        if (request_.messages.regex) {
+            try_regex();
+        }
         if (period_) {
             record_period();
         }
@@ -423,6 +464,7 @@ private:
             }
         }
         listener_.delivered(outcome);
+        warn_of_caveats(outcome.move.from, outcome.caveats);
         if (target_->plugin() == nullptr && outcome.earlier > 0 && outcome.type != "stream") {
             warn_if_emptied(outcome);
         }

@@ -28,7 +28,7 @@ JournalLocation locate_journal(const RestoreRequest& request, const Repository& 
     if (scope.to_vhost) {
         key.push_back(*scope.to_vhost);
     }
-    if (!request.messages.is_all()) {
+    if (!to_text(request.messages).empty()) {
         key.push_back({{"messages", to_text(request.messages)}});
     }
     if (scope.delayed_only) {

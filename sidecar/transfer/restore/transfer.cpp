@@ -132,18 +132,14 @@ private:
         outcome_.converted = delivery.transport().converted();
         outcome_.renamed = delivery.transport().renamed();
         outcome_.present = missing ? std::optional(missing->present()) : std::nullopt;
+        outcome_.caveats = chosen.caveats();
         outcome_.audit = audit.finish();
         check_numbers(queue.move.from, chosen.number());
     }
 
-    // Each place that was named has to be there; the end of a range may be behind the last one.
     void check_numbers(const QueueName& queue, std::uint64_t count) const {
-        if (!choice_.numbers.empty() && choice_.numbers.back().first > count) {
-            throw Error(ErrorCode::failed,
-                        describe(queue) + " of the backup has " + std::to_string(count) +
-                            " messages, and no message " +
-                            std::to_string(choice_.numbers.back().first),
-                        "`rabbitmq-hot-backup messages` shows them with their numbers.");
+        if (const auto error = find_absent_number(choice_, queue, count)) {
+            throw Error(*error);
         }
     }
 

@@ -14,7 +14,7 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/transfer/definitions/missing_definitions.hpp"
 #include "sidecar/transfer/definitions/queue_notice.hpp"
-#include "sidecar/transfer/messages/message_choice.hpp"
+#include "sidecar/transfer/messages/chosen_messages.hpp"
 #include "sidecar/transfer/messages/missing_messages.hpp"
 #include "sidecar/transfer/restore/journal.hpp"
 #include "sidecar/transfer/restore/stream_outcome.hpp"
@@ -118,7 +118,7 @@ struct TransferSources {
 
 struct TransferOptions {
     std::uint64_t rate_limit = 0;  // bytes of messages a second; 0: none
-    MessageChoice messages = {};   // of the one queue
+    MessageChoice messages = {};
     // Only messages that the target's queue lacks. The journal then has to be a new one.
     bool missing = false;
 };
@@ -141,6 +141,7 @@ struct QueueOutcome {
     std::optional<PresentCounts> present = {};
     AuditResult audit = {};                    // of this run
     std::optional<StreamOutcome> stream = {};  // none if an earlier run has finished it
+    FilterCaveats caveats = {};
 };
 
 class TransferListener {

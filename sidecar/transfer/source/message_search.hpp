@@ -1,6 +1,7 @@
-// Message search: finds the messages that have a text, across the queues and backups of a period.
+// Message search: finds the messages that match a filter in the queues and backups of a period.
 #pragma once
 
+#include "sidecar/transfer/messages/filter_caveats.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 
 namespace hot_backup {
@@ -12,12 +13,13 @@ struct FoundMessage {
     std::string exchange;
     std::string routing_key;
     std::uint64_t body_bytes = 0;
-    std::string excerpt;  // some 200 bytes of the body: around the text, or else its beginning
+    MatchExcerpt excerpt;
 };
 
 struct SearchResult {
     std::vector<FoundMessage> messages;         // in the order of their first appearance
     std::vector<PeriodReader::Backup> backups;  // that were read, as the messages count them
+    std::map<QueueName, FilterCaveats> caveats;
 };
 
 struct SearchCallbacks {
@@ -25,9 +27,9 @@ struct SearchCallbacks {
     BackupDirectory::BeforeRead before_read;
 };
 
-// Matches like has_text().
+// Throws like ContentFilter.
 SearchResult search_messages(const std::vector<Repository>& repositories, const Period& period,
-                             PeriodSelection& selection, const std::string& text,
+                             PeriodSelection& selection, const MessageChoice& choice,
                              const SearchCallbacks& callbacks);
 
 }  // namespace hot_backup

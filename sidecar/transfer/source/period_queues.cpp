@@ -1,7 +1,7 @@
 #include "sidecar/transfer/source/period_queues.hpp"
 
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/transfer/messages/message_choice.hpp"
+#include "sidecar/transfer/messages/content_filter.hpp"
 
 #include <algorithm>
 #include <set>
@@ -149,8 +149,11 @@ std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const 
             std::erase_if(chosen, [&](const QueueName& other) { return other != queue; });
             return chosen;
         };
-    if (const auto& text = options_.text; !text.empty()) {
-        callbacks.accepts = [text](const Message& message) { return has_text(message, text); };
+    if (options_.filter.filters_content()) {
+        callbacks.accepts =
+            [filter = std::make_shared<ContentFilter>(options_.filter)](const Message& message) {
+                return !filter->test(message).is_clear_miss();
+            };
     }
     callbacks.left_out = options_.left_out;
     callbacks.before_read = [poll](std::uint64_t) { poll(); };

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "sidecar/contents/period_reader.hpp"
+#include "sidecar/transfer/messages/message_choice.hpp"
 #include "sidecar/transfer/source/queue_source.hpp"
 #include "sidecar/transfer/source/selection.hpp"
 
@@ -39,7 +40,8 @@ public:
     struct Options {
         Period period;
         Selection selection;
-        std::string text;                            // as in MessageChoice
+        // Only clear misses are omitted, so that ChosenMessages counts each caveat once.
+        MessageChoice filter;
         std::function<void(const Error&)> left_out;  // a backup or queue cannot be read
     };
 

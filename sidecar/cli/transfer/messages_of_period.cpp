@@ -1,0 +1,50 @@
+#include "sidecar/cli/transfer/messages_of_period.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/reader_pins.hpp"
+#include "sidecar/cli/transfer/message_printer.hpp"
+#include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/transfer/source/period_queues.hpp"
+#include "sidecar/transfer/source/queue_gaps.hpp"
+
+namespace hot_backup {
+
+ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& output) {
+    const auto repositories = open_repositories(arguments.repository);
+    const auto period = choose_period(
+        repositories.front(), arguments.period, arguments.backup.source,
+        [] { return RestoreDestination(); }, output);
+    ReaderPins pins("messages", output, ReaderPins::Report::warning_only);
+    pins.add(repositories, period.all_backups());
+    Selection selection;
+    selection.queues = {arguments.queue};
+    if (arguments.vhost) {
+        selection.vhosts = {*arguments.vhost};
+    }
+    const auto backup =
+        find_backup_set(repositories, find_definitions(repositories, period, selection));
+    BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
+    const auto queue = find_queue(files, arguments.queue, arguments.vhost);
+    const auto warn = [&](const std::string& text) { output.warning(printable(text)); };
+    QueueGaps(backup, warn).warn_of_omissions(queue);
+
+    Failures failures;
+    const auto left_out = [&](const Error& error) {
+        failures.push_back(error);
+        warn(error.what());
+    };
+    PeriodSource source(repositories, files, {period, selection, arguments.filter, left_out});
+    const auto printed = MessagePrinter(arguments, output)
+                             .print(*source.open(queue, throw_if_interrupted), queue, "the period");
+    output.summary({{"backups", period.backups},
+                    {"vhost", queue.vhost},
+                    {"queue", queue.name},
+                    {"messages", printed},
+                    {"booted", false},
+                    {"warnings", output.warnings()}});
+    throw_if_incomplete(failures);
+    return exit_done;
+}
+
+}  // namespace hot_backup

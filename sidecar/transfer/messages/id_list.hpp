@@ -1,0 +1,30 @@
+// ID list: the message IDs of --only-ids and --skip-ids.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace hot_backup {
+
+// Immutable, and cheap to copy.
+class IdList {
+public:
+    explicit IdList(std::vector<std::string> ids);
+
+    bool contains(const std::string& id) const;
+    // Without duplicates.
+    const std::vector<std::string>& sorted() const noexcept { return *ids_; }
+
+private:
+    std::shared_ptr<const std::vector<std::string>> ids_;
+};
+
+// One ID per line, bare or as a JSON string. Error usage: the file is unreadable, or a line looks
+// like anything else, such as a row of a table. A misread ID would silently match no message.
+std::vector<std::string> read_id_file(const std::string& path);
+// The same for the content of the file at `path`.
+std::vector<std::string> parse_id_file(std::string_view content, const std::string& path);
+
+}  // namespace hot_backup
