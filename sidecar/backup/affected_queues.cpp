@@ -10,12 +10,12 @@ namespace {
 
 // docs/internals/format.md, `affected`. Mirrors of a classic queue do not vote: what counts is its
 // leader.
-std::string effect_of(std::string_view type, std::uint64_t present, std::uint64_t members,
+std::string effect_of(const AnyQueueType& type, std::uint64_t present, std::uint64_t members,
                       bool has_leader) {
     if (present == 0) {
         return "lost";
     }
-    const bool complete = type == "classic" ? has_leader : 2 * present > members;
+    const bool complete = type == QueueType::classic ? has_leader : 2 * present > members;
     return complete ? "degraded" : "no_quorum";
 }
 
@@ -38,7 +38,7 @@ std::vector<AffectedQueue> affected_queues(Snapshot& snapshot,
         const auto present = placement.members.size() - absent;
         affected.push_back({.vhost = replace_invalid_utf8(queue.resource.vhost),
                             .name = replace_invalid_utf8(queue.resource.name),
-                            .type = std::string(queue.type),
+                            .type = queue.type.name(),
                             .leader = placement.leader,
                             .members = placement.members,
                             .present = present,

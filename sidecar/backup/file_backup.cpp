@@ -150,7 +150,7 @@ void write_found_queues(BackupWriter& writer, CheckedNode& checked, Summary& sum
         }
         if (queue.messages() > 0) {
             warnings.push_back(describe(found.name) + " also has the files of a " +
-                               queue.found->type + " queue, whose messages (" +
+                               queue_type_name(queue.found->type) + " queue, whose messages (" +
                                std::to_string(queue.messages()) + ") cannot be restored");
         }
     }

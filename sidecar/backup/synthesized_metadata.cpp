@@ -53,8 +53,9 @@ erlang::Term exchange_record(std::string_view vhost, const StandardExchange& exc
 erlang::Term arguments_term(const FoundQueue& queue) {
     using namespace erlang;
     std::vector<Term> rows;
-    if (queue.type != "classic") {
-        rows.push_back(tuple({binary("x-queue-type"), atom("longstr"), binary(queue.type)}));
+    if (queue.type != QueueType::classic) {
+        rows.push_back(
+            tuple({binary("x-queue-type"), atom("longstr"), binary(queue_type_name(queue.type))}));
     }
     if (queue.max_priority) {
         rows.push_back(tuple({binary("x-max-priority"), atom("long"), Term(*queue.max_priority)}));
@@ -72,8 +73,9 @@ erlang::Term queue_record(const FoundQueue& queue, const std::string& node) {
         atom("none"),                                                    // exclusive_owner
         arguments_term(queue), tuple({atom("undefined"), atom(node)})};  // its process
     fields.resize(type_position, atom("undefined"));
-    fields.push_back(atom("rabbit_" + queue.type + "_queue"));
-    fields.push_back(queue.type == "stream" ? map({{"name", binary(queue.stream)}}) : map({}));
+    fields.push_back(atom(queue_type_module(queue.type)));
+    fields.push_back(queue.type == QueueType::stream ? map({{"name", binary(queue.stream)}})
+                                                     : map({}));
     return tuple(std::move(fields));
 }
 

@@ -109,7 +109,7 @@ ServedQueue served_queue(const MapFields& fields) {
     ServedQueue queue;
     queue.vhost = fields.text("vhost");
     queue.name = fields.text("name");
-    queue.type = fields.text("type");
+    queue.type = AnyQueueType::from_name(fields.text("type"));
     queue.state = fields.text("state");
     queue.nodes = fields.find("nodes") ? fields.texts("nodes") : std::vector<std::string>{};
     queue.ready = fields.optional_count("ready");

@@ -8,6 +8,7 @@
 #include "erlang_port/connection.hpp"
 #include "sidecar/base/notice.hpp"
 #include "sidecar/definitions/queue_statistics.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/manifest.hpp"
 #include "sidecar/repository/format/node_state.hpp"
@@ -134,7 +135,7 @@ struct StreamCounts {
 struct ServedQueue {
     std::string vhost;
     std::string name;
-    std::string type;   // as Queue::type
+    AnyQueueType type;
     std::string state;  // "running", or why it does not serve: "down", "crashed", "no_answer", ...
     // Where its members are; of a classic queue, where it itself is. None where nobody knows.
     std::vector<std::string> nodes = {};

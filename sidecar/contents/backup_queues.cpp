@@ -143,7 +143,7 @@ std::unique_ptr<BackupQueue> BackupQueues::messages_of(const QueueName& queue,
                                                        std::shared_ptr<QueueContents> contents) {
     return std::make_unique<BackupQueue>(
         std::move(contents),
-        definition_of(queue).type == "stream" ? std::optional(queue.name) : std::nullopt,
+        definition_of(queue).type == QueueType::stream ? std::optional(queue.name) : std::nullopt,
         RabbitmqVersion::of(backup_.rabbitmq_version).value_or(RabbitmqVersion{}));
 }
 
@@ -161,15 +161,14 @@ Lifecycle BackupQueues::lifecycle(const QueueName& queue) try {
     const auto& definition = definition_of(queue);
     const auto& placement = definition.placement;
     // The records of a backup that is not bootable were derived from its files.
-    if ((definition.type != "quorum" && definition.type != "stream") ||
-        backup_.with_metadata().summary.not_bootable) {
+    if (!definition.type.is_replicated() || backup_.with_metadata().summary.not_bootable) {
         return Lifecycle::present;
     }
     const auto members = members_of(placement);
     auto state = is_majority(members.size(), placement.members.size()) ? Lifecycle::absent
                                                                        : Lifecycle::present;
     for (auto* member : members) {
-        state = std::max(state, definition.type == "quorum"
+        state = std::max(state, definition.type == QueueType::quorum
                                     ? member->lifecycles.of_quorum_queue(queue, placement)
                                     : member->lifecycles.of_stream(placement));
     }
@@ -193,20 +192,21 @@ std::map<QueueName, Lifecycle> BackupQueues::irregular_lifecycles() {
 
 bool BackupQueues::is_stream(const QueueName& queue) {
     const auto definition = definitions().find(queue);
-    return definition != definitions().end() && definition->second.type == "stream";
+    return definition != definitions().end() && definition->second.type == QueueType::stream;
 }
 
 Digest BackupQueues::fingerprint(const QueueName& queue, bool with_shared_store) {
     const auto& [type, placement, max_priority] = definition_of(queue);
     Checksum sum;
-    sum.update(type);
-    const auto members = members_of(
-        type == "classic" ? Placement{placement.leader, {placement.leader}, {}} : placement);
+    sum.update(type.name());
+    const auto members =
+        members_of(type == QueueType::classic ? Placement{placement.leader, {placement.leader}, {}}
+                                              : placement);
     for (auto* member : members) {
         sum.update("\n");
-        if (type == "quorum") {
+        if (type == QueueType::quorum) {
             member->quorum_queues.add_fingerprint(sum, queue.vhost, queue.name);
-        } else if (type == "stream") {
+        } else if (type == QueueType::stream) {
             add_fingerprint(sum, member->directory, "stream/" + placement.directory);
         } else {
             for (const auto& directory :
@@ -229,7 +229,7 @@ const std::map<QueueName, BackupQueues::Definition>& BackupQueues::definitions()
             const auto found = queue_of(record);
             all.insert_or_assign(
                 QueueName{std::string(found.resource.vhost), std::string(found.resource.name)},
-                Definition{std::string(found.type), placement_of(record), max_priority_of(found)});
+                Definition{found.type, placement_of(record), max_priority_of(found)});
         });
         definitions_ = std::move(all);
     }
@@ -273,10 +273,10 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
                                                            const Definition& definition,
                                                            bool with_transient) try {
     const auto& [type, placement, max_priority] = definition;
-    if (placement.leader.empty() && (type == "classic" || placement.members.empty())) {
+    if (placement.leader.empty() && (type == QueueType::classic || placement.members.empty())) {
         throw UnsupportedQueue("its definition does not name its node");
     }
-    if (type == "classic") {
+    if (type == QueueType::classic) {
         const auto leader = members_of({placement.leader, {placement.leader}, {}});
         if (!leader.empty()) {
             return open_classic_queue(leader.front()->directory, queue.vhost, queue.name,
@@ -287,8 +287,8 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
         }
         throw too_few_members(placement.members);
     }
-    if (type != "quorum" && type != "stream") {
-        throw UnsupportedQueue("its type " + type + " is unknown");
+    if (!type.supported()) {
+        throw UnsupportedQueue("its type " + type.name() + " is unknown");
     }
     return open_replicated(queue, definition);
 } catch (const UnsupportedQueue& unsupported) {
@@ -314,7 +314,7 @@ std::unique_ptr<QueueContents> BackupQueues::open_replicated(const QueueName& qu
     if (!is_majority(logs.size(), placement.members.size())) {
         throw too_few_members(placement.members);
     }
-    const bool is_quorum = definition.type == "quorum";
+    const bool is_quorum = definition.type == QueueType::quorum;
     std::unique_ptr<QueueContents> contents;
     try {
         contents = is_quorum ? open_quorum_queue(logs, queue.vhost, queue.name)

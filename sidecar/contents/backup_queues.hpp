@@ -9,6 +9,7 @@
 #include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/rabbitmq/queue/ra_log.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 
@@ -89,7 +90,7 @@ public:
 
 private:
     struct Definition {
-        std::string type;
+        AnyQueueType type;
         Placement placement;
         std::optional<std::int64_t> max_priority;
     };

@@ -19,10 +19,10 @@ CheckedNode::CheckedNode(const std::filesystem::path& directory, std::string nod
       quorum_queues_(std::in_place, files_, node_) {}
 
 std::unique_ptr<QueueContents> CheckedNode::open(const FoundQueue& queue) {
-    if (queue.type == "classic") {
+    if (queue.type == QueueType::classic) {
         return open_classic_queue(files_, queue.name.vhost, queue.name.name, queue.max_priority);
     }
-    if (queue.type == "stream") {
+    if (queue.type == QueueType::stream) {
         return open_stream(std::array<DataDirectory*, 1>{&files_}, queue.stream);
     }
     return open_quorum_queue(std::array{&quorum_queues_.value()}, queue.name.vhost,
@@ -45,7 +45,7 @@ std::optional<QueueCounts> CheckedNode::counts(const FoundQueue& queue) {
 void CheckedNode::rebuild_declined_queues() {
     std::vector<FoundQueue*> declined;
     for (auto& queue : findings_.queues) {
-        if (queue.type == "quorum" && !counts(queue)) {
+        if (queue.type == QueueType::quorum && !counts(queue)) {
             declined.push_back(&queue);
         }
     }

@@ -31,13 +31,13 @@ std::unique_ptr<QueueContents> open_live_quorum_queue(const LiveQueue& queue, Li
 }
 
 std::unique_ptr<QueueContents> open_live_contents(const LiveQueue& queue, LiveDirectory& data) {
-    if (queue.type == "classic") {
+    if (queue.type == QueueType::classic) {
         data.add_file(transient_export_path(queue.name.vhost, queue.name.name),
                       queue.transient_export);
         return open_classic_queue(data, queue.name.vhost, queue.name.name, queue.max_priority,
                                   true);
     }
-    if (queue.type == "quorum") {
+    if (queue.type == QueueType::quorum) {
         return open_live_quorum_queue(queue, data);
     }
     if (!data.has_directory("stream/" + queue.directory)) {
@@ -53,9 +53,9 @@ void read_live_once(const LiveQueue& queue, const MessageView& view,
         return directory.starts_with(members) &&
                !(std::string(directory) + '/').starts_with(members + queue.directory + '/');
     });
-    BackupQueue messages(open_live_contents(queue, data),
-                         queue.type == "stream" ? std::optional(view.stream) : std::nullopt,
-                         view.version);
+    BackupQueue messages(
+        open_live_contents(queue, data),
+        queue.type == QueueType::stream ? std::optional(view.stream) : std::nullopt, view.version);
     while (auto message = messages.next()) {
         throw_if_interrupted();
         consume(std::move(*message));

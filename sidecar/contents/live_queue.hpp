@@ -8,13 +8,14 @@
 #include "sidecar/contents/live_directory.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 
 namespace hot_backup {
 
 // What the node of the queue's leader says of it.
 struct LiveQueue {
     QueueName name;
-    std::string type;
+    AnyQueueType type;
     std::string node;
     LiveDirectory::Roots roots;
     std::optional<std::int64_t> max_priority;  // of a classic queue

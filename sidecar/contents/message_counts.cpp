@@ -35,13 +35,14 @@ private:
 // The first quorum queue pays for the write-ahead logs of all, so other small queues go before it.
 std::uint64_t expected_effort(const StoredQueue* queue) {
     constexpr std::uint64_t write_ahead_logs = 10'000;
-    return messages_of(*queue).value_or(0) + (queue->type == "quorum" ? write_ahead_logs : 0);
+    return messages_of(*queue).value_or(0) +
+           (queue->type == QueueType::quorum ? write_ahead_logs : 0);
 }
 
 void take_counts(StoredQueue& queue, const QueueCounts& counts) {
     auto& known = queue.statistics;
     const auto estimate = messages_of(queue);
-    if (counts.messages == 0 && known.bytes && queue.type != "stream") {
+    if (counts.messages == 0 && known.bytes && queue.type != QueueType::stream) {
         known.bytes = 0;
     } else if (estimate != counts.messages) {
         queue.bytes_estimated = known.bytes.has_value();

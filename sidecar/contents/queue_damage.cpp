@@ -32,11 +32,11 @@ std::vector<std::string> ra_directory_of(DataDirectory& data, const std::string&
 
 QueueFootprint footprint_of(DataDirectory& data, const std::string& node, const FoundQueue& queue) {
     const auto& [vhost, name] = queue.name;
-    if (queue.type == "classic") {  // msg_stores/vhosts/VHOST/queues/QUEUE/FILE
+    if (queue.type == QueueType::classic) {  // msg_stores/vhosts/VHOST/queues/QUEUE/FILE
         return {Path(shared_store_directory(vhost)).parent_path(), 5,
                 classic_queue_directories(vhost, name, queue.max_priority)};
     }
-    if (queue.type == "stream") {  // stream/STREAM/FILE
+    if (queue.type == QueueType::stream) {  // stream/STREAM/FILE
         return {"stream", 2, {"stream/" + queue.stream}};
     }
     return {"quorum", 3, ra_directory_of(data, node, queue.name)};  // quorum/NODE/UID/FILE

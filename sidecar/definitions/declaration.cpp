@@ -88,7 +88,7 @@ Term global_parameter_declaration(const Term& record) {
 Term queue_declaration(const Term& record) {
     const auto queue = queue_of(record);
     return tuple({atom("queue"), binary(queue.resource.vhost), binary(queue.resource.name),
-                  binary(queue.type), boolean_atom(queue.auto_delete),
+                  binary(queue.type.name()), boolean_atom(queue.auto_delete),
                   argument_table(*queue.arguments)});
 }
 
@@ -171,7 +171,7 @@ void leave_out(Term& declaration, const std::function<bool(const std::string& ke
 }
 
 void make_quorum(Term& declaration) {
-    tuple_field(declaration, declared_type_at) = binary("quorum");
+    tuple_field(declaration, declared_type_at) = binary(queue_type_name(QueueType::quorum));
     tuple_field(declaration, declared_auto_delete_at) = boolean_atom(false);
     erase_keys(tuple_field(declaration, declared_arguments_at),
                [](const std::string& key) { return key == "x-queue-type"; });

@@ -61,6 +61,10 @@ std::string describe(const DefinitionKey& key) {
                                 (key.vhost.empty() ? "" : " in vhost " + key.vhost));
 }
 
+AnyQueueType queue_type_of(const Definition& queue) {
+    return AnyQueueType::from_name(text_of(queue.text, "type"));
+}
+
 std::string text_of(const Json& definition, const char* key) {
     const auto found = definition.find(key);
     return found != definition.end() && found->is_string() ? found->get<std::string>()

@@ -61,6 +61,7 @@ struct Definition {
     std::size_t position = 0;  // orders definitions as in their snapshot
 };
 
+AnyQueueType queue_type_of(const Definition& queue);
 // Returns a string field, or an empty string.
 std::string text_of(const Json& definition, const char* key);
 // Returns an object field such as "arguments", or an empty object.

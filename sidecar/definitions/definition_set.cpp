@@ -56,7 +56,7 @@ DefinitionSet read_definitions(Snapshot& snapshot, const std::string& rabbitmq_v
             return;
         }
         if (category == Category::policies) {
-            const PolicyMatcher validated(definition);
+            const PolicyMatcher validated(definition);  // throws UnknownShape
         }
         definition.declaration = declaration_of(category, record);
         if (!global && scope.to_vhost) {

@@ -185,7 +185,7 @@ private:
         json_.begin_object();
         member("name", queue.resource.name);
         member("vhost", queue.resource.vhost);
-        member("type", queue.type);
+        member("type", queue.type.name());
         member("durable", queue.durable);
         member("auto_delete", queue.auto_delete);
         arguments(*queue.arguments);

@@ -27,9 +27,9 @@ PolicyMatcher::PolicyMatcher(const Definition& policy)
         });
 }
 
-bool PolicyMatcher::applies_to_queue(const std::string& name, const std::string& type) const {
+bool PolicyMatcher::applies_to_queue(const std::string& name, const AnyQueueType& type) const {
     const bool kind = apply_to_ == "all" || apply_to_ == "queues" ||
-                      apply_to_ == type + "_queues" || apply_to_ == type + "s";
+                      apply_to_ == type.name() + "_queues" || apply_to_ == type.name() + "s";
     return kind && matches(name);
 }
 
@@ -58,7 +58,7 @@ Json QueueDefinition::policy() const {
 }
 
 bool QueueDefinition::is_mirrored() const {
-    return type == "classic" && policy().contains("ha-mode");
+    return type == QueueType::classic && policy().contains("ha-mode");
 }
 
 QueueDefinitions match_policies(const DefinitionSet& set) {
@@ -72,7 +72,7 @@ QueueDefinitions match_policies(const DefinitionSet& set) {
     }
     QueueDefinitions queues;
     for (const auto& [key, definition] : in_category(set, Category::queues)) {
-        QueueDefinition queue{definition.text, text_of(definition.text, "type")};
+        QueueDefinition queue{definition.text, queue_type_of(definition)};
         for (const auto& [policy, matcher] : by_vhost[key.vhost]) {
             if (matcher.applies_to_queue(key.name, queue.type)) {
                 queue.policies.push_back(policy);

@@ -4,6 +4,7 @@
 
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/definitions/definition_set.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 
 #include <cstdint>
 #include <map>
@@ -17,7 +18,7 @@ public:
     // Throws UnknownShape if the policy's pattern is not supported.
     explicit PolicyMatcher(const Definition& policy);
 
-    bool applies_to_queue(const std::string& name, const std::string& type) const;
+    bool applies_to_queue(const std::string& name, const AnyQueueType& type) const;
     // False if none of the policy's keys affects exchanges.
     bool applies_to_exchange(const std::string& name) const;
 
@@ -34,7 +35,7 @@ std::int64_t policy_priority(const Definition& policy);
 // A view of a queue in a DefinitionSet, which must outlive it.
 struct QueueDefinition {
     const Json& text;
-    std::string type;
+    AnyQueueType type;
     std::vector<const Definition*> policies = {};  // all that match, highest priority first
 
     // The settings of the effective policy, or an empty object.

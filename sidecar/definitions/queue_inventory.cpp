@@ -15,7 +15,7 @@ namespace {
 // that decides, then a policy, then the node's configuration (rabbit_amqqueue_process.erl,
 // res_arg/2); the last is not known here.
 std::optional<unsigned> version_of(const Queue& queue, const RabbitmqVersion& server) {
-    if (queue.type != "classic" || server.major < 3) {
+    if (queue.type != QueueType::classic || server.major < 3) {
         return std::nullopt;
     }
     if (server.major > 3) {

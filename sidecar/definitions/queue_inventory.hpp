@@ -7,6 +7,7 @@
 #include "sidecar/definitions/queue_statistics.hpp"
 #include "sidecar/definitions/shortfall.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 
 #include <optional>
 #include <string>
@@ -16,7 +17,7 @@
 namespace hot_backup {
 
 struct StoredQueue {
-    std::string type;  // "classic", "quorum", "stream", or the module of another type
+    AnyQueueType type;
     std::optional<unsigned> version;  // of a classic queue's files, where that is certain
     QueueStatistics statistics;       // with its names
     // Whether the counts and offsets in `statistics` were replaced with those of the queue's files

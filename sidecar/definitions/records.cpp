@@ -149,20 +149,9 @@ const Term* property(const Term& properties, std::string_view key) {
     return nullptr;
 }
 
-std::string_view type_of(const RecordFields& queue) {
+AnyQueueType recorded_queue_type(const RecordFields& queue) {
     // amqqueue_v1.erl: before queues had types there was only one.
-    if (queue.size() == 19) {
-        return "classic";
-    }
-    // rabbit_definitions:queue_definition/1.
-    const auto module = queue.atom(19);
-    if (module == "rabbit_classic_queue") {
-        return "classic";
-    }
-    if (module == "rabbit_quorum_queue") {
-        return "quorum";
-    }
-    return module == "rabbit_stream_queue" ? "stream" : module;
+    return queue.size() == 19 ? QueueType::classic : AnyQueueType::from_module(queue.atom(19));
 }
 
 void add_node(std::vector<std::string>& nodes, const Term& node) {
@@ -293,7 +282,7 @@ Queue queue_of(const Term& record) {
         fields.unknown_field(4);
     }
     return {.resource = fields.resource(1, "queue"),
-            .type = type_of(fields),
+            .type = recorded_queue_type(fields),
             .durable = fields.boolean(2),
             .auto_delete = fields.boolean(3),
             .exclusive = exclusive,
@@ -320,13 +309,14 @@ Placement placement_of(const Term& record) {
     if (!placement.leader.empty()) {
         placement.members.push_back(placement.leader);
     }
-    if (type_of(fields) == "classic") {
+    if (recorded_queue_type(fields) == QueueType::classic) {
         add_nodes(placement.members, fields.term(recoverable_mirrors));
     } else if (const auto* nodes = property(fields.term(type_state), "nodes")) {
         add_nodes(placement.members, *nodes);
     }
-    const auto* name =
-        type_of(fields) == "stream" ? property(fields.term(type_state), "name") : nullptr;
+    const auto* name = recorded_queue_type(fields) == QueueType::stream
+                           ? property(fields.term(type_state), "name")
+                           : nullptr;
     if (const auto* characters = name == nullptr ? nullptr : name->as<List>()) {
         for (const auto& character : characters->elements) {
             placement.directory += static_cast<char>(character.as_unsigned().value_or('?'));

@@ -7,6 +7,7 @@
 
 #include "erlang_port/term.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -111,7 +112,7 @@ struct Resource {
 
 struct Queue {
     Resource resource;
-    std::string_view type;  // "classic", "quorum", "stream", or the module of another type
+    AnyQueueType type;
     bool durable = false;
     bool auto_delete = false;
     bool exclusive = false;

@@ -11,7 +11,7 @@ std::vector<QueueName> running_everywhere(const std::vector<ServedNode>& nodes) 
     std::map<QueueName, bool> running;
     for (const auto& node : nodes) {
         for (const auto& queue : node.queues) {
-            if (queue.type != "stream" || ExpectedQueues::is_on(node.node, queue)) {
+            if (queue.type != QueueType::stream || ExpectedQueues::is_on(node.node, queue)) {
                 running.try_emplace({queue.vhost, queue.name}, true).first->second &=
                     queue.running();
             }
@@ -82,7 +82,7 @@ std::optional<Shortfall> ContentComparison::shortfall(const QueueName& queue) {
 ContentVerdict ContentComparison::compare(const QueueName& queue) {
     keep_alive();
     auto contents = source_.contents().at(queue);
-    if (contents.type == "stream") {
+    if (contents.type == QueueType::stream) {
         contents.node = &replica_to_read(contents);
     }
     if (const auto obstacle = find_obstacle(contents)) {
@@ -133,11 +133,12 @@ std::vector<MessageMatcher> ContentComparison::open_files(const QueueName& queue
     const auto add = [&](const std::shared_ptr<BackupQueue>& files) {
         // A stream converts every message, and another version fills in other defaults.
         matchers.emplace_back([files](std::uint64_t position) { return *files->read(position); },
-                              files->counts().messages, same_version_ && contents.type != "stream");
+                              files->counts().messages,
+                              same_version_ && contents.type != QueueType::stream);
     };
-    if (source_.nodes().size() > 1 && contents.type == "stream") {
+    if (source_.nodes().size() > 1 && contents.type == QueueType::stream) {
         add(files_.open_member(queue, contents.node->broker.identity().node));
-    } else if (source_.nodes().size() > 1 && contents.type == "quorum") {
+    } else if (source_.nodes().size() > 1 && contents.type == QueueType::quorum) {
         for (const auto& node : files_.electable_members(queue)) {
             add(files_.open_member(queue, node));
         }
@@ -165,7 +166,7 @@ ContentVerdict ContentComparison::consume(const QueueName& queue, const Contents
             keep_alive();
         }
     }
-    const bool open_end = source_.nodes().size() > 1 && contents.type == "stream";
+    const bool open_end = source_.nodes().size() > 1 && contents.type == QueueType::stream;
     if (std::ranges::all_of(
             matchers, [&](const auto& matcher) { return matcher.finish(open_end).has_value(); })) {
         verdict.mismatch = matchers.front().finish(open_end);

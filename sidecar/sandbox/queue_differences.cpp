@@ -54,7 +54,7 @@ public:
         : expected_(expected), served_(served), report_(report) {
         for (const auto& node : served) {
             for (const auto& queue : node.queues) {
-                if (queue.type == "stream") {
+                if (queue.type == QueueType::stream) {
                     streams_[name_of(queue)][node.node] = &queue;
                 }
             }
@@ -73,7 +73,7 @@ public:
             return;
         }
         ++totals_.queues;
-        if (served.type == "stream") {
+        if (served.type == QueueType::stream) {
             compare_stream(name, served);
         } else if (!served.running()) {
             report_state(name, served);
@@ -212,7 +212,7 @@ private:
         // unacknowledged.
         if (*wanted != found && *wanted != found + served.dead_letters) {
             if (found == 0 && expected_.has_own_counts && statistics.expected.value_or(0) == 0 &&
-                served.type == "classic") {
+                served.type == QueueType::classic) {
                 report(name, "messages", *wanted, found,
                        "it was being emptied or deleted during the backup", node);
                 return;
@@ -226,7 +226,7 @@ private:
 
     std::string excuse_of(const Name& name, const QueueStatistics& statistics,
                           const ServedQueue& served) const {
-        const bool quorum = served.type == "quorum";
+        const bool quorum = served.type == QueueType::quorum;
         const bool written = std::ranges::any_of(expected_.nodes, [&](const NodeFiles& node) {
             const auto last = quorum ? node.last_writes.quorum : last_write_of_classic(node, name);
             return last && node.counted - *last < quiet_time;

@@ -23,12 +23,14 @@ std::vector<ServedQueue> list(Broker& broker) {
 // Every node answers for all queues but streams, of which each knows its own replica only.
 std::vector<ServedNode> list_all(const std::vector<Broker*>& brokers) {
     std::vector<ServedNode> nodes{{brokers.front()->identity().node, list(*brokers.front())}};
-    const bool streams = std::ranges::any_of(
-        nodes.front().queues, [](const ServedQueue& queue) { return queue.type == "stream"; });
+    const bool streams = std::ranges::any_of(nodes.front().queues, [](const ServedQueue& queue) {
+        return queue.type == QueueType::stream;
+    });
     for (std::size_t number = 1; number < brokers.size() && streams; ++number) {
         auto& queues =
             nodes.emplace_back(brokers[number]->identity().node, list(*brokers[number])).queues;
-        std::erase_if(queues, [](const ServedQueue& queue) { return queue.type != "stream"; });
+        std::erase_if(queues,
+                      [](const ServedQueue& queue) { return queue.type != QueueType::stream; });
     }
     return nodes;
 }
@@ -43,7 +45,8 @@ Progress progress_of(const std::vector<ServedNode>& nodes, const ExpectedQueues&
     Progress progress;
     for (const auto& node : nodes) {
         for (const auto& queue : node.queues) {
-            const bool here = queue.type != "stream" || ExpectedQueues::is_on(node.node, queue);
+            const bool here =
+                queue.type != QueueType::stream || ExpectedQueues::is_on(node.node, queue);
             const bool wanted = here && !expected.is_out_of_reach(queue);
             progress.wanted += wanted ? 1U : 0U;
             progress.running += wanted && queue.running() ? 1U : 0U;

@@ -28,7 +28,7 @@ std::uint64_t space_to_revive(const NodeDirectory& directory) {
 }
 
 bool counts_messages(const ServedQueue& queue) {
-    return queue.running() && queue.type != "stream" && queue.ready;
+    return queue.running() && queue.type != QueueType::stream && queue.ready;
 }
 
 std::set<QueueName> queue_names(const erlang::Term& list) {
@@ -50,7 +50,7 @@ void write_found_queues(const Path& place, const std::vector<FoundQueue>& queues
         found.push_back(
             map({{"vhost", binary(queue.name.vhost)},
                  {"name", binary(queue.name.name)},
-                 {"type", atom(queue.type)},
+                 {"type", atom(queue_type_name(queue.type))},
                  {"max_priority", queue.max_priority
                                       ? integer(static_cast<std::uint64_t>(*queue.max_priority))
                                       : atom("none")},

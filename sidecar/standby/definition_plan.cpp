@@ -24,10 +24,10 @@ int declaration_stage(const DefinitionKey& key) {
     return static_cast<int>(key.category == Category::parameters ? Category::other : key.category);
 }
 
-// Empty if the vhost names none.
-std::string default_queue_type_of(const Definition& vhost) {
+// Undetermined if the vhost names none.
+AnyQueueType default_queue_type_of(const Definition& vhost) {
     const auto type = text_of(part_of(vhost.text, "metadata"), "default_queue_type");
-    return type == "undefined" ? "" : type;
+    return AnyQueueType::from_name(type == "undefined" ? "" : type);
 }
 
 class DefinitionPlanner {
@@ -94,8 +94,9 @@ private:
     void compare_vhost(const DefinitionKey& key, const Definition& ours, const Definition& theirs) {
         const auto type = default_queue_type_of(ours);
         const auto their_type = default_queue_type_of(theirs);
-        const bool keeps_type = type.empty() || type == their_type ||
-                                (wishes_.quorum && type == "classic" && their_type == "quorum");
+        const bool keeps_type =
+            type.name().empty() || type == their_type ||
+            (wishes_.quorum && type == QueueType::classic && their_type == QueueType::quorum);
         if (keeps_type && are_equivalent(key.category, ours, theirs)) {
             return;
         }

@@ -109,11 +109,11 @@ std::map<QueueName, StandbyQueue> queues_in_place(const StandbyComparison& now) 
     std::map<QueueName, StandbyQueue> queues;
     for (const auto& [key, definition] : now.plan.wanted.definitions) {
         if (key.category == Category::queues && now.standby.definitions.contains(key)) {
-            const auto type = text_of(definition.text, "type");
+            const auto type = queue_type_of(definition);
             const bool prioritized =
-                type == "quorum"
+                type == QueueType::quorum
                     ? quorum_priorities
-                    : type == "classic" &&
+                    : type == QueueType::classic &&
                           part_of(definition.text, "arguments").contains("x-max-priority");
             queues[key.resource()] = {type, prioritized};
         }
@@ -162,7 +162,7 @@ void report_delayed_messages(const BrokerMetadata& backup, Snapshot& snapshot,
                              std::vector<std::string>& problems) {
     std::vector<DelayedMessages> delayed;
     for (const auto& [key, definition] : in_category(backup.definitions, Category::exchanges)) {
-        if (text_of(definition.text, "type") == delaying_type) {
+        if (text_of(definition.text, "type") == delayed_exchange_type) {
             delayed.push_back({.exchange = {key.resource(), key.resource()}});
         }
     }

@@ -1,6 +1,7 @@
 // Definition sync: makes the definitions of a standby equal to those of a backup.
 #pragma once
 
+#include "sidecar/rabbitmq/queue_type.hpp"
 #include "sidecar/standby/definition_plan.hpp"
 #include "sidecar/standby/standby_state.hpp"
 #include "sidecar/transfer/target/plugin_target.hpp"
@@ -14,7 +15,7 @@ OwnDefinitions survey_empty_broker(PluginTarget& target);
 
 // A queue of the backup, as the standby has it.
 struct StandbyQueue {
-    std::string type;
+    AnyQueueType type;
     bool prioritized = false;  // it may deliver messages of a higher priority first
 };
 

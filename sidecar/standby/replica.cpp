@@ -171,7 +171,7 @@ void Replica::recall_applied_backup() {
     applied->queues.metadata().for_each(Category::queues, [&](const erlang::Term& record) {
         const auto queue = queue_of(record);
         QueueName name{std::string(queue.resource.vhost), std::string(queue.resource.name)};
-        if (queue.type != "stream" && !state_.behind.contains(name)) {
+        if (queue.type != QueueType::stream && !state_.behind.contains(name)) {
             names.push_back(std::move(name));
         } else if (!state_.behind.contains(name)) {
             queues_[name] = {.equal_to = applied};
@@ -200,7 +200,7 @@ void Replica::sync_queues(const std::shared_ptr<OpenBackup>& backup, Round& roun
     std::uint64_t messages = 0;
     for (std::size_t n = 0; n < names.size(); ++n) {
         const auto& name = names[n];
-        const bool is_stream = definitions_.queues().at(name).type == "stream";
+        const bool is_stream = definitions_.queues().at(name).type == QueueType::stream;
         try {
             if (!counts[n] && !is_stream) {
                 throw Error(ErrorCode::failed, "it does not answer on the standby");
@@ -232,7 +232,7 @@ QueueChange Replica::sync_queue(const std::shared_ptr<OpenBackup>& backup, const
                                 std::uint64_t count) {
     auto& known = queues_[name];
     const auto& queue = definitions_.queues().at(name);
-    const bool is_stream = queue.type == "stream";
+    const bool is_stream = queue.type == QueueType::stream;
     if ((is_stream || count == known.count) && is_unchanged(*backup, name, known)) {
         if (known.equal_to != backup) {
             known.contents.reset();

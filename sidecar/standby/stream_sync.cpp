@@ -228,7 +228,7 @@ QueueChange sync_stream(Broker& standby, BackupQueues& backup, const QueueName& 
     const auto cursor = StreamCursor::of(tail.notes);
     if (change.rebuilt.empty() && cursor.next > 0 && (options.verify || cursor.standby_next == 0)) {
         const auto fingerprints =
-            read_fingerprints(standby, {stream, stream}, "stream", options.backup_version);
+            read_fingerprints(standby, {stream, stream}, QueueType::stream, options.backup_version);
         // Retention may have run meanwhile.
         tail = live.tail();
         change.rebuilt =

@@ -158,7 +158,7 @@ private:
         if (!refused.empty()) {
             notice(key, "without " + refused + ", which " + rules_.rabbitmq + " refuses");
         }
-        if (wishes_.quorum && text_of(queue.text, "type") == "classic") {
+        if (wishes_.quorum && queue_type_of(queue) == QueueType::classic) {
             if (const auto lost = convert_to_quorum(queue, rules_); !lost.empty()) {
                 notice(key, "without " + lost + ", which quorum queues do not support");
             }

@@ -74,13 +74,13 @@ TEST_CASE("queues are listed by vhost and name, each with its statistics") {
 
     REQUIRE(vhosts[0].queues.size() == 3);
     CHECK(vhosts[0].queues[0].statistics == statistics("/", "a", 1));
-    CHECK(vhosts[0].queues[0].type == "classic");
+    CHECK(vhosts[0].queues[0].type == hot_backup::QueueType::classic);
     CHECK(vhosts[0].queues[1].statistics.name == "b");
     CHECK_FALSE(vhosts[0].queues[1].statistics.ready);
-    CHECK(vhosts[0].queues[2].type == "stream");
+    CHECK(vhosts[0].queues[2].type == hot_backup::QueueType::stream);
     REQUIRE(vhosts[2].queues.size() == 2);
     CHECK(vhosts[2].queues[0].statistics.ready == 2U);
-    CHECK(vhosts[2].queues[1].type == "quorum");
+    CHECK(vhosts[2].queues[1].type == hot_backup::QueueType::quorum);
 }
 
 TEST_CASE("only queues that survive a restart are listed") {

@@ -1,5 +1,5 @@
 # Tests of sidecar/rabbitmq.
-foreach(name IN ITEMS compressed_batches file_rules khepri_members stored_form stream_offsets)
+foreach(name IN ITEMS compressed_batches file_rules khepri_members queue_type stored_form stream_offsets)
     add_hot_backup_test(rabbitmq.${name} LABEL unit SOURCES ${name}_test.cpp LIBRARIES hot_backup_rabbitmq)
 endforeach()
 

@@ -14,7 +14,7 @@ const Timestamp instant{std::chrono::hours(500'000)};
 StoredQueue stored(const std::string& name, const std::string& type, QueueStatistics statistics) {
     statistics.vhost = "/";
     statistics.name = name;
-    return {type, std::nullopt, statistics};
+    return {AnyQueueType::from_name(type), std::nullopt, statistics};
 }
 
 QueueStatistics counted(std::uint64_t ready, std::uint64_t unacknowledged) {
@@ -30,7 +30,7 @@ ServedQueue served(const std::string& name, const std::string& type, std::uint64
     ServedQueue queue;
     queue.vhost = "/";
     queue.name = name;
-    queue.type = type;
+    queue.type = AnyQueueType::from_name(type);
     queue.state = "running";
     queue.ready = ready;
     queue.unacknowledged = unacknowledged;

@@ -234,7 +234,7 @@ TEST_CASE("a standby follows every kind of definition, and keeps its own") {
     CHECK(exported(standby) == exported(primary));
     CHECK(first.empty_queues.size() == 5);
     CHECK(first.held_back == 1);
-    CHECK(follower.sync().queues().at({"v", "log"}).type == "stream");
+    CHECK(follower.sync().queues().at({"v", "log"}).type == hot_backup::QueueType::stream);
     CHECK_FALSE(follower.changes_anything(Mode::check));
     CHECK_THROWS_WITH(hot_backup::survey_empty_broker(follower.target()),
                       Catch::Contains("is not empty") && Catch::Contains("queue kept in vhost v"));

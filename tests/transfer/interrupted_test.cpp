@@ -88,7 +88,8 @@ TEST_CASE("a restore from a sandbox resumes from a sandbox, without duplicates")
     for (const auto& outcome : done.outcomes) {
         CHECK(outcome.earlier > 0);
         CHECK(outcome.doubtful_begin == outcome.doubtful_end);
-        CHECK((bodies(outcome.type, outcome.move.to.name, some) == all_bodies(some)));
+        CHECK((bodies(queue_type_name(outcome.type), outcome.move.to.name, some) ==
+               all_bodies(some)));
     }
 }
 
@@ -177,7 +178,7 @@ TEST_CASE("a source that is too busy to take a connection is tried again") {
     const auto start = std::chrono::steady_clock::now();
     std::vector<std::chrono::nanoseconds> waits;
     hot_backup::QueueConsumer reader({source_broker().amqp_port(), "guest", "guest"}, {"/", "busy"},
-                                     "classic", 10, [&] {
+                                     hot_backup::QueueType::classic, 10, [&] {
                                          waits.push_back(std::chrono::steady_clock::now() - start);
                                          ::kill(vm, SIGCONT);
                                      });

@@ -120,7 +120,7 @@ void DirectoryReport::add_served(const RevivedQueue& revived) {
         queue.messages = *served.ready + served.unacknowledged.value_or(0);
     }
     // A classic queue may be without files until its first message is written.
-    queue.loss.possible |= !queue.has_files && (served.type == "quorum" || served.type == "stream");
+    queue.loss.possible |= !queue.has_files && served.type.is_replicated();
 }
 
 void DirectoryReport::throw_if_queues_need_salvage() const {
@@ -129,7 +129,8 @@ void DirectoryReport::throw_if_queues_need_salvage() const {
     const bool all_undeclared = names_with(Fate::undeclared).size() == queues_.size();
     const auto lost = names_where([&](const Queue& queue) {
         return queue.fate == Fate::not_started ||
-               (queue.fate == Fate::undeclared && (all_undeclared || queue.type == "quorum"));
+               (queue.fate == Fate::undeclared &&
+                (all_undeclared || queue.type == QueueType::quorum));
     });
     if (lost.empty() || salvage_) {
         return;
@@ -237,7 +238,7 @@ OrderedJson DirectoryReport::json() const {
         }
         OrderedJson entry{{"vhost", name.vhost},
                           {"name", name.name},
-                          {"type", queue.type},
+                          {"type", queue.type.name()},
                           {"state", queue.state}};
         if (queue.messages) {
             entry["messages"] = *queue.messages;

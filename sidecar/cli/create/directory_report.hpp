@@ -3,6 +3,7 @@
 
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/contents/checked_node.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "sidecar/sandbox/revived_node.hpp"
 
@@ -45,7 +46,7 @@ private:
         undeclared,    // it has files, and the metadata lacks it
     };
     struct Queue {
-        std::string type;
+        AnyQueueType type;
         std::string state = "not_booted";
         Fate fate = Fate::recovered;
         std::optional<QueueCounts> in_files = {};

@@ -33,7 +33,7 @@ OrderedJson depth_json(const char* message_type, const BackupOrigin& backup,
                      {"instant", to_text(backup.instant)}};
     if (queue != nullptr) {
         const auto messages = messages_of(*queue);
-        json["type"] = queue->type;
+        json["type"] = queue->type.name();
         json["messages"] = messages ? OrderedJson(*messages) : OrderedJson();
         json["estimated"] = !queue->exact;
     }

@@ -72,7 +72,7 @@ constexpr std::array<Column<StoredQueue>, 9> queue_columns{{
     {"name", [](const auto& a, const auto& b) { return a.statistics.name < b.statistics.name; }},
     {"type",
      [](const auto& a, const auto& b) {
-         return std::tie(a.type, a.version) < std::tie(b.type, b.version);
+         return std::tie(a.type.name(), a.version) < std::tie(b.type.name(), b.version);
      }},
     {"messages", [](const auto& a, const auto& b) { return messages_of(a) < messages_of(b); }},
     {"ready", [](const auto& a, const auto& b) { return a.statistics.ready < b.statistics.ready; }},

@@ -44,7 +44,8 @@ bool is_held_estimated(const StoredQueue& queue) {
 
 // "classic v2".
 std::string type_text(const StoredQueue& queue) {
-    return printable(queue.type) + (queue.version ? " v" + std::to_string(*queue.version) : "");
+    return printable(queue.type.name()) +
+           (queue.version ? " v" + std::to_string(*queue.version) : "");
 }
 
 // "  (50 transient omitted)"; empty for a complete queue.
@@ -212,7 +213,7 @@ void print_vhosts(const std::vector<StoredVhost>& vhosts, bool all, Output& outp
 
 OrderedJson to_json(const StoredQueue& queue) {
     const auto& known = queue.statistics;
-    OrderedJson json{{"name", known.name}, {"type", queue.type}};
+    OrderedJson json{{"name", known.name}, {"type", queue.type.name()}};
     const auto add = [&](const char* key, const auto& number) {
         if (number) {
             json[key] = *number;

@@ -25,7 +25,7 @@ ExitCode fingerprint_command(Output& output) {
         transient += decoded("transient");
     }
     const LiveQueue queue{{decoded("vhost"), decoded("queue")},
-                          request.at("type").get<std::string>(),
+                          AnyQueueType::from_name(request.at("type").get<std::string>()),
                           request.at("node").get<std::string>(),
                           request.at("roots").get<LiveDirectory::Roots>(),
                           request.contains("max_priority")

@@ -152,9 +152,7 @@ private:
     }
 
     // Quorum queues and streams store every message. Over AMQP the type is unknown.
-    bool drops_transient_messages() const {
-        return delivery_.transport().type() != "quorum" && delivery_.transport().type() != "stream";
-    }
+    bool drops_transient_messages() const { return !delivery_.transport().type().is_replicated(); }
 
     void print_warnings() {
         if (transient_ > 0) {

@@ -103,7 +103,7 @@ BackupQueue open_found_queue(CheckedNode& checked, const NodeDirectory& node,
                              const FoundQueue& queue) {
     try {
         return {checked.open(queue),
-                queue.type == "stream" ? std::optional(queue.name.name) : std::nullopt,
+                queue.type == QueueType::stream ? std::optional(queue.name.name) : std::nullopt,
                 node.series.value_or(newest_supported_series())};
     } catch (const Error& error) {
         throw Error(error.code(), describe(queue.name) + " cannot be read: " + error.what(),

@@ -53,7 +53,8 @@ public:
 
     void planned(const TransferPlan& plan) override {
         warn_about_vhost_with_queue(plan);
-        if (stream_warning_ && std::ranges::count(plan.queues, "stream", &PlannedQueue::type) > 0) {
+        if (stream_warning_ &&
+            std::ranges::count(plan.queues, QueueType::stream, &PlannedQueue::type) > 0) {
             output_.warning(*stream_warning_);
         }
         print_plan(plan, output_);

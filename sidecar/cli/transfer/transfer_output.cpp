@@ -164,7 +164,7 @@ void print_expected_messages(const TransferPlan& plan,
         OrderedJson json{{"message_type", "queue"},
                          {"vhost", queue.move.to.vhost},
                          {"queue", queue.move.to.name},
-                         {"type", queue.type}};
+                         {"type", queue_type_name(queue.type)}};
         if (found != messages.end()) {
             json["expected_messages"] = found->second.messages;
             json["estimated"] = found->second.estimated;
@@ -212,7 +212,7 @@ void print_matched_by_content(const QueueName& queue, const PresentCounts& prese
 }
 
 void print_outcome(const QueueOutcome& outcome, Output& output) {
-    const bool is_exchange = outcome.type == delaying_type;
+    const bool is_exchange = outcome.destination == Destination::exchange;
     const auto queue =
         printable(is_exchange ? describe_exchange(outcome.move.to) : describe(outcome.move.to));
     const auto present = outcome.present.value_or(PresentCounts{});
@@ -247,19 +247,20 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
                        "has are lost, such as the subject, group fields, the types of IDs, the "
                        "boundaries of body sections and the order of MQTT user properties");
     }
-    OrderedJson json{{"message_type", is_exchange ? "exchange" : "queue"},
-                     {"vhost", outcome.move.to.vhost},
-                     {is_exchange ? "exchange" : "queue", outcome.move.to.name},
-                     {"type", outcome.type},
-                     {"messages", outcome.messages},
-                     {"earlier", outcome.earlier},
-                     {"already_present", present.messages},
-                     {"matched_by_content", present.by_content},
-                     {"doubtful_begin", outcome.doubtful_begin},
-                     {"doubtful_end", outcome.doubtful_end},
-                     {"dead_letters", outcome.dead_letters},
-                     {"converted", outcome.converted},
-                     {"renamed", outcome.renamed}};
+    OrderedJson json{
+        {"message_type", is_exchange ? "exchange" : "queue"},
+        {"vhost", outcome.move.to.vhost},
+        {is_exchange ? "exchange" : "queue", outcome.move.to.name},
+        {"type", is_exchange ? std::string(delayed_exchange_type) : queue_type_name(outcome.type)},
+        {"messages", outcome.messages},
+        {"earlier", outcome.earlier},
+        {"already_present", present.messages},
+        {"matched_by_content", present.by_content},
+        {"doubtful_begin", outcome.doubtful_begin},
+        {"doubtful_end", outcome.doubtful_end},
+        {"dead_letters", outcome.dead_letters},
+        {"converted", outcome.converted},
+        {"renamed", outcome.renamed}};
     print_audit(outcome.move.to, outcome.audit, json, output);
     output.message(json);
 }

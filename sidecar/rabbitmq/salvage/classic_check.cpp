@@ -104,7 +104,7 @@ void add_found_queues(NodeCheck& check, const std::string& vhost,
         }
         const auto [name, priority] = split_priority(*directory.name);
         FoundQueue& queue =
-            queues.try_emplace(name, FoundQueue{{vhost, name}, "classic"}).first->second;
+            queues.try_emplace(name, FoundQueue{{vhost, name}, QueueType::classic}).first->second;
         queue.name_is_derived |= directory.name_is_derived;
         queue.index_version_2 |= directory.is_version_2;
         if (priority) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -31,7 +32,7 @@ struct QueueLoss {
 // A queue as its own files describe it.
 struct FoundQueue {
     QueueName name;
-    std::string type;  // "classic", "quorum" or "stream"
+    QueueType type = QueueType::classic;
     // No file has its exact name, so `name` is made from that of its directory.
     bool name_is_derived = false;
     QueueLoss loss = {};

@@ -205,7 +205,7 @@ private:
     }
 
     void check_queue(RaServerRemains& server, std::set<QueueName>& free_names) {
-        FoundQueue queue{.name = {}, .type = "quorum"};
+        FoundQueue queue{.name = {}, .type = QueueType::quorum};
         if (server.config.is_intact) {
             queue.name = *server.config.queue;
             queue.members = server.config.members;

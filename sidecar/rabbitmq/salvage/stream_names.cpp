@@ -138,7 +138,7 @@ std::vector<FoundQueue> name_streams(NodeCheck& check, const std::set<std::strin
             exact = *candidates.begin();
         }
         FoundQueue queue{.name = exact.value_or(derive_stream_name(stream.stem, vhosts)),
-                         .type = "stream",
+                         .type = QueueType::stream,
                          .name_is_derived = !exact,
                          .stream = stream.name};
         while (!taken.insert(queue.name).second) {

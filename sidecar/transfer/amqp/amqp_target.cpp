@@ -18,17 +18,17 @@ constexpr auto poll_interval = 100ms;
 
 // Of "inequivalent arg 'x-queue-type' ...: received 'classic' but current is 'quorum'", which
 // releases word differently. Empty when the refusal is about something else.
-std::string current_type_in(const std::string& refusal) {
+std::optional<QueueType> current_type_in(const std::string& refusal) {
     const auto current = refusal.rfind("but current is ");
     if (refusal.find("arg 'x-queue-type'") == std::string::npos || current == std::string::npos) {
         return {};
     }
-    for (const char* type : {"quorum", "stream"}) {
-        if (refusal.find(type, current) != std::string::npos) {
+    for (const auto type : {QueueType::quorum, QueueType::stream}) {
+        if (refusal.find(queue_type_name(type), current) != std::string::npos) {
             return type;
         }
     }
-    return "classic";
+    return QueueType::classic;
 }
 
 class AmqpTarget final : public TransferTarget {
@@ -100,7 +100,8 @@ public:
             if (const auto refusal = send_declaration(channel_in(vhost), declaration)) {
                 refusals.push_back({n, refusal->text});
             } else if (declaration.element(0)->is_atom("queue") &&
-                       *declaration.element(3) == erlang::binary("classic")) {
+                       *declaration.element(3) ==
+                           erlang::binary(queue_type_name(QueueType::classic))) {
                 new_classic_queues_.insert(
                     {vhost, declaration.element(2)->as<erlang::Binary>()->bytes});
             }
@@ -244,8 +245,8 @@ private:
         leave_out(ours.declaration,
                   [&](const std::string& key) { return rules.refused_arguments.contains(key); });
         auto theirs = compared(std::move(ours));
-        if (const auto type = current_type_in(theirs.verdict->detail); !type.empty()) {
-            theirs.text["type"] = type;
+        if (const auto type = current_type_in(theirs.verdict->detail)) {
+            theirs.text["type"] = queue_type_name(*type);
         }
         return theirs;
     }

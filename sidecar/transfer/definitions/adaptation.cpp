@@ -47,7 +47,7 @@ std::string convert_to_quorum(Definition& queue, const DefinitionRules& rules) {
     if (queue.text.value("auto_delete", false)) {
         lost += (lost.empty() ? "" : ", ") + std::string("auto-delete");
     }
-    queue.text["type"] = "quorum";
+    queue.text["type"] = queue_type_name(QueueType::quorum);
     queue.text["auto_delete"] = false;
     return lost;
 }

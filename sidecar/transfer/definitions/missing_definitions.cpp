@@ -125,10 +125,12 @@ private:
                 continue;
             }
             const auto& ours = queues_.at(move.from);
-            const auto theirs = text_of(found->second.text, "type");
-            if (ours.type != theirs && !(theirs == "quorum" && may_be_quorum(ours, wishes_))) {
-                wrong += (wrong.empty() ? "" : "; ") + describe(move.to) + " is a " + theirs +
-                         " queue, but in the backup it is a " + ours.type + " queue";
+            const auto theirs = queue_type_of(found->second);
+            if (ours.type != theirs &&
+                !(theirs == QueueType::quorum && may_be_quorum(ours, wishes_))) {
+                wrong += (wrong.empty() ? "" : "; ") + describe(move.to) + " is a " +
+                         theirs.name() + " queue, but in the backup it is a " + ours.type.name() +
+                         " queue";
             }
         }
         if (!wrong.empty()) {
@@ -210,7 +212,7 @@ private:
         }
         rename_queue(adapted.declaration, move.to.name);
         auto detail = without(refused, "refuses");
-        if (wishes_.quorum && queues_.at(move.from).type == "classic") {
+        if (wishes_.quorum && queue_type_of(adapted) == QueueType::classic) {
             const auto lost = convert_to_quorum(adapted, rules_);
             detail +=
                 std::string(detail.empty() ? "" : "; ") + "as a quorum queue" +
@@ -338,8 +340,7 @@ private:
     // What of the target a policy would apply to; empty when nothing.
     std::string existing_match(const std::string& vhost, const PolicyMatcher& policy) const {
         for (const auto& [name, queue] : in_category(target_, Category::queues)) {
-            if (name.vhost == vhost &&
-                policy.applies_to_queue(name.name, text_of(queue.text, "type"))) {
+            if (name.vhost == vhost && policy.applies_to_queue(name.name, queue_type_of(queue))) {
                 return "queue " + name.name;
             }
         }
@@ -451,7 +452,7 @@ private:
 }  // namespace
 
 bool may_be_quorum(const QueueDefinition& queue, const DefinitionWishes& wishes) {
-    return queue.is_mirrored() || (wishes.quorum && queue.type == "classic");
+    return queue.is_mirrored() || (wishes.quorum && queue.type == QueueType::classic);
 }
 
 DefinitionDifference compare_definitions(const DefinitionSet& backup, const DefinitionSet& target,

@@ -18,7 +18,7 @@ bool is_mirrored(const QueueDefinition& queue) {
 }
 
 bool lacks_delivery_limit(const QueueDefinition& queue) {
-    return queue.type == "quorum" &&
+    return queue.type == QueueType::quorum &&
            !part_of(queue.text, "arguments").contains("x-delivery-limit") &&
            !queue.policy().contains("delivery-limit");
 }

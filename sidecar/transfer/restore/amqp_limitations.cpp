@@ -23,7 +23,8 @@ void limit_to_amqp(TransferPlan& plan) {
     plan.limitations = amqp_message_limitations();
     plan.limitations.push_back(
         {"policies", "policies, and the settings, limits and permissions of vhosts"});
-    if (std::ranges::find(plan.queues, "stream", &PlannedQueue::type) != plan.queues.end()) {
+    if (std::ranges::find(plan.queues, QueueType::stream, &PlannedQueue::type) !=
+        plan.queues.end()) {
         plan.limitations.push_back(
             {"streams",
              "offsets and times of stream messages, consumers' stored offsets and publishers' "

@@ -18,13 +18,13 @@ constexpr std::string_view table_prefix = "rabbit_delayed_message";
 // Why the target takes none of the exchange's messages; empty when it does.
 std::string obstacle(const DefinitionFinding& exchange, const DefinitionSet& target,
                      const DefinitionRules& rules) {
-    if (!rules.exchange_types.contains(std::string(delaying_type))) {
+    if (!rules.exchange_types.contains(std::string(delayed_exchange_type))) {
         return rules.rabbitmq +
                " does not run the plugin rabbitmq_delayed_message_exchange: enable it, and "
                "restore again";
     }
     const auto type = exchange_type_in(target, {exchange.vhost, exchange.name});
-    if (!type.empty() && type != delaying_type) {
+    if (!type.empty() && type != delayed_exchange_type) {
         return "the exchange is of type " + type + " on the target";
     }
     return {};
@@ -56,7 +56,8 @@ std::optional<QueueName> waits_in(const erlang::Term& record) {
 
 erlang::Term copy_place(const QueueName& queue) {
     return erlang::tuple({erlang::atom("queue"), erlang::binary(queue.vhost),
-                          erlang::binary(queue.name), erlang::binary("classic"),
+                          erlang::binary(queue.name),
+                          erlang::binary(queue_type_name(QueueType::classic)),
                           erlang::atom("false"), erlang::list({})});
 }
 
@@ -75,7 +76,7 @@ std::vector<DelayedMessages> find_delaying_exchanges(const DefinitionDifference&
     std::vector<DelayedMessages> delayed;
     for (const auto& finding : difference.findings) {
         const QueueName name{finding.vhost, finding.name};
-        if (finding.kind == "exchange" && exchange_type_in(backup, name) == delaying_type) {
+        if (finding.kind == "exchange" && exchange_type_in(backup, name) == delayed_exchange_type) {
             delayed.push_back({.exchange = {name, name},
                                .to_declare = finding.state == DefinitionFinding::State::missing,
                                .obstacle = obstacle(finding, target, rules)});

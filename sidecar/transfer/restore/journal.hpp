@@ -10,6 +10,7 @@
 
 #include "sidecar/contents/period.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/transfer/target/destination.hpp"
 
 #include <compare>
 #include <cstdint>
@@ -35,9 +36,6 @@ struct MessagePrefix {
     std::uint64_t position = 0;
     MessageSum sum;
 };
-
-// What an entry is about, which is called like a queue.
-enum class Destination { queue, exchange };
 
 // The new offsets of some messages of a stream, by their offsets in the backup.
 using StreamMarks = std::map<std::uint64_t, std::uint64_t>;

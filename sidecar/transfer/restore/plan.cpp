@@ -37,10 +37,6 @@ std::set<std::string> vhosts_of(Snapshot& backup) {
     return vhosts;
 }
 
-bool is_known_type(const std::string& type) {
-    return type == "classic" || type == "quorum" || type == "stream";
-}
-
 void look_at_existing(TransferPlan& plan, TransferTarget& target) {
     std::vector<QueueName> names;
     for (const auto& queue : plan.queues) {
@@ -167,8 +163,10 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
         if (request.except.contains(name)) {
             continue;
         }
-        if (!is_known_type(queue.type)) {
-            plan.left_out.push_back({name, "queues of type " + queue.type + " are not supported"});
+        const auto type = queue.type.supported();
+        if (!type) {
+            plan.left_out.push_back(
+                {name, "queues of type " + queue.type.name() + " are not supported"});
             continue;
         }
         moves.push_back({moved, to});
@@ -176,7 +174,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
         const bool missing = found == their_queues.end();
         all.push_back({to, missing ? &queue : &found->second});
         plan.queues.push_back({{name, to},
-                               queue.type,
+                               *type,
                                missing,
                                may_be_quorum(queue, wishes),
                                {},

@@ -449,7 +449,7 @@ private:
     }
 
     void record(const QueueOutcome& outcome) {
-        if (outcome.type == delaying_type) {
+        if (outcome.destination == Destination::exchange) {
             result_.delayed += outcome.messages;
         } else {
             const auto present = outcome.present.value_or(PresentCounts{}).messages;
@@ -465,7 +465,8 @@ private:
         }
         listener_.delivered(outcome);
         warn_of_caveats(outcome.move.from, outcome.caveats);
-        if (target_->plugin() == nullptr && outcome.earlier > 0 && outcome.type != "stream") {
+        if (target_->plugin() == nullptr && outcome.earlier > 0 &&
+            outcome.type != QueueType::stream) {
             warn_if_emptied(outcome);
         }
     }

@@ -37,15 +37,15 @@ public:
         if (const auto count = source.count(queue.move.from)) {
             check_numbers(queue.move.from, *count);
         }
-        kind_ = queue.type == delaying_type ? Destination::exchange : Destination::queue;
         if (options_.missing) {
             lock_live_queue(*target_.plugin(), to);
         }
-        JournaledDelivery delivery(target_, journal_, to, kind_, *this);
+        JournaledDelivery delivery(target_, journal_, to, queue.destination, *this);
         check_type(queue, delivery.transport());
         const auto& entry = delivery.entry();
         outcome_ = {.move = queue.move,
                     .type = queue.type,
+                    .destination = queue.destination,
                     .earlier = delivery.transport().position(),
                     .doubtful_begin = entry.doubtful_begin,
                     .doubtful_end = entry.doubtful_end,
@@ -67,7 +67,7 @@ public:
         finished_(outcome_);
         if (outcome_.audit.lost > 0) {
             // The next run must not take the queue for complete.
-            journal_.forget(to, kind_);
+            journal_.forget(to, queue.destination);
             throw_if_lost(to, outcome_.audit, "restore the queue again with --missing");
         }
         throw_if_refused(to, entry);
@@ -91,7 +91,7 @@ private:
                                                  JournaledDelivery& delivery) {
         auto& entry = delivery.entry();
         auto* const to_plugin = dynamic_cast<Delivery*>(&delivery.transport());
-        if (queue.type != "stream" || to_plugin == nullptr) {
+        if (queue.type != QueueType::stream || to_plugin == nullptr) {
             return nullptr;
         }
         Broker& broker = *target_.plugin();
@@ -120,11 +120,11 @@ private:
                                         [this] { poll(); });
         }
         const auto stream = begin_stream(queue, source, delivery);
-        QueueAudit audit(target_, to, queue.type);
+        QueueAudit audit(target_, to, queue.type, queue.destination);
         chosen_ = &chosen;
         refused_ = &delivery.entry().refused;
-        const auto name =
-            kind_ == Destination::queue ? describe(queue.move.from) : describe_exchange(to);
+        const auto name = queue.destination == Destination::queue ? describe(queue.move.from)
+                                                                  : describe_exchange(to);
         delivery.run(*messages, name + " of the backup", audit, stream.get());
         if (stream) {
             outcome_.stream = stream->outcome();
@@ -144,12 +144,13 @@ private:
     }
 
     static void check_type(const PlannedQueue& queue, const QueueDelivery& delivery) {
-        if (!delivery.type().empty() && delivery.type() != queue.type &&
-            !(delivery.type() == "quorum" && queue.may_be_quorum)) {
+        if (queue.destination == Destination::queue && !delivery.type().name().empty() &&
+            delivery.type() != queue.type &&
+            !(delivery.type() == QueueType::quorum && queue.may_be_quorum)) {
             throw Error(
                 ErrorCode::failed,
-                describe(queue.move.to) + " is a " + delivery.type() +
-                    " queue, but in the backup it is a " + queue.type + " queue",
+                describe(queue.move.to) + " is a " + delivery.type().name() +
+                    " queue, but in the backup it is a " + queue_type_name(queue.type) + " queue",
                 "It was just created by another client, or with its vhost's default queue type. "
                 "Delete it, or restore under another name.");
         }
@@ -224,7 +225,6 @@ private:
     const PlannedQueue* queue_ = nullptr;
     const ChosenMessages* chosen_ = nullptr;
     std::vector<std::uint64_t>* refused_ = nullptr;
-    Destination kind_ = Destination::queue;
     QueueOutcome outcome_;
     std::uint64_t confirmed_ = 0;
     std::string refusal_;  // why the target last refused a message
@@ -240,8 +240,7 @@ std::vector<PlannedQueue> delayed_queues(const TransferPlan& plan, Failures& fai
         }
         const auto& to = delayed.exchange.to;
         if (delayed.obstacle.empty()) {
-            queues.push_back(
-                {{delayed.copy, to}, std::string(delaying_type), false, false, {}, {}});
+            queues.push_back({.move = {delayed.copy, to}, .destination = Destination::exchange});
         } else {
             failures.emplace_back(ErrorCode::failed,
                                   "delayed messages of " + describe_exchange(to) +

@@ -51,13 +51,15 @@ struct TransferRequest {
 
 struct PlannedQueue {
     QueueMove move;
-    std::string type;         // in the backup: "classic", "quorum", "stream"
-    bool to_declare = false;  // it is not in the target
+    QueueType type = QueueType::classic;  // in the backup
+    bool to_declare = false;              // it is not in the target
     // The queue of the target may be a quorum queue all the same: it was mirrored, or this is
     // wanted.
     bool may_be_quorum = false;
-    std::optional<Occupancy> there;                    // of the target's queue, where there is one
-    std::optional<std::chrono::milliseconds> expires;  // when nobody uses the target's queue
+    std::optional<Occupancy> there = {};  // of the target's queue, where there is one
+    std::optional<std::chrono::milliseconds> expires = {};  // when nobody uses the target's queue
+    // For an exchange, `move.from` is the sandbox's classic queue with the delayed messages.
+    Destination destination = Destination::queue;
 };
 
 // What waits in an exchange of a type that delays messages.
@@ -126,7 +128,8 @@ struct TransferOptions {
 // What happened to one queue, in this run and in earlier ones of the same journal.
 struct QueueOutcome {
     QueueMove move;
-    std::string type;            // delaying_type: this is an exchange
+    QueueType type = QueueType::classic;  // as in PlannedQueue
+    Destination destination = Destination::queue;
     std::uint64_t messages = 0;  // that the backup has, or that were chosen: all are delivered
     std::uint64_t earlier = 0;   // of them: delivered by earlier runs
     // Positions [doubtful_begin, doubtful_end) may be in the queue twice: they were under way when

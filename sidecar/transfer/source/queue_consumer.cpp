@@ -29,18 +29,18 @@ constexpr auto between_attempts = 200ms;
 // on the consumer of a quorum queue says so itself; for all others see the sandbox's configuration.
 constexpr std::chrono::milliseconds longest_wait = 24h * 30;
 
-std::vector<std::string_view> added_headers(const std::string& type) {
-    if (type == "quorum") {
+std::vector<std::string_view> added_headers(const AnyQueueType& type) {
+    if (type == QueueType::quorum) {
         return {"x-delivery-count", "x-acquired-count"};
     }
-    return type == "stream" ? std::vector<std::string_view>{"x-stream-offset"}
-                            : std::vector<std::string_view>{};
+    return type == QueueType::stream ? std::vector<std::string_view>{"x-stream-offset"}
+                                     : std::vector<std::string_view>{};
 }
 
 }  // namespace
 
 QueueConsumer::QueueConsumer(const AmqpAddress& address, const QueueName& queue,
-                             const std::string& type, std::optional<std::uint64_t> count,
+                             const AnyQueueType& type, std::optional<std::uint64_t> count,
                              std::function<void()> while_waiting)
     : queue_(queue),
       type_(type),
@@ -90,11 +90,11 @@ void QueueConsumer::start_consuming() {
         connection_->publish(queue_.name, no_properties, end_mark_, false);
     }
     amqp_table_entry_t argument{};
-    if (type_ == "quorum") {
+    if (type_ == QueueType::quorum) {
         argument.key = amqp_cstring_bytes("x-consumer-timeout");
         argument.value.kind = AMQP_FIELD_KIND_I64;
         argument.value.value.i64 = longest_wait.count();
-    } else if (type_ == "stream") {
+    } else if (type_ == QueueType::stream) {
         argument.key = amqp_cstring_bytes("x-stream-offset");
         argument.value.kind = AMQP_FIELD_KIND_UTF8;
         argument.value.value.bytes = amqp_cstring_bytes("first");
@@ -102,7 +102,7 @@ void QueueConsumer::start_consuming() {
     amqp_basic_consume_t consume{};
     consume.queue = amqp_bytes_of(queue_.name);
     consume.consumer_tag = amqp_bytes_of(consumer_tag);
-    consume.arguments = {type_ == "classic" ? 0 : 1, &argument};
+    consume.arguments = {type_ == QueueType::classic ? 0 : 1, &argument};
     if (connection_->call(AMQP_BASIC_CONSUME_METHOD, &consume) == nullptr) {
         throw Error(ErrorCode::failed, "consume: " + connection_->refusal()->text);
     }

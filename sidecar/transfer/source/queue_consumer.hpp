@@ -9,6 +9,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -31,11 +32,11 @@ struct AmqpAddress {
 
 class QueueConsumer final : public MessageSource {
 public:
-    // `type` is "classic", "quorum" or "stream"; `count`: how many messages there are, which a
+    // `count`: how many messages there are, which a
     // stream does not say. `while_waiting` is called often while the broker is waited for, and
     // throws to end that. A busy broker is given some minutes to take the connection. Error failed:
     // the broker refuses, with its own words, or does not answer.
-    QueueConsumer(const AmqpAddress& address, const QueueName& queue, const std::string& type,
+    QueueConsumer(const AmqpAddress& address, const QueueName& queue, const AnyQueueType& type,
                   std::optional<std::uint64_t> count, std::function<void()> while_waiting);
     ~QueueConsumer() override;
 
@@ -50,7 +51,7 @@ private:
     void throw_if_read_failure(const Error& error) const;
 
     QueueName queue_;
-    std::string type_;
+    AnyQueueType type_;
     // What the queue adds to a message for its consumers, and did not get from a publisher.
     std::vector<std::string_view> added_headers_;
     std::optional<std::uint64_t> count_;

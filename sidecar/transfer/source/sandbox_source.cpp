@@ -41,7 +41,7 @@ private:
     void add(const SourceNode& node, const ServedQueue& queue) {
         if (!queue.can_run_on(names_)) {
             contents_[{queue.vhost, queue.name}].out_of_reach = queue.nodes;
-        } else if (queue.type == "stream") {
+        } else if (queue.type == QueueType::stream) {
             add_replica(node, queue);
         } else if (&node == &source_.front() && queue.running()) {
             const auto* home = queue.nodes.empty() ? nullptr : find(queue.nodes.front());
@@ -116,7 +116,7 @@ std::optional<Error> find_obstacle(const Contents& contents) {
         return Error{ErrorCode::failed, "it does not start in the sandbox broker",
                      "If it was already down at the time of the backup, use an earlier backup."};
     }
-    if (contents.type != "stream") {
+    if (contents.type != QueueType::stream) {
         return {};
     }
     const auto found = find_compressed_batches(contents.node->streams / contents.directory);

@@ -2,6 +2,7 @@
 // for formats that the queue readers decline, and their independent oracle in a drill.
 #pragma once
 
+#include "sidecar/rabbitmq/queue_type.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"
 #include "sidecar/transfer/source/queue_consumer.hpp"
 #include "sidecar/transfer/source/queue_source.hpp"
@@ -33,7 +34,7 @@ SourceNodes source_of(BootedBackup& booted, SandboxBrokers& brokers);
 // What a queue of the source holds.
 struct Contents {
     const SourceNode* node = nullptr;  // to be read from
-    std::string type = {};
+    AnyQueueType type = {};
     std::optional<std::uint64_t> messages = {};  // none for a stream
     std::string directory = {};                  // of a stream
     std::optional<std::uint64_t> last_offset = {};

@@ -42,7 +42,7 @@ Delivery::Delivery(Broker& target, std::string transfer, QueueName queue, std::u
     asked.emplace_back("position", erlang::integer(position));
     const auto result = target_.call("deliver_begin", make_map(std::move(asked)), answer_time);
     const MapFields fields("answer to deliver_begin", result);
-    type_ = fields.text("type");
+    type_ = AnyQueueType::from_name(fields.text("type"));
     identity_ = fields.text("identity");
     deleted_ = fields.atom("deleted") == "true";
     first_ = next_ = confirmed_ = fields.count("position");

@@ -2,6 +2,7 @@
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -38,7 +39,7 @@ std::optional<Occupancy> occupancy_of(const MapFields& queue) {
     Occupancy found{*messages, queue.count("consumers"), queue.optional_count("bytes").value_or(0)};
     if (queue.find("limits") != nullptr) {
         const auto limits = queue.object("limits");
-        found.is_stream = queue.text("type") == "stream";
+        found.is_stream = AnyQueueType::from_name(queue.text("type")) == QueueType::stream;
         found.limits = {limits.optional_count("max_length"),
                         limits.optional_count("max_length_bytes"),
                         limits.optional_count("message_ttl"),

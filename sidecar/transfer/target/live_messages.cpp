@@ -23,7 +23,7 @@ void lock_live_queue(Broker& target, const QueueName& queue) {
 }
 
 std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue,
-                                          const std::string& type,
+                                          const AnyQueueType& type,
                                           const std::string& backup_version) {
     const auto& [from, to] = queue;
     std::deque<Fingerprint> all;
@@ -56,7 +56,7 @@ std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue
                     failure->hint());
     }
     // Before 4.0 a stream encodes a restored record anew.
-    if (type == "stream" &&
+    if (type == QueueType::stream &&
         RabbitmqVersion::of(target.identity().rabbitmq_version) < RabbitmqVersion{4, 0, 0}) {
         for (auto& fingerprint : all) {
             fingerprint.sender = 0;

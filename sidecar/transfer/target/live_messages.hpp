@@ -2,6 +2,7 @@
 // "Reading a live queue".
 #pragma once
 
+#include "sidecar/rabbitmq/queue_type.hpp"
 #include "sidecar/transfer/messages/fingerprint.hpp"
 #include "sidecar/transfer/target/transfer_target.hpp"
 
@@ -20,7 +21,7 @@ void lock_live_queue(Broker& target, const QueueName& queue);
 // Of all messages in the queue, ready or unacknowledged; none if it does not exist. They are
 // comparable with those of a backup of RabbitMQ `backup_version`. Error failed: names the queue.
 std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue,
-                                          const std::string& type,
+                                          const AnyQueueType& type,
                                           const std::string& backup_version);
 
 }  // namespace hot_backup

@@ -125,11 +125,13 @@ void throw_if_lost(const QueueName& queue, const AuditResult& result,
     }
 }
 
-QueueAudit::QueueAudit(TransferTarget& target, QueueName queue, const std::string& type)
+QueueAudit::QueueAudit(TransferTarget& target, QueueName queue, const AnyQueueType& type,
+                       Destination destination)
     : target_(target),
       queue_(std::move(queue)),
-      is_stream_(type == "stream"),
-      countable_(type != delaying_type && (!is_stream_ || target.plugin() != nullptr)) {}
+      is_stream_(type == QueueType::stream),
+      countable_(destination == Destination::queue && (!is_stream_ || target.plugin() != nullptr)) {
+}
 
 void QueueAudit::add(const Message& message) {
     if (!countable_) {

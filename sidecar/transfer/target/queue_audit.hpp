@@ -3,6 +3,7 @@
 #pragma once
 
 #include "sidecar/rabbitmq/message/message.hpp"
+#include "sidecar/transfer/target/destination.hpp"
 #include "sidecar/transfer/target/transfer_target.hpp"
 
 #include <chrono>
@@ -41,7 +42,8 @@ void throw_if_lost(const QueueName& queue, const AuditResult& result, const std:
 class QueueAudit {
 public:
     // Does nothing for what cannot be counted: an exchange, and a stream without the plugin.
-    QueueAudit(TransferTarget& target, QueueName queue, const std::string& type);
+    QueueAudit(TransferTarget& target, QueueName queue, const AnyQueueType& type,
+               Destination destination = Destination::queue);
 
     // Call it before the message is delivered: the first call counts the queue.
     void add(const Message& message);

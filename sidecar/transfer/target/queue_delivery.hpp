@@ -5,6 +5,7 @@
 #pragma once
 
 #include "sidecar/rabbitmq/message/message.hpp"
+#include "sidecar/rabbitmq/queue_type.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -13,9 +14,6 @@
 #include <vector>
 
 namespace hot_backup {
-
-// The type of a delayed message exchange. As a queue type, it means delivery to such an exchange.
-inline constexpr std::string_view delaying_type = "x-delayed-message";
 
 struct DeliveryCallbacks {
     // Before a batch goes out: the position behind its last message. Whoever keeps a journal writes
@@ -41,8 +39,8 @@ class QueueDelivery {
 public:
     virtual ~QueueDelivery() = default;
 
-    // Of the queue; empty when the target does not tell.
-    const std::string& type() const noexcept { return type_; }
+    // Undetermined if the target does not report it; meaningless for an exchange.
+    const AnyQueueType& type() const noexcept { return type_; }
     // Tells the queue from another one that has its name later; empty when nothing does.
     const std::string& identity() const noexcept { return identity_; }
     // Whether the queue that got the earlier messages was deleted.
@@ -73,7 +71,7 @@ public:
     virtual std::optional<DeliveryExtent> settle() { return std::nullopt; }
 
 protected:
-    std::string type_;
+    AnyQueueType type_;
     std::string identity_;
     bool deleted_ = false;
     std::uint64_t first_ = 0;

@@ -295,7 +295,8 @@ TEST_CASE("every stream gets a name of its own") {
     data.files["msg_stores/vhosts/V/.vhost"] = "v.1";
     RepairedDirectory view(data);
     NodeCheck check{view, "rabbit@host", queue_names_in_metadata(view)};
-    check.findings.queues.push_back({.name = {"/", "classic"}, .type = "classic"});
+    check.findings.queues.push_back(
+        {.name = {"/", "classic"}, .type = hot_backup::QueueType::classic});
     check_streams(check);
     std::set<std::string> names;
     for (const auto& queue : check.findings.queues) {
