@@ -59,10 +59,19 @@ banner([Queue], #{vhost := VHost}) ->
 %% Nobody can be asked about a queue that has messages, so that takes an option.
 run([Queue], #{vhost := VHost, backup := Backup, missing := Missing, append := Append} = Options) ->
     Selection = (maps:with([at, as, source, missing], Options))#{
-                  queues => [<<VHost/binary, "/", Queue/binary>>],
+                  queues => [queue_argument(VHost, Queue)],
                   if_empty => not (Missing orelse Append)},
     rabbit_hot_backup_cli:start(Options, start_restore,
                                 [Backup, Selection, rabbit_hot_backup_cli:actor()]).
+
+-spec queue_argument(VHost :: binary(), Pattern :: binary()) -> binary().
+%% See sidecar/transfer/source/queue_argument.hpp. The backup may lack the queue, and then even a
+%% plain `shop/orders` could match a queue of the default vhost.
+queue_argument(VHost, Pattern) ->
+    case VHost =:= <<"/">> andalso re:run(Pattern, "[/*?[]") =:= nomatch of
+        true -> <<"//", Pattern/binary>>;
+        false -> <<VHost/binary, "[/]", Pattern/binary>>
+    end.
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().
 output({ok, Job}, Options) ->

@@ -60,8 +60,9 @@ of_one(delete, backup, Backup, #{actor := Actor}) ->
 of_one(get, queues, Backup, #{query := Query}) ->
     page(fun(Options) -> rabbit_hot_backup_contents:list(Backup, "queues", metadata, Options) end, Query);
 of_one(post, messages, Backup, #{body := Body, actor := Actor}) ->
-    case rabbit_hot_backup_mgmt_body:fields(Body, #{queue => text, from => positive,
-                                                    count => positive, grep => text}) of
+    Filter = rabbit_hot_backup_restore_options:filter_types(),
+    case rabbit_hot_backup_mgmt_body:fields(Body, Filter#{queue => text, from => positive,
+                                                          count => positive}) of
         {ok, #{queue := _} = Question} ->
             case rabbit_hot_backup:messages(Backup, Question, Actor) of
                 later -> accepted;
@@ -75,14 +76,16 @@ of_one(post, messages, Backup, #{body := Body, actor := Actor}) ->
 of_one(get, files, Backup, #{query := Query}) ->
     page(fun(Options) -> rabbit_hot_backup_contents:list(Backup, "files", files_of(Query), Options) end,
          Query);
-of_one(get, configuration, Backup, #{query := Query}) ->
-    list(Backup, "configuration", files_of(Query));
+of_one(get, configuration, Backup, #{query := Query, actor := Actor}) ->
+    rabbit_hot_backup_audit:record(read_configuration, Actor, #{backup => Backup},
+                                   list(Backup, "configuration", files_of(Query)));
 of_one(get, log, Backup, _) ->
     list(Backup, "log", whole);
 of_one(get, findings, Backup, _) ->
     list(Backup, "findings", whole);
-of_one(get, definitions, Backup, _) ->
-    case rabbit_hot_backup_contents:definitions(Backup) of
+of_one(get, definitions, Backup, #{actor := Actor}) ->
+    case rabbit_hot_backup_audit:record(read_definitions, Actor, #{backup => Backup},
+                                        rabbit_hot_backup_contents:definitions(Backup)) of
         {ok, Json} -> {ok_text, Json};
         {error, Error} -> {error, Error}
     end;
@@ -142,14 +145,40 @@ backups(Place, Query) ->
 select(Listing, Query) ->
     From = rabbit_hot_backup_mgmt_page:text(<<"from">>, Query, <<>>),
     To = rabbit_hot_backup_mgmt_page:text(<<"to">>, Query, <<>>),
-    case listed(Listing) of
-        {ok, Objects} ->
+    case {listed(Listing), utc_offsets(Query)} of
+        {{ok, Objects}, {ok, Offsets}} ->
             Wanted = [Object || #{<<"backup">> := Id} = Object <- lists:reverse(Objects),
                                 Id >= From, To =:= <<>> orelse Id =< To],
-            rabbit_hot_backup_mgmt_page:select(Wanted, <<"backup">>, Query);
-        {error, Error} ->
+            rabbit_hot_backup_mgmt_page:select(Wanted, fun(Backup) -> labels(Backup, Offsets) end, Query);
+        {{error, Error}, _} ->
+            {error, Error};
+        {_, {error, Error}} ->
             {error, Error}
     end.
+
+-spec utc_offsets([{binary(), binary() | true}]) ->
+          {ok, [Minutes :: integer()]} | {error, rabbit_hot_backup_protocol:error()}.
+%% One, or none.
+utc_offsets(Query) ->
+    Text = rabbit_hot_backup_mgmt_page:text(<<"utc_offset">>, Query, <<>>),
+    case re:run(Text, "^(-?[0-9]{1,3})?\\z", [{capture, none}]) of
+        match -> {ok, [binary_to_integer(Text) || Text =/= <<>>]};
+        nomatch -> {error, rabbit_hot_backup_protocol:error(
+                             usage, "invalid utc_offset \"~ts\": expected minutes, such as -300", [Text])}
+    end.
+
+-spec labels(rabbit_hot_backup_program:object(), Offsets :: [integer()]) -> [binary()].
+%% What the filter searches: the ID, the tags, and the time as the page shows it.
+labels(#{<<"backup">> := Id} = Backup, Offsets) ->
+    [Id | maps:get(<<"tags">>, Backup, [])]
+        ++ [clock_time(floor(rabbit_hot_backup_listing:instant(Backup)), Offset)
+            || is_map_key(<<"instant">>, Backup), Offset <- Offsets].
+
+-spec clock_time(UnixSeconds :: integer(), Offset :: integer()) -> binary().
+clock_time(Seconds, Offset) ->
+    <<Date:10/binary, "T", Time:8/binary, Zone/binary>> =
+        list_to_binary(calendar:system_time_to_rfc3339(Seconds, [{offset, Offset * 60}])),
+    iolist_to_binary([Date, " ", Time, " UTC" | [Zone || Offset =/= 0]]).
 
 -spec shown({ok, objects() | #{atom() => term()}}
             | {error, rabbit_hot_backup_protocol:error()}) -> reply().

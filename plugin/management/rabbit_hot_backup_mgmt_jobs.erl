@@ -67,11 +67,8 @@ restore(Name, Repository, Backup, #{body := Body, actor := Actor}) ->
 -spec selection(map()) ->
           {ok, rabbit_hot_backup:selection()} | {error, rabbit_hot_backup_protocol:error()}.
 selection(Body) ->
-    Types = #{queues => texts, vhosts => texts, all => boolean, as => text,
-                  definitions_only => boolean, if_empty => boolean, to_vhost => text,
-                  queue_type => text, users => boolean, permissions => boolean,
-                  parameters => boolean, everything => boolean, messages => text, grep => text,
-                  source => text, missing => boolean, rate_limit => size},
+    %% `at` is a parameter of the query.
+    Types = maps:remove(at, rabbit_hot_backup_restore_options:types()),
     case rabbit_hot_backup_mgmt_body:fields(Body, Types) of
         {ok, Selection} ->
             case is_something(Selection) of

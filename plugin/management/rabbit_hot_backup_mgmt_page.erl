@@ -16,16 +16,22 @@
 
 -define(PAGE_SIZE, 100).
 -define(LARGEST_PAGE, 500).
+%% Bounds the backtracking of a regular expression in one text.
+-define(MATCH_STEPS, 100000).
 
 -type item() :: #{binary() => term()}.
 
--spec select([item()], NameKey :: binary(), [{binary(), binary() | true}]) ->
+-spec select([item()], Where :: binary() | fun((item()) -> [binary()]),
+             [{binary(), binary() | true}]) ->
           {ok, [item()] | #{atom() => term()}} | {error, rabbit_hot_backup_protocol:error()}.
-%% `name` is looked for in the field NameKey. Without `sort` the order stays as it is.
-select(Items, NameKey, Query) ->
+%% `name` is looked for in a field, or in the texts that a function returns. Without `sort` the order
+%% stays as it is.
+select(Items, Key, Query) when is_binary(Key) ->
+    select(Items, fun(Item) -> [maps:get(Key, Item, <<>>)] end, Query);
+select(Items, Texts, Query) ->
     case {matcher(Query), range(Query)} of
         {{ok, Matches}, {ok, Range}} ->
-            Filtered = [Item || Item <- Items, Matches(maps:get(NameKey, Item, <<>>))],
+            Filtered = [Item || Item <- Items, lists:any(Matches, Texts(Item))],
             cut(Range, sort(Filtered, Query), length(Items));
         {{error, Error}, _} ->
             {error, Error};
@@ -106,7 +112,8 @@ matcher(Query) ->
 pattern(Name) ->
     case re:compile(Name, [caseless, unicode]) of
         {ok, Pattern} ->
-            {ok, fun(Text) -> re:run(Text, Pattern, [{capture, none}]) =:= match end};
+            Options = [{capture, none}, {match_limit, ?MATCH_STEPS}],
+            {ok, fun(Text) -> re:run(Text, Pattern, Options) =:= match end};
         {error, {Reason, Position}} ->
             {error, rabbit_hot_backup_protocol:error(
                       usage, "\"name\" is not a valid regular expression: ~ts (at character ~b)",

@@ -130,7 +130,7 @@ function plan_queue(section) {
     if (!section.choice) section.history = undefined;
     return load_history(section).then(function() {
         section.id = section.answer.ok && chosen_backup(section);
-        return section.id && plan_selection(section, {queues: [section.vhost + '/' + section.queue]});
+        return section.id && plan_selection(section, {queues: [queue_argument(section.vhost, section.queue)]});
     });
 }
 

@@ -10,12 +10,20 @@ function make_listing(name, path, sort) {
             page: 1, page_size: 100, filter: '', regex: false};
 }
 
+// The browser's UTC offset at the date in a filter, or else now.
+function filter_offset(filter) {
+    var parts = /(\d{4}-\d\d)(-\d\d)?(?: (\d\d))?/.exec(filter);
+    var time = parts ? Date.parse(parts[1] + (parts[2] || '-15') + 'T' + (parts[3] || '12') + ':00') : NaN;
+    return browser_offset(isNaN(time) ? Date.now() : time);
+}
+
 function listing_path(listing) {
     var parameters = {page: listing.page, page_size: listing.page_size,
                       sort: listing.sort, sort_reverse: listing.reverse};
     if (listing.filter !== '') {
         parameters.name = listing.filter;
         parameters.use_regex = listing.regex;
+        if (listing.has_times) parameters.utc_offset = filter_offset(listing.filter);
     }
     return listing.path + '?' + Object.keys(parameters).map(function(key) {
         return key + '=' + encodeURIComponent(parameters[key]);

@@ -2,7 +2,7 @@
 
 function open_messages(id, vhost, queue) {
     open_page('messages', {id: id, vhost: vhost, queue: queue, ticked: []}, load_messages);
-    if (user_administrator) ask_for_messages(page, {queue: vhost + '/' + queue, from: 1, grep: ''});
+    if (user_administrator) ask_for_messages(page, {queue: queue_argument(vhost, queue), from: 1, grep: ''});
 }
 
 function load_messages(look) {

@@ -101,9 +101,9 @@ function report_connection(view) {
 // ---------------------------------------------------------------------------------------------
 
 function open_list() {
-    var backups = make_listing('backups', '/backups', 'instant');
+    var backups = Object.assign(make_listing('backups', '/backups', 'instant'), {has_times: true});
     var deleted = Object.assign(make_listing('deleted', '/deleted-queues', 'instant'), {page_size: 10});
-    var copies = Object.assign(make_listing('copies', '/copies', 'instant'), {page_size: 10});
+    var copies = Object.assign(make_listing('copies', '/copies', 'instant'), {page_size: 10, has_times: true});
     open_page('list', {listings: {backups: backups, deleted: deleted, copies: copies},
                        range: 'all', opened: {}}, load_list);
 }
@@ -159,7 +159,7 @@ function load_backup(backup) {
     var listings = backup.listings;
     return Promise.all([
         get_all({status: '/status', jobs: '/jobs',
-                 list: '/backups?page=1&page_size=1&name=' + encodeURIComponent(backup.id)}),
+                 list: '/backups?page=1&page_size=1&to=' + encodeURIComponent(backup.id)}),
         load_once(backup, 'description', path_of(backup.id)),
         load_part(listings.queues), load_part(listings.files)
     ]).then(function(answers) {

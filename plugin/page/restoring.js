@@ -82,6 +82,11 @@ function chosen_vhost(restore) {
         field.value;
 }
 
+// Selects only this queue: see sidecar/transfer/source/queue_argument.hpp.
+function queue_argument(vhost, name) {
+    return vhost + ((vhost + name).indexOf('/', 1) < 0 ? '/' : '[/]') + name;
+}
+
 // As the API takes it; undefined after a complaint.
 function chosen_queues(restore) {
     if (restore.which === 'all') return {all: true};
@@ -89,14 +94,14 @@ function chosen_queues(restore) {
         var vhost = chosen_vhost(restore);
         var pattern = document.getElementById('hb-pattern').value;
         return pattern === '' ? {vhosts: [vhost]} :
-            {queues: [vhost.replace(/[\\*?[]/g, '\\$&') + '/' + pattern]};
+            {queues: [vhost + '[/]' + pattern]};
     }
     if (restore.chosen.length === 0) {
         show_error({message: 'no queues selected',
                     hint: 'Select the queues to restore, or a whole virtual host.'});
         return undefined;
     }
-    return {queues: restore.chosen.map(function(queue) { return queue.vhost + '/' + queue.name; })};
+    return {queues: restore.chosen.map(function(queue) { return queue_argument(queue.vhost, queue.name); })};
 }
 
 // What is filled in, as the API takes it; undefined after a complaint.

@@ -1,3 +1,4 @@
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/transfer/messages/content_filter.hpp"
 
@@ -138,6 +139,34 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     add_sandbox(restore, arguments.sandbox);
 }
 
+std::optional<std::string> quote_reusable_options(const CLI::App& restore) {
+    static const std::set<std::string> replaced{"ID",        "--at",      "--queue",    "--vhost",
+                                                "--all",     "--missing", "--if-empty", "--journal",
+                                                "--dry-run", "--json"};
+    // Numbers belong to one backup, and the command may contain the password.
+    static const std::set<std::string> obstacles{"--message", "--password-command"};
+    const auto conflicts = restore.get_option("--missing")->get_excludes();
+    std::string words;
+    std::set<const CLI::Option*> seen;
+    for (auto* option : restore.parse_order()) {
+        const auto name = option->get_name();
+        if (replaced.contains(name) || !seen.insert(option).second) {
+            continue;
+        }
+        if (obstacles.contains(name) || conflicts.contains(option)) {
+            return std::nullopt;
+        }
+        const bool is_flag = option->get_expected_min() == 0;
+        for (const auto& value : option->results()) {
+            words += ' ' + name;
+            if (!is_flag || value != "true") {
+                words += (is_flag ? '=' : ' ') + shell_word(value);
+            }
+        }
+    }
+    return words;
+}
+
 }  // namespace
 
 void bind_restore(CLI::App& command, RestoreArguments& arguments) {
@@ -202,6 +231,9 @@ void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
                     "Select them with --queue VHOST/NAME, --vhost VHOST, --all or --everything.");
     }
     read_amqp_options(command, arguments.target, "--to-vhost", scope.to_vhost);
+    if (!arguments.target.amqp) {
+        arguments.reusable_options = quote_reusable_options(command);
+    }
 }
 
 }  // namespace hot_backup

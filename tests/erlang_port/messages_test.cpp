@@ -114,6 +114,7 @@ TEST_CASE("recorded requests and their replies") {
         {"checkpoint_end", "checkpoint_end_reply"},
         {"definition_rules", "definition_rules_reply"},
         {"declare", "declare_reply"},
+        {"audit", "audit_reply"},
         {"withdraw_queue", "withdraw_queue_reply"},
         {"look_at_queues", "look_at_queues_reply"},
         {"keep_queues", "keep_queues_reply"},

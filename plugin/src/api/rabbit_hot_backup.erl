@@ -38,16 +38,9 @@
 %% read and stored anew, whatever earlier backups have. `this_node`: not the whole cluster. `allow_missing`: nodes that it may lack.
 %% The others replace settings of the nodes.
 
--type selection() :: #{queues => [binary()], vhosts => [binary()], all => boolean(),
-                       as => binary(), at => binary(), definitions_only => boolean(),
-                       rate_limit => pos_integer(), if_empty => boolean(), missing => boolean(),
-                       to_vhost => binary(), queue_type => binary(), users => boolean(),
-                       permissions => boolean(), parameters => boolean(),
-                       everything => boolean(), messages => binary(), grep => binary(),
-                       source => binary(), repository => binary()}.
-%% What of a backup comes back, as `restore --into` takes it, whose options have these names:
-%% `queues` as `VHOST/NAME`, patterns allowed; `as` is another name for the one queue; `messages`
-%% is `--message`; `repository` defaults to the node's own.
+-type selection() :: rabbit_hot_backup_restore_options:selection().
+%% The options of `restore --into`, by the keys of that module's table; and `repository`, which
+%% defaults to the node's own.
 
 -type job_id() :: rabbit_hot_backup_jobs:id().
 %% A number that rises with every job since the plugin was started.
@@ -158,7 +151,7 @@ start_cluster_backup(Given) ->
 %% backups share read only once in a period.
 start_verification(Backup, Actor) ->
     New = rabbit_hot_backup_settings:verify_new_options(rabbit_hot_backup_settings:repository()),
-    start_task(verify, repository(#{}), Backup, Actor,
+    start_task(verify, #{}, Backup, Actor,
                ["verify", Backup | [Option || Actor =:= rabbit_hot_backup_jobs:scheduler(), Option <- New]]).
 
 -spec start_drill(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
@@ -167,14 +160,14 @@ start_verification(Backup, Actor) ->
 %% messages has taken.
 start_drill(Backup, Actor) ->
     ok = rabbit_hot_backup_message_browser:close(),
-    start_task(drill, repository(#{}), Backup, Actor, ["verify", Backup, "--boot"]).
+    start_task(drill, #{}, Backup, Actor, ["verify", Backup, "--boot"]).
 
 -spec start_restore(Backup :: binary(), selection(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
 %% Brings queues of a backup into this node. Its sandbox gets that room, too.
 start_restore(Backup, Selection, Actor) ->
     ok = rabbit_hot_backup_message_browser:close(),
-    start_task(restore, repository(Selection), Backup, Actor, restore_arguments(Backup, Selection)).
+    start_task(restore, Selection, Backup, Actor, restore_arguments(Backup, Selection)).
 
 -spec plan_restore(Backup :: binary(), selection()) ->
           {ok, [rabbit_hot_backup_program:object()]} | {error, error()}.
@@ -187,37 +180,24 @@ plan_restore(Backup, Selection) ->
         {error, Error} -> {error, Error}
     end.
 
--spec start_task(verify | drill | restore, Repository :: binary(), Backup :: binary(),
+-spec start_task(verify | drill | restore, selection(), Backup :: binary(),
                  rabbit_hot_backup_jobs:actor(), [iodata()]) -> {ok, job_id()} | {error, error()}.
-start_task(Kind, Repository, Backup, Actor, Arguments) ->
+start_task(Kind, Selection, Backup, Actor, Arguments) ->
+    Repository = repository(Selection),
     Order = #{kind => Kind, backup => Backup, actor => Actor, repository => Repository},
     Started = case rabbit_hot_backup_program:check_id(Backup) of
                   ok -> rabbit_hot_backup_task:start(Order, Arguments ++ ["--repository", Repository]);
                   {error, Error} -> {error, Error}
               end,
-    Details = [{backup, Backup} | [{repository, Repository} || Repository =/= repository(#{})]],
+    Details = [{backup, Backup} | [{repository, Repository} || Repository =/= repository(#{})]]
+        ++ [{options, rabbit_hot_backup_restore_options:describe(Selection)} || Kind =:= restore],
     rabbit_hot_backup_audit:record(Kind, Actor, maps:from_list(Details), Started).
 
 -spec restore_arguments(binary(), selection()) -> [iodata()].
 restore_arguments(Backup, Selection) ->
     ["restore", Backup, "--into", atom_to_binary(node())]
         ++ ["--longnames" || net_kernel:longnames() =:= true]
-        ++ [["--queue=", Queue] || Queue <- maps:get(queues, Selection, [])]
-        ++ [["--vhost=", VHost] || VHost <- maps:get(vhosts, Selection, [])]
-        ++ [["--at=", Time] || #{at := Time} <- [Selection]]
-        ++ [["--as=", Name] || #{as := Name} <- [Selection]]
-        ++ [["--message=", Numbers] || #{messages := Numbers} <- [Selection]]
-        ++ [["--grep=", Text] || #{grep := Text} <- [Selection], Text =/= <<>>]
-        ++ [["--source=", Source] || #{source := Source} <- [Selection]]
-        ++ [["--to-vhost=", VHost] || #{to_vhost := VHost} <- [Selection]]
-        ++ [["--queue-type=", Type] || #{queue_type := Type} <- [Selection]]
-        ++ [Option || {Name, Option} <- [{all, "--all"}, {everything, "--everything"},
-                                         {users, "--users"}, {permissions, "--permissions"},
-                                         {parameters, "--parameters"}, {if_empty, "--if-empty"},
-                                         {definitions_only, "--definitions-only"},
-                                         {missing, "--missing"}],
-                      maps:get(Name, Selection, false)]
-        ++ [["--rate-limit=", integer_to_list(Limit)] || #{rate_limit := Limit} <- [Selection]].
+        ++ rabbit_hot_backup_restore_options:arguments(Selection).
 
 -spec cancel() -> ok | {error, error()}.
 %% Asks for the end of the backup that is being made.

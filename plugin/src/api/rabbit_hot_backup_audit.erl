@@ -7,16 +7,21 @@
 %% routing key `hot.backup.restore.started`.
 -module(rabbit_hot_backup_audit).
 
--export([record/4]).
+-export([record/4, reported/1]).
 
 -export_type([action/0, subject/0]).
 
+%% Of one value in a line, in characters.
+-define(LONGEST, 2000).
+
 -type action() :: back_up | verify | drill | restore | cancel | protect | unprotect | delete | prune
-                | download | read | configure | see | acknowledge | confirm_succession.
+                | download | read | configure | see | acknowledge | confirm_succession
+                | import | read_configuration | read_definitions.
 
 -type subject() :: #{backup => binary(), repository => binary(), job => pos_integer(),
                      queue => binary(), reason => binary(), settings => binary(), failure => binary(),
-                     identity => binary(), timeline => binary()}.
+                     identity => binary(), timeline => binary(), options => binary(),
+                     file => binary(), scope => binary()}.
 %% What it was done to. `reason`: that of a protection. `settings`: with their new values.
 
 -spec record(action(), rabbit_hot_backup_jobs:actor(), subject(), Result) -> Result
@@ -32,13 +37,32 @@ record(Action, Actor, Subject, Result) ->
                 {ok, Job} when is_integer(Job) -> Subject#{job => Job};
                 _ -> Subject
             end,
-    rabbit_hot_backup_compat:log(rabbit_hot_backup_jobs:level(Actor), "~ts: ~ts",
-                                 [who(Actor), wish(Action, Known)]),
+    log(Action, Actor, Known),
     case follows_backup(Action) andalso Actor =:= rabbit_hot_backup_jobs:scheduler() of
         true -> ok;
         false -> rabbit_hot_backup_compat:notify(event(Action), properties(Actor, Known))
     end,
     Result.
+
+-spec reported(rabbit_hot_backup_protocol:details()) -> ok | bad_arguments.
+%% What the program is about to restore or import. If it runs for a job, the line has that job's
+%% user, and the event was already emitted when the job started.
+reported(#{action := Action, user := User, host := Host, os_pid := OsPid} = Details)
+  when Action =:= restore orelse Action =:= import, is_binary(User), is_binary(Host) ->
+    Subject = maps:filter(fun(_, Text) -> is_binary(Text) andalso Text =/= <<>> end,
+                          maps:with([backup, file, queue, scope], Details)),
+    case [Job || #{kind := restore, session := Task} = Job <- rabbit_hot_backup_jobs:running(),
+                 rabbit_hot_backup_task:runs(Task, OsPid)] of
+        [#{id := Id, actor := Actor}] -> log(Action, Actor, Subject#{job => Id});
+        _ -> record(Action, #{user => <<"os:", User/binary>>, address => Host}, Subject, ok)
+    end;
+reported(_) ->
+    bad_arguments.
+
+-spec log(action(), rabbit_hot_backup_jobs:actor(), subject()) -> ok.
+log(Action, Actor, Subject) ->
+    rabbit_hot_backup_compat:log(rabbit_hot_backup_jobs:level(Actor), "~ts: ~ts",
+                                 [who(Actor), wish(Action, Subject)]).
 
 -spec follows_backup(action()) -> boolean().
 follows_backup(Action) ->
@@ -48,7 +72,8 @@ follows_backup(Action) ->
 wish(Action, Subject) ->
     [string:replace(atom_to_list(Action), "_", " "), " "
     | lists:join(", ", [[atom_to_list(Key), " ", text(maps:get(Key, Subject))]
-                        || Key <- [backup, queue, repository, job, reason, settings, failure, identity, timeline],
+                        || Key <- [backup, file, queue, scope, repository, job, options, reason,
+                                   settings, failure, identity, timeline],
                            maps:is_key(Key, Subject)])].
 
 -spec text(binary() | pos_integer()) -> iodata().
@@ -58,10 +83,15 @@ text(Text) -> one_line(Text).
 -spec one_line(iodata()) -> binary().
 %% Anybody may have written it: it must not look like a line of the log.
 one_line(Text) ->
-    re:replace(Text, "[[:cntrl:]]", " ", [global, unicode, {return, binary}]).
+    Characters = case unicode:characters_to_list(Text) of
+                     Valid when is_list(Valid) -> Valid;
+                     _ -> binary_to_list(iolist_to_binary(Text))
+                 end,
+    Shown = [lists:sublist(Characters, ?LONGEST) | ["..." || length(Characters) > ?LONGEST]],
+    re:replace(Shown, "[\\p{Cc}\\p{Zl}\\p{Zp}]", " ", [global, unicode, {return, binary}]).
 
 -spec who(rabbit_hot_backup_jobs:actor()) -> iodata().
-who(#{user := User, address := Address}) -> ["user '", one_line(User), "' at ", Address];
+who(#{user := User, address := Address}) -> ["user '", one_line(User), "' at ", one_line(Address)];
 who(#{user := User}) -> ["user '", one_line(User), "'"].
 
 -spec event(action()) -> atom().
@@ -76,6 +106,9 @@ event(delete) -> hot_backup_deleted;
 event(prune) -> hot_backup_pruned;
 event(download) -> hot_backup_downloaded;
 event(read) -> hot_backup_messages_read;
+event(read_configuration) -> hot_backup_configuration_read;
+event(read_definitions) -> hot_backup_definitions_read;
+event(import) -> hot_backup_import_started;
 event(configure) -> hot_backup_configured;
 event(acknowledge) -> hot_backup_identity_acknowledged;
 event(confirm_succession) -> hot_backup_succession_confirmed;
@@ -85,4 +118,5 @@ event(see) -> hot_backup_failure_seen.
 properties(#{user := User} = Actor, Subject) ->
     [{node, node()}, {user_who_performed_action, User}]
         ++ [{address, Address} || #{address := Address} <- [Actor]]
-        ++ maps:to_list(Subject).
+        ++ [{options, one_line(Options)} || #{options := Options} <- [Subject]]
+        ++ maps:to_list(maps:remove(options, Subject)).

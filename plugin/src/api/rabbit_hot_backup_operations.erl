@@ -179,6 +179,11 @@ plan(checkpoint_end, _, #{session := Session, checkpoint := Checkpoint}) ->
                              ok = rabbit_hot_backup_checkpoints:deactivate(Session),
                              {ok, #{}, #{checkpoint => undefined}}
                      end};
+plan(audit, Arguments, _) ->
+    case rabbit_hot_backup_audit:reported(Arguments) of
+        ok -> {now, {ok, #{}, #{}}};
+        bad_arguments -> bad_arguments(audit)
+    end;
 plan(definition_rules, _, _) ->
     {now, {ok, #{policy_keys => rabbit_hot_backup_compat:policy_keys(),
                  refused_arguments => rabbit_hot_backup_declaration:refused_arguments(),

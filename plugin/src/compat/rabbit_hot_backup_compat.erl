@@ -393,10 +393,11 @@ policy_keys() ->
     end.
 
 -spec is_locator_refused() -> boolean().
-%% It can be permitted in the configuration of 4.3, which denies it by default.
+%% It can be permitted in the configuration of 4.3, which denies it by default. A denied feature is an
+%% enabled flag; master_locator_permitted/0 would log that the feature is in use.
 is_locator_refused() ->
     has(rabbit_queue_location, master_locator_permitted, 0)
-        andalso not rabbit_queue_location:master_locator_permitted().
+        andalso rabbit_feature_flags:is_enabled(queue_master_locator).
 
 -spec decode_json(binary()) -> term().
 %% Objects become maps with binaries as keys. Fails with an error when it is no JSON.

@@ -7,7 +7,7 @@
 
 -behaviour(gen_server).
 
--export([start/2, start_link/3, cancel/1]).
+-export([start/2, start_link/3, cancel/1, runs/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 %% What of all that a program has to say is kept. A backup whose disk is failing has a finding for
@@ -57,6 +57,13 @@ start_link(Order, Arguments, Asker) ->
 %% It is over when its job says so: the program cleans up first.
 cancel(Task) ->
     gen_server:cast(Task, cancel).
+
+-spec runs(pid(), OsPid :: term()) -> boolean().
+%% Whether this is the process ID of the task's program.
+runs(Task, OsPid) ->
+    lists:member({os_pid, OsPid}, [erlang:port_info(Port, os_pid)
+                                   || {links, Links} <- [process_info(Task, links)],
+                                      Port <- Links, is_port(Port)]).
 
 %% ------------------------------------------------------------------
 

@@ -5,6 +5,7 @@
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/transfer/source/queue_argument.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -69,19 +70,6 @@ std::string period_words(const HistoryArguments& arguments) {
            (arguments.until ? " until " + moment_text(*arguments.until) : "");
 }
 
-// What --queue may mean, in order of preference. Vhosts and names may both have slashes.
-std::vector<QueueName> possible_names(const HistoryArguments& wanted) {
-    const auto& text = wanted.queue;
-    std::vector<QueueName> names;
-    for (std::size_t at = 1; !wanted.vhost && at < text.size(); ++at) {
-        if (text[at] == '/') {
-            names.push_back({text.substr(0, at), text.substr(at + 1)});
-        }
-    }
-    names.push_back({wanted.vhost.value_or("/"), text});
-    return names;
-}
-
 void name_other_lineages(const std::vector<Lineage>& lineages, const Lineage& shown,
                          Output& output) {
     for (const auto& other : lineages) {
@@ -126,8 +114,9 @@ void show_queue_history(const std::vector<Repository>& repositories,
     std::size_t unread = 0;
     std::string similar;
     for (const auto& lineage : lineages) {
-        const auto history = read_queue_history(series_of(repositories, lineage, arguments),
-                                                possible_names(arguments));
+        const auto history =
+            read_queue_history(series_of(repositories, lineage, arguments),
+                               possible_queue_names(arguments.queue, arguments.vhost));
         print_unreadable_backups(history.unreadable, output);
         if (history.queue) {
             name_other_lineages(lineages, lineage, output);

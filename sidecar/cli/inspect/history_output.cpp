@@ -5,6 +5,7 @@
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/transfer/source/queue_argument.hpp"
 
 #include <algorithm>
 
@@ -54,7 +55,7 @@ std::string restore_command_line(const BackupOrigin& backup, const BackupOrigin&
     if (node.find('.', node.find('@')) != std::string::npos) {
         command += " --longnames";
     }
-    add("--queue", queue.statistics.vhost + '/' + queue.statistics.name);
+    add("--queue", queue_argument({queue.statistics.vhost, queue.statistics.name}));
     command += " --missing";
     add("--repository", arguments.repository.given ? arguments.repository.path : "");
     for (const auto& other : arguments.repository.with) {

@@ -7,6 +7,7 @@
 #include "sidecar/transfer/messages/message_input.hpp"
 #include "sidecar/transfer/messages/properties_json.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
+#include "sidecar/transfer/restore/audit_log.hpp"
 #include "sidecar/transfer/restore/journaled_delivery.hpp"
 
 #include <deque>
@@ -39,6 +40,7 @@ public:
           audit_(*target_, queue_, delivery_.transport().type()) {}
 
     void run() {
+        log_import(*target_, wanted_.file, queue_);
         if (target_->plugin() == nullptr) {
             print_limitations(amqp_message_limitations(), output_);
         }

@@ -6,6 +6,7 @@
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/restore_arguments.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
+#include "sidecar/cli/transfer/earlier_backup.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/contents/foreign_storage.hpp"
@@ -42,6 +43,7 @@ public:
     void started(const BackupOrigin& origin, const BackupSet& backup,
                  const std::optional<Period>& period, const NodeIdentity& target) override {
         node_ = target.node;
+        backup_ = backup.id;
         stream_warning_ = tiered_streams_warning(backup.with_metadata().summary);
         if (period) {
             print_period(*period);
@@ -81,6 +83,9 @@ public:
     void surveyed(const QueueSurvey& survey) override {
         for (const auto& [queue, counts] : survey.readable) {
             print_incomplete(queue, counts, output_);
+            if (counts.messages == 0) {
+                empty_queues_.push_back(queue);
+            }
         }
         for (const auto& [queue, reason] : survey.to_boot) {
             print_fallback(queue, reason, output_);
@@ -135,6 +140,10 @@ public:
         }
     }
 
+    // Empty until the job has started.
+    const std::string& backup() const { return backup_; }
+    const std::vector<QueueName>& empty_queues() const { return empty_queues_; }
+
     void print_summary(const RestoreResult& result) {
         output_.summary({{"backup", result.origin.id},
                          {"node", node_},
@@ -184,8 +193,26 @@ private:
     const RestoreRequest& request_;
     Output& output_;
     std::string node_;
+    std::string backup_;
+    std::vector<QueueName> empty_queues_;
     std::optional<std::string> stream_warning_;
 };
+
+RestoreResult restore_with_advice(const RestoreArguments& arguments, const RestoreRequest& request,
+                                  const RestoreEnvironment& environment, RestorePrinter& printer) {
+    const auto earlier = [&] {
+        return EarlierBackupSearch{environment.repositories, arguments, printer.backup()};
+    };
+    try {
+        auto result = restore_queues(request, environment, printer);
+        for (const auto& text : earlier().warnings(printer.empty_queues())) {
+            printer.warning(text);
+        }
+        return result;
+    } catch (const Error& error) {
+        throw printer.backup().empty() ? error : earlier().explain(error);
+    }
+}
 
 }  // namespace
 
@@ -211,7 +238,7 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
 
     const auto request = restore_request(arguments, output);
     RestorePrinter printer(request, output);
-    const auto result = restore_queues(request, environment, printer);
+    const auto result = restore_with_advice(arguments, request, environment, printer);
     printer.print_summary(result);
     throw_if_incomplete(result.failures);
     return exit_done;

@@ -4,6 +4,7 @@
 #include "sidecar/repository/pin_set.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
+#include "sidecar/transfer/restore/audit_log.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 #include "sidecar/transfer/source/queue_gaps.hpp"
@@ -404,6 +405,7 @@ private:
     }
 
     void declare() {
+        log_restore(*target_, backup_.id, plan_, request_);
         fail(declare_missing(plan_, *target_, journal_.get()));
         result_.declared = static_cast<std::uint64_t>(
             std::ranges::count(plan_.difference.findings, DefinitionFinding::State::missing,

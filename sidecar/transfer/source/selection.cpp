@@ -5,6 +5,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/storage/http/http_url.hpp"
+#include "sidecar/transfer/source/queue_argument.hpp"
 
 #include <fnmatch.h>
 
@@ -76,7 +77,15 @@ std::vector<QueueName> matching(const std::set<QueueName>& queues, const std::st
     std::ranges::copy_if(queues, std::back_inserter(found),
                          [&](const QueueName& queue) { return name(queue) == pattern; });
     if (found.empty()) {
+        const auto marked = split_at_marked_slash(pattern);
+        if (marked && queues.contains(*marked)) {
+            return {*marked};
+        }
         std::ranges::copy_if(queues, std::back_inserter(found), [&](const QueueName& queue) {
+            if (marked) {
+                return queue.vhost == marked->vhost &&
+                       ::fnmatch(marked->name.c_str(), queue.name.c_str(), 0) == 0;
+            }
             return ::fnmatch(pattern.c_str(), name(queue).c_str(), 0) == 0;
         });
     }
@@ -191,7 +200,7 @@ QueueName choose_queue(const std::set<QueueName>& queues, const std::string& nam
         throw Error(ErrorCode::usage,
                     std::to_string(chosen.queues.size()) + " queues match " + name +
                         ", but only one is allowed",
-                    "Use an exact name, such as " + full_name(chosen.queues.front()) + ".");
+                    "Use an exact name, such as " + queue_argument(chosen.queues.front()) + ".");
     }
     return chosen.queues.front();
 }

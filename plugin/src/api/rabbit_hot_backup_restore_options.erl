@@ -1,0 +1,76 @@
+%% The options of a queue restore: the one table from which the HTTP API gets its fields, and the
+%% program its arguments. No option names a file.
+-module(rabbit_hot_backup_restore_options).
+
+-export([types/0, filter_types/0, arguments/1, describe/1]).
+
+-export_type([selection/0]).
+
+-type value() :: binary() | [binary()] | boolean() | pos_integer().
+
+-type selection() :: #{atom() => value()}.
+
+-type row() :: {Key :: atom(), Type :: atom(), Option :: string()}.
+
+-spec scope() -> [row()].
+%% The target comes first and the lists last, because the audit log truncates the options.
+scope() ->
+    [{as, text, "--as"},
+     {to_vhost, text, "--to-vhost"},
+     {at, text, "--at"},
+     {source, text, "--source"},
+     {queue_type, text, "--queue-type"},
+     {all, boolean, "--all"},
+     {everything, boolean, "--everything"},
+     {users, boolean, "--users"},
+     {permissions, boolean, "--permissions"},
+     {parameters, boolean, "--parameters"},
+     {if_empty, boolean, "--if-empty"},
+     {missing, boolean, "--missing"},
+     {definitions_only, boolean, "--definitions-only"},
+     {rate_limit, size, "--rate-limit"},
+     {vhosts, texts, "--vhost"},
+     {queues, texts, "--queue"},
+     {messages, text, "--message"}].
+
+-spec filter() -> [row()].
+%% The message filter, which browsing shares.
+filter() ->
+    [{grep, text, "--grep"}].
+
+-spec types() -> #{atom() => atom()}.
+%% For rabbit_hot_backup_mgmt_body:fields/2.
+types() ->
+    types(scope() ++ filter()).
+
+-spec filter_types() -> #{atom() => atom()}.
+filter_types() ->
+    types(filter()).
+
+-spec types([row()]) -> #{atom() => atom()}.
+types(Rows) ->
+    maps:from_list([{Key, Type} || {Key, Type, _} <- Rows]).
+
+-spec arguments(selection()) -> [iodata()].
+arguments(Selection) ->
+    arguments(scope() ++ filter(), Selection).
+
+-spec describe(selection()) -> binary().
+%% For the audit log. It omits the values of the filter, which may be contents of messages.
+describe(Selection) ->
+    Filter = [Option || {_, _, Option} = Row <- filter(), arguments([Row], Selection) =/= []],
+    iolist_to_binary(lists:join(" ", Filter ++ arguments(scope(), Selection))).
+
+-spec arguments([row()], selection()) -> [iodata()].
+arguments(Rows, Selection) ->
+    lists:append([words(Option, maps:get(Key, Selection, false)) || {Key, _, Option} <- Rows]).
+
+-spec words(Option :: string(), value()) -> [iodata()].
+words(_, false) -> [];
+words("--grep", <<>>) -> [];
+words(Option, true) -> [Option];
+%% After a bare `=`, the program would take the next argument as the value.
+words(Option, <<>>) -> [Option, ""];
+words(Option, Text) when is_binary(Text) -> [[Option, "=", Text]];
+words(Option, Number) when is_integer(Number) -> words(Option, integer_to_binary(Number));
+words(Option, Texts) -> lists:append([words(Option, Text) || Text <- Texts]).

@@ -1,0 +1,134 @@
+#include "sidecar/cli/transfer/earlier_backup.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/shell_word.hpp"
+#include "sidecar/cli/moment.hpp"
+#include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/contents/queue_history.hpp"
+#include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/transfer/source/queue_argument.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::size_t most_earlier_searches = 3;
+constexpr std::chrono::seconds earlier_search_time{4};
+
+// The possible meanings of one --queue.
+using QueueMeanings = std::vector<QueueName>;
+
+QueueMeanings meanings_in(const Selection& selection, const std::string& argument) {
+    QueueMeanings names;
+    for (const auto& vhost : selection.vhosts) {
+        names.push_back({vhost, argument});
+    }
+    return names.empty() ? possible_queue_names(argument, std::nullopt) : names;
+}
+
+bool selects_nothing(Snapshot& snapshot, const Selection& selection) try {
+    return choose_queues(snapshot, selection).queues.empty();
+} catch (const Error&) {
+    return true;
+}
+
+// Oldest first, ending with the chosen backup.
+std::vector<const BackupOrigin*> history_up_to(const std::vector<BackupOrigin>& origins,
+                                               const std::string& id) {
+    std::vector<const BackupOrigin*> backups;
+    if (const auto last = std::ranges::find(origins, id, &BackupOrigin::id);
+        last != origins.end()) {
+        for (const auto& origin : origins) {
+            if (origin.lineage == last->lineage && origin.position <= last->position &&
+                is_in_history_of(origin, *last)) {
+                backups.push_back(&origin);
+            }
+        }
+    }
+    return backups;
+}
+
+std::string earlier_backup_advice(const QueueHistory& history, const QueueDepth& depth,
+                                  const RestoreArguments& arguments) {
+    const auto text = std::string("The last backup ") + (history.unread > 0 ? "found " : "") +
+                      "with messages of " + describe(*history.queue) + " is " + depth.backup->id +
+                      " (" + moment_text(depth.backup->instant) + ", " +
+                      (depth.queue->exact ? "" : "about ") +
+                      plural(*messages_of(*depth.queue), "message", "messages") + ").";
+    if (!arguments.reusable_options) {
+        return text;
+    }
+    const auto command = "rabbitmq-hot-backup restore " + depth.backup->id + " --queue " +
+                         shell_word(queue_argument(*history.queue)) + " --missing" +
+                         *arguments.reusable_options;
+    // Escaped for the terminal, it would be another command.
+    return printable(command) == command
+               ? text + " If they were lost rather than consumed, run: " + command
+               : text;
+}
+
+std::vector<std::string> search_earlier_backups(const EarlierBackupSearch& search,
+                                                std::vector<QueueMeanings> queues) try {
+    const auto& request = search.arguments.request;
+    if (queues.empty() || request.period || request.definitions_only ||
+        request.scope.delayed_only) {
+        return {};
+    }
+    queues.resize(std::min(queues.size(), most_earlier_searches));
+    const auto origins = read_origins(search.repositories.front());
+    const BackupSeries series{
+        search.repositories, history_up_to(origins.readable, search.backup),
+        ReadBudget{default_read_budget(search.repositories.front()).bytes, earlier_search_time}};
+    std::vector<std::string> advice;
+    for (const auto& names : queues) {
+        const auto history = read_queue_history(series, names);
+        const auto last = std::find_if(
+            history.depths.rbegin(), history.depths.rend(), [](const QueueDepth& depth) {
+                return depth.queue && !depth.damaged && messages_of(*depth.queue) > 0U;
+            });
+        if (last != history.depths.rend() && last->backup->id != search.backup) {
+            advice.push_back(earlier_backup_advice(history, *last, search.arguments));
+        }
+    }
+    return advice;
+} catch (const Error&) {
+    return {};
+}
+
+}  // namespace
+
+Error EarlierBackupSearch::explain(const Error& error) const {
+    if (error.code() != ErrorCode::usage) {
+        return error;
+    }
+    const auto& selection = arguments.request.scope.selection;
+    const auto chosen = find_backup_set(repositories, backup);
+    BackupQueues files(chosen, [](std::uint64_t) { throw_if_interrupted(); });
+    auto snapshot = files.metadata();
+    for (const auto& argument : selection.queues) {
+        if (selects_nothing(snapshot, {{argument}, selection.vhosts})) {
+            const auto advice = search_earlier_backups(*this, {meanings_in(selection, argument)});
+            return advice.empty() ? error : Error(error.code(), error.what(), advice.front());
+        }
+    }
+    return error;
+}
+
+std::vector<std::string> EarlierBackupSearch::warnings(const std::vector<QueueName>& empty) const {
+    const auto& selection = arguments.request.scope.selection;
+    std::vector<QueueMeanings> named;
+    for (const auto& argument : selection.queues) {
+        const auto names = meanings_in(selection, argument);
+        if (const auto queue = std::ranges::find_first_of(names, empty); queue != names.end()) {
+            named.push_back({*queue});
+        }
+    }
+    auto advice = search_earlier_backups(*this, std::move(named));
+    for (auto& text : advice) {
+        text.insert(0, "a selected queue is empty in backup " + backup + ". ");
+    }
+    return advice;
+}
+
+}  // namespace hot_backup

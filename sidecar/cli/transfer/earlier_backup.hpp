@@ -1,0 +1,24 @@
+// Earlier backup: where a queue's messages are, if the chosen backup lacks the queue or has it
+// empty.
+//
+// With a frequent schedule, `latest` is usually from after the accident. The search covers only the
+// history of the chosen backup, and only the first few queues that were selected by name. It takes
+// a few seconds for each at most, and its failures are ignored.
+#pragma once
+
+#include "sidecar/cli/restore_arguments.hpp"
+
+namespace hot_backup {
+
+struct EarlierBackupSearch {
+    const std::vector<Repository>& repositories;
+    const RestoreArguments& arguments;
+    std::string backup;  // the chosen one
+
+    // The error of a failed plan, with a better hint if an earlier backup has a missing queue.
+    Error explain(const Error& error) const;
+    // A warning for each of these empty queues that has messages in an earlier backup.
+    std::vector<std::string> warnings(const std::vector<QueueName>& empty) const;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,101 @@
+#include "sidecar/transfer/restore/audit_log.hpp"
+
+#include "sidecar/base/plural.hpp"
+#include "sidecar/base/process_identity.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/broker/fields.hpp"
+
+#include <pwd.h>
+#include <unistd.h>
+
+#include <array>
+#include <filesystem>
+
+namespace hot_backup {
+namespace {
+
+std::string operating_system_user() {
+    passwd entry{};
+    passwd* found = nullptr;
+    std::array<char, 4096> buffer{};
+    ::getpwuid_r(::getuid(), &entry, buffer.data(), buffer.size(), &found);
+    return found != nullptr ? found->pw_name : std::to_string(::getuid());
+}
+
+std::string logged_queue(const QueueName& queue) {
+    return "'" + queue.name + "' in vhost '" + queue.vhost + "'";
+}
+
+std::string logged_moves(const std::vector<PlannedQueue>& queues) {
+    constexpr std::size_t enough_bytes = 800;
+    std::string text;
+    std::size_t named = 0;
+    for (; named < queues.size() && text.size() < enough_bytes; ++named) {
+        const auto& move = queues[named].move;
+        text += (named == 0 ? "" : "; ") + logged_queue(move.from) +
+                (move.to == move.from ? "" : " to " + logged_queue(move.to));
+    }
+    return named == queues.size()
+               ? text
+               : text + " and " + plural(queues.size() - named, "other", "others");
+}
+
+// What the restore does besides, or instead of, appending all messages to the queues.
+std::string logged_scope(const RestoreRequest& request) {
+    const auto definitions = request.full_scope().definitions;
+    std::string text;
+    const auto add = [&](bool applies, const std::string& words) {
+        if (applies) {
+            text += (text.empty() ? "" : "; ") + words;
+        }
+    };
+    add(definitions.users, "users");
+    add(definitions.permissions, "permissions");
+    add(definitions.parameters, "parameters");
+    add(request.definitions_only, "definitions only");
+    add(request.period.has_value(), "all backups of a period");
+    add(!request.messages.is_all(), "selected messages");
+    add(request.non_empty == NonEmptyPolicy::only_missing, "missing messages");
+    return text;
+}
+
+void send_audit_entry(TransferTarget& target, const char* action,
+                      std::map<std::string_view, std::string> texts) {
+    if (target.plugin() == nullptr) {
+        return;
+    }
+    const auto process = this_process();
+    texts.insert({{"user", operating_system_user()}, {"host", process.host}});
+    Broker::Pairs arguments{{"action", erlang::atom(action)},
+                            {"os_pid", erlang::integer(static_cast<std::uint64_t>(process.pid))}};
+    for (const auto& [key, text] : texts) {
+        arguments.emplace_back(key, erlang::binary(replace_invalid_utf8(text)));
+    }
+    try {
+        target.plugin()->call("audit", make_map(std::move(arguments)), std::chrono::seconds(30));
+    } catch (const Error& error) {
+        // Older plugins reject the operation with differing texts. A lost connection also fails
+        // the next request.
+        if (error.code() != ErrorCode::failed) {
+            throw;
+        }
+    }
+}
+
+}  // namespace
+
+void log_restore(TransferTarget& target, const std::string& backup_id, const TransferPlan& plan,
+                 const RestoreRequest& request) {
+    send_audit_entry(target, "restore",
+                     {{"backup", backup_id},
+                      {"queue", logged_moves(plan.queues)},
+                      {"scope", logged_scope(request)}});
+}
+
+void log_import(TransferTarget& target, const std::string& file, const QueueName& queue) {
+    send_audit_entry(target, "import",
+                     {{"file", file == "-" ? file : std::filesystem::absolute(file).string()},
+                      {"queue", logged_queue(queue)}});
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,24 @@
+// Queue argument: how `--queue` names one queue, although vhosts and names may both have slashes.
+//
+// VHOST[/]NAME marks the slash that separates them. Older versions read that as a shell pattern for
+// VHOST/NAME, so the plugin can pass it to them too.
+#pragma once
+
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
+
+#include <optional>
+#include <vector>
+
+namespace hot_backup {
+
+// The two parts of VHOST[/]NAME.
+std::optional<QueueName> split_at_marked_slash(const std::string& argument);
+
+// The argument that selects only this queue, in a backup that has it.
+std::string queue_argument(const QueueName& queue);
+
+// What the argument may mean if it is not a pattern, in order of preference.
+std::vector<QueueName> possible_queue_names(const std::string& argument,
+                                            const std::optional<std::string>& vhost);
+
+}  // namespace hot_backup

@@ -1,0 +1,150 @@
+// Queue restores through each entry point: what they select, what they advise, and what they log.
+#include "tests/harness/administration.hpp"
+#include "tests/harness/amqp_client.hpp"
+#include "tests/harness/paths.hpp"
+#include "tests/management/support.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace restore_cases {
+
+namespace {
+
+using namespace management_tests;
+using Catch::Contains;
+
+harness::Result shell(const std::string& command) {
+    auto options = managed_broker().client_options();
+    options.environment["RABBITMQ_NODENAME"] = managed_broker().node();
+    return harness::run(
+        "/bin/sh", {"-c", "PATH=$0:$PATH; " + command, harness::built_path("sidecar")}, options);
+}
+
+harness::Result restore_queue(std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), "restore_queue");
+    return managed_broker().tool("rabbitmqctl", arguments,
+                                 {{"ERL_LIBS", harness::built_path("plugins")}});
+}
+
+// A client of a new vhost.
+struct Tenant : harness::AmqpClient {
+    explicit Tenant(const std::string& vhost) : AmqpClient(port_with(vhost), vhost) {}
+
+    static std::uint16_t port_with(const std::string& vhost) {
+        harness::add_vhost(managed_broker(), vhost);
+        return managed_broker().amqp_port();
+    }
+
+    void fill(const std::string& queue, const std::vector<std::string>& bodies) {
+        declare_queue(queue);
+        for (const auto& body : bodies) {
+            publish("", queue, body);
+        }
+    }
+};
+
+TEST_CASE("the audit log names who restored, imported or read what") {
+    auto& broker = managed_broker();
+    const auto anna = make_user(broker, "anna", {"administrator"});
+    Tenant("hr").fill("salaries", {"secret"});
+    const auto id = make_backup(anna);
+
+    run_job(anna, "/backups/latest/restore",
+            {{"queues", {"hr/sal*"}}, {"as", "mine"}, {"grep", "secret"}});
+    run_job(anna, "/backups/latest/restore",
+            {{"queues", {"a\nb\u2028c\u0085" + std::string(9000, 'x')}}});
+    call(anna, "GET", "/backups/latest/configuration", 200);
+    call(anna, "GET", "/backups/latest/definitions", 200);
+    CHECK(
+        shell("rabbitmq-hot-backup restore --queue hr/salaries --as planned --dry-run").exit_code ==
+        0);
+    CHECK(shell("rabbitmq-hot-backup restore --queue hr/salaries --missing").exit_code == 0);
+    CHECK(shell(R"(echo '{"body":"x"}' | rabbitmq-hot-backup import - --queue hr/mine --into )" +
+                broker.node())
+              .exit_code == 0);
+
+    const auto log = settled_log(broker);
+    const std::string who = "user 'anna' at 127.0.0.1: ";
+    const auto user = shell("printf \"user 'os:%s' at %s: \" $(id -un) $(uname -n)").output;
+    const auto restore = "restore backup " + id + ", queue 'salaries' in vhost 'hr'";
+    for (const auto& line : std::vector<std::string>{
+             who + restore + " to 'mine' in vhost 'hr', scope selected messages, job ",
+             ", options --grep --as=mine --queue=hr/sal*", "--queue=a b c xxx",
+             who + "read configuration backup " + id, who + "read definitions backup " + id,
+             user + restore + ", scope missing messages",
+             user + "import file -, queue 'mine' in vhost 'hr'"}) {
+        CHECK_THAT(log, Contains(line));
+    }
+    CHECK_THAT(
+        log, Contains("xxx...") && !Contains("'planned'") && !Contains("`queue_master_locator`:"));
+}
+
+TEST_CASE("rabbitmqctl restores only from the vhost that it was given") {
+    Tenant outer("mall");
+    Tenant inner("mall/eu");
+    outer.fill("eu/refunds", {"outer"});
+    inner.fill("refunds", {"inner"});
+    inner.fill("returns", {});
+    const auto client = administrator(managed_broker());
+    const auto id = make_backup(client);
+    outer.purge_queue("eu/refunds");
+    inner.purge_queue("refunds");
+
+    CHECK(restore_queue({"--vhost", "mall", "eu/refunds"}).exit_code == 0);
+    CHECK(outer.get("eu/refunds") == "outer");
+    CHECK_FALSE(inner.get("refunds"));
+    CHECK_THAT(settled_log(managed_broker()), Contains("user 'rmq-cli': restore backup " + id +
+                                                       ", queue 'eu/refunds' in vhost 'mall'"));
+
+    const auto plan = "/backups/" + id + "/restore/plan";
+    CHECK(call(client, "POST", plan, 200, {{"queues", {"mall[/]*"}}})["result"]["queues"] == 1);
+    call(client, "POST", plan, 400, {{"queues", {"mall[/]eu/returns"}}});
+}
+
+TEST_CASE("a restore from after the accident prints the command for the last backup before it") {
+    Tenant tenant("late");
+    tenant.fill("it's/purged", {"wanted", "other"});
+    tenant.fill("deleted", {"wanted", "other"});
+    const auto client = administrator(managed_broker());
+    const auto before = make_backup(client);
+    tenant.purge_queue("it's/purged");
+    tenant.delete_queue("deleted");
+    make_backup(client);
+
+    for (const std::string queue : {"it's/purged", "deleted"}) {
+        const auto result = shell(
+            "rabbitmq-hot-backup restore latest --grep wanted --if-empty --permissions --vhost "
+            "late --queue \"" +
+            queue + '"');
+        const auto& text = result.error_output;
+        INFO(text);
+        CHECK(result.exit_code == (queue == "deleted" ? 2 : 0));
+        const auto start = text.find("rabbitmq-hot-backup restore " + before);
+        REQUIRE(start != std::string::npos);
+        const auto command = text.substr(start, text.find('\n', start) - start);
+        CHECK(shell(command + " && " + command).exit_code == 0);
+        CHECK(tenant.get(queue) == "wanted");
+        CHECK_FALSE(tenant.get(queue));
+    }
+    CHECK_THAT(shell("rabbitmq-hot-backup restore --queue late/deleted --message 1").error_output,
+               Contains(before) && !Contains("run:"));
+}
+
+TEST_CASE("the filter of the list finds tags and times") {
+    const auto client = administrator(managed_broker());
+    const std::string id = run_job(client, "/backups", {{"tags", {"before-filtering"}}})["backup"];
+    wait_until_idle(client);
+    const auto found = [&](const std::string& query) {
+        return call(client, "GET", "/backups?from=" + id + "&name=" + query, 200).size();
+    };
+    const auto time = "%20" + id.substr(9, 2) + ':';
+    CHECK(found("Before-Filt") == 1);
+    CHECK(found(time + "&utc_offset=-330") == 0);
+    CHECK(found("UTC-05:30&utc_offset=-330") == 1);
+    CHECK(found("UTC") == 0);
+    call(client, "GET", "/backups?utc_offset=east", 400);
+}
+
+}  // namespace
+
+}  // namespace restore_cases
