@@ -1,5 +1,6 @@
 // The options of the message filter, which `messages`, `search` and `restore` share.
 #include "sidecar/cli/parser.hpp"
+#include "sidecar/transfer/messages/content_filter.hpp"
 
 namespace hot_backup {
 namespace {
@@ -29,8 +30,7 @@ std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& c
         "Select messages whose decoded body, routing key, properties or headers contain TEXT.");
     std::vector<CLI::Option*> options{
         text->type_name("TEXT"),
-        command.add_flag("--regex", choice.regex, "TEXT is a regular expression (PCRE2).")
-            ->needs(text),
+        command.add_flag("--regex", choice.regex, "TEXT is a regular expression (PCRE2)."),
         command.add_flag("--ignore-case", choice.ignore_case,
                          "Ignore case in TEXT, --header, --property and --routing-key."),
         repeatable_filter(
@@ -62,6 +62,14 @@ CLI::Option* add_match_by(CLI::App& command, MessageChoice& choice) {
             "Identify messages by the application's ID: message-id or header:NAME. Default for ID "
             "files: message-id.")
         ->type_name("KEY");
+}
+
+void check_filter_options(const MessageChoice& choice) {
+    if (choice.regex && choice.text.empty()) {
+        throw Error(ErrorCode::usage, "--regex needs a text to search for",
+                    "Pass the expression with --grep, or as the TEXT of `search`.");
+    }
+    validate_filter(choice);
 }
 
 }  // namespace hot_backup

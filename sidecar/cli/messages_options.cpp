@@ -1,6 +1,5 @@
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/parser.hpp"
-#include "sidecar/transfer/messages/content_filter.hpp"
 
 namespace hot_backup {
 namespace {
@@ -90,7 +89,7 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
 void validate_messages(const CLI::App&, MessagesArguments& arguments) {
     check_backup_choice(arguments.backup);
     check_period(arguments.period);
-    validate_filter(arguments.filter);
+    check_filter_options(arguments.filter);
     if (arguments.has_period() && !arguments.backup.is_latest()) {
         throw Error(ErrorCode::usage, "--since and --until cannot be combined with a backup ID",
                     "Omit the ID: the period selects the backups.");

@@ -62,6 +62,8 @@ void add_messages_period(CLI::App& messages, MessagesArguments& arguments);
 std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& choice,
                                              const std::string& text_option = "--grep");
 CLI::Option* add_match_by(CLI::App& command, MessageChoice& choice);
+// After parsing. Error usage: the filter is invalid.
+void check_filter_options(const MessageChoice& choice);
 // For --into with a URL.
 void add_amqp_options(CLI::App& command);
 // After parsing. Stores the URL's vhost in `vhost`, the value of `vhost_option`. Error usage: the

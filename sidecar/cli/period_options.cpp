@@ -1,6 +1,5 @@
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/parser.hpp"
-#include "sidecar/transfer/messages/content_filter.hpp"
 
 namespace hot_backup {
 namespace {
@@ -86,7 +85,7 @@ void bind_search(CLI::App& command, SearchArguments& arguments) {
 
 void validate_search(const CLI::App&, SearchArguments& arguments) {
     check_period(arguments.period);
-    validate_filter(arguments.filter);
+    check_filter_options(arguments.filter);
     if (!arguments.filter.filters_content()) {
         throw Error(
             ErrorCode::usage, "search needs TEXT or a filter",

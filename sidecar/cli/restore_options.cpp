@@ -1,6 +1,5 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/parser.hpp"
-#include "sidecar/transfer/messages/content_filter.hpp"
 
 namespace hot_backup {
 namespace {
@@ -213,7 +212,7 @@ void bind_restore(CLI::App& command, RestoreArguments& arguments) {
 void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
     check_backup_choice(arguments.backup);
     check_period(arguments.period);
-    validate_filter(arguments.request.messages);
+    check_filter_options(arguments.request.messages);
     if (arguments.period.since && !arguments.backup.is_latest()) {
         throw Error(ErrorCode::usage, "--since cannot be combined with a backup ID",
                     "Omit the ID: the period selects the backups.");

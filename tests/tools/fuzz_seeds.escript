@@ -9,7 +9,7 @@ main([Directory]) ->
                {fuzz_stored_form, stored_forms()}, {fuzz_stream_queue, streams()},
                {fuzz_cloud_settings, cloud_settings()}, {fuzz_external_term, external_terms()},
                {fuzz_json_value, json_texts()}, {fuzz_message_input, json_texts()},
-               {fuzz_xml, xml_documents()}],
+               {fuzz_content_filter, encoded_messages()}, {fuzz_xml, xml_documents()}],
     [write(filename:join([Directory, Target, integer_to_list(erlang:phash2(Seed))]), Seed)
      || {Target, Seeds} <- Targets, Seed <- Seeds],
     ok.
@@ -33,6 +33,16 @@ json_texts() ->
           "{'priority': 5, 'headers': {'a': [-1, 2.5e3, true, null, {'b': 'c'}]}}}"),
      json("{'body': {'$base64': 'AP8='}}\n{'body': ''}\n"),
      json("[{'payload': 'AP8=', 'payload_encoding': 'base64', 'properties': []}]")].
+
+encoded_messages() ->
+    Text = hd(json_texts()),
+    Utf16 = unicode:characters_to_binary(Text, utf8, {utf16, little}),
+    Headers = <<1, "a", $A, 12:32, $F, 7:32, 1, "b", $I, 7:32>>,
+    [[7 + length(Encoding) + byte_size(Headers), <<16#6000:16>>, length(Encoding), Encoding,
+      <<(byte_size(Headers)):32>>, Headers, Body]
+     || {Encoding, Body} <- [{"latin1", Text}, {"gzip:utf-16", zlib:gzip(Utf16)},
+                             {"deflate", zlib:zip(Text)}, {"zlib", zlib:compress(Text)},
+                             {"", [255, 254, Utf16]}, {"br", "id\r\n\"a,b\"\n"}]].
 
 json(Text) -> string:replace(Text, "'", "\"", all).
 

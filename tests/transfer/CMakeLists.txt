@@ -9,6 +9,7 @@ add_hot_backup_test(transfer.parts
     SOURCES
         amqp_parts_test.cpp
         chunk_builder_test.cpp
+        content_filter_test.cpp
         foreign_storage_test.cpp
         missing_definitions_test.cpp
         missing_messages_test.cpp
@@ -25,6 +26,7 @@ add_hot_backup_test(transfer.parts
         selection_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
     LIBRARIES hot_backup_transfer)
+add_fuzzer(fuzz_content_filter hot_backup_transfer)
 add_fuzzer(fuzz_message_input hot_backup_transfer)
 add_hot_backup_test(transfer.messages
     LABEL integration
@@ -38,7 +40,7 @@ add_hot_backup_test(transfer.interrupted
 add_hot_backup_test(transfer.command
     LABEL integration
     TIMEOUT 600
-    SOURCES command_test.cpp missing_test.cpp period_test.cpp
+    SOURCES command_test.cpp filter_test.cpp missing_test.cpp period_test.cpp
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.unfinished
     LABEL integration
