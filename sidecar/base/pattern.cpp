@@ -63,7 +63,8 @@ struct Pattern::Compiled {
     }
 
     bool search(std::string_view text, std::size_t from, std::uint32_t flags) const {
-        work = {};
+        SearchWork work;
+        pcre2_set_callout(limits, charge_search_work, &work);
         const int result = pcre2_match(code, units(text), text.size(), from, flags, match, limits);
         if (result < 0 && result != PCRE2_ERROR_NOMATCH) {
             throw Error(ErrorCode::usage, message_of(result));
@@ -74,7 +75,6 @@ struct Pattern::Compiled {
     pcre2_code* code = nullptr;
     pcre2_match_data* match = nullptr;
     pcre2_match_context* limits = nullptr;
-    mutable SearchWork work;
 };
 
 Pattern::Pattern(std::string_view expression, const Options& options)
@@ -96,7 +96,6 @@ Pattern::Pattern(std::string_view expression, const Options& options)
     if (options.limit_total_work) {
         constexpr std::uint32_t heap_kibibytes = 64 * 1024;
         pcre2_set_heap_limit(compiled_->limits, heap_kibibytes);
-        pcre2_set_callout(compiled_->limits, charge_search_work, &compiled_->work);
     }
 }
 
