@@ -81,7 +81,8 @@ void read_amqp_options(const CLI::App& command, TargetArguments& target, const c
                     "--delayed-only", "--missing"},
                    "needs the plugin, and does not work with --into amqp[s]://",
                    "Omit it, or name a node that runs the plugin: --into rabbit@HOST. For "
-                   "users, permissions and policies, import the output of `definitions`.");
+                   "users, permissions and policies, import the output of `definitions`, which "
+                   "overwrites existing ones.");
     refuse_options(command, {"--tls"}, "is for Erlang distribution, not for AMQP",
                    "Use amqps://, and --amqp-ca-file for a private CA.");
     endpoint->files = {given_value(command, "--amqp-ca-file"),

@@ -42,6 +42,7 @@ void add_moment(CLI::App& command, BackupArguments& backup);
 void require_backup(CLI::App& command, CLI::Option& id, BackupsToChange& backup);
 // Hidden: only the plugin passes it.
 void add_node_state(CLI::App& command, std::optional<NodeState>& state);
+void add_exclusion(CLI::App& command, Exclusion& exclusion);
 void add_connection(CLI::App& command, NodeCredentials& credentials);
 void add_rate_limit(CLI::App& command, const std::function<void(std::uint64_t)>& store,
                     const std::string& description);

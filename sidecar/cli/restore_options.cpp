@@ -58,6 +58,31 @@ void add_choice(CLI::App& restore, MessageChoice& choice, CLI::Option* into) {
     }
 }
 
+// Options that limit or accept a restore's effects on the live broker.
+void add_safeguards(CLI::App& restore, RestoreRequest& request) {
+    auto& definitions = request.scope.definitions;
+    add_exclusion(restore, request.scope.exclusion);
+    restore.add_flag("--allow-eviction", request.allow_eviction,
+                     "Restore even if a queue's limits would then drop live messages.");
+    restore
+        .add_flag("--keep-dead-lettering", definitions.keep_dead_lettering,
+                  "With --as: keep the dead lettering, TTL and length limits. The copy may then "
+                  "lose messages and feed other queues.")
+        ->needs("--as");
+    restore.add_flag(
+        "--hold-links", definitions.hold_links,
+        "Do not declare shovels and federation upstreams, which start consuming immediately.");
+    restore
+        .add_flag("--messages-only", definitions.messages_only,
+                  "Restore messages into existing queues, and declare nothing.")
+        ->excludes("--definitions-only", "--everything", "--users", "--permissions",
+                   "--parameters");
+    for (const auto* name : {"--exclude-queue", "--exclude-vhost", "--allow-eviction",
+                             "--hold-links", "--messages-only"}) {
+        restore.get_option(name)->needs("--into");
+    }
+}
+
 void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     auto& request = arguments.request;
     auto& scope = request.scope;
@@ -133,6 +158,7 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
         .add_flag("--boot", request.boot,
                   "Read messages through a temporary broker instead of from the queue files.")
         ->needs("--into");
+    add_safeguards(restore, request);
     add_connection(restore, arguments.target.credentials);
     add_amqp_options(restore);
     add_sandbox(restore, arguments.sandbox);

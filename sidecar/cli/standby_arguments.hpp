@@ -4,6 +4,7 @@
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/transfer/source/exclusion.hpp"
 
 namespace hot_backup {
 
@@ -15,6 +16,7 @@ struct StandbyArguments {
     std::optional<std::chrono::milliseconds> delay;
     std::optional<std::chrono::milliseconds> check_interval;
     std::optional<Timestamp> at;
+    Exclusion exclusion;
     bool quorum = false;  // --queue-type quorum
     bool once = false;
     bool as_is = false;

@@ -7,9 +7,9 @@ using namespace std::chrono_literals;
 
 void check_standby(const CLI::App& standby, const std::string& action) {
     static const std::vector<std::pair<const char*, std::string>> owners{
-        {"--queue-type", "follow"}, {"--delay", "follow"}, {"--check-interval", "follow"},
-        {"--once", "follow"},       {"--at", "promote"},   {"--as-is", "promote"},
-        {"--new-source", "resume"}};
+        {"--queue-type", "follow"}, {"--delay", "follow"},         {"--check-interval", "follow"},
+        {"--once", "follow"},       {"--at", "promote"},           {"--as-is", "promote"},
+        {"--new-source", "resume"}, {"--exclude-queue", "follow"}, {"--exclude-vhost", "follow"}};
     for (const auto& [option, owner] : owners) {
         if (standby.count(option) > 0 && owner != action) {
             throw Error(ErrorCode::usage,
@@ -65,6 +65,7 @@ void bind_standby(CLI::App& command, StandbyArguments& arguments) {
         command, "--check-interval", {1s, 0s, 24h * 30, "0s to 30d", "1h or 1d"},
         [&arguments](std::chrono::milliseconds time) { arguments.check_interval = time; },
         "How often every message is compared with the backup. Default: 6h.");
+    add_exclusion(command, arguments.exclusion);
     command.add_flag("--once", arguments.once, "Apply the backup that is due, and exit.");
     auto* at = add_time(command, "--at", arguments.at,
                         "promote: use the last backup at or before this time, such as 14:05.");

@@ -47,6 +47,7 @@ StandbyComparison compare_with_standby(PluginTarget& target, const BrokerMetadat
     BrokerSnapshot stored(*target.plugin());
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
     auto standby = read_broker_metadata(snapshot, target.identity().rabbitmq_version);
+    standby.remove(wishes.exclusion);
     auto plan = plan_definitions(backup, standby, read_standby_rules(target), wishes);
     return {std::move(standby), std::move(plan)};
 }
@@ -225,12 +226,15 @@ OwnDefinitions survey_empty_broker(PluginTarget& target) {
     return own;
 }
 
-DefinitionSync::DefinitionSync(PluginTarget& target, OwnDefinitions own, bool quorum)
-    : target_(target), wishes_{std::move(own), quorum} {}
+DefinitionSync::DefinitionSync(PluginTarget& target, OwnDefinitions own, bool quorum,
+                               Exclusion exclusion)
+    : target_(target),
+      wishes_{.own = std::move(own), .quorum = quorum, .exclusion = std::move(exclusion)} {}
 
 DefinitionChanges DefinitionSync::apply(Snapshot& backup, const std::string& rabbitmq_version,
                                         Mode mode, const std::function<void()>& before_change) {
     auto metadata = read_broker_metadata(backup, rabbitmq_version);
+    metadata.remove(wishes_.exclusion);
     DefinitionChanges changes;
     if (mode == Mode::follow && settled_ && !wishes_.promoted && metadata == backup_) {
         changes = *settled_;

@@ -38,7 +38,7 @@ public:
     };
 
     // `target` outlives it, and has the standby's lock.
-    DefinitionSync(PluginTarget& target, OwnDefinitions own, bool quorum);
+    DefinitionSync(PluginTarget& target, OwnDefinitions own, bool quorum, Exclusion exclusion = {});
 
     // `before_change` is called before anything is changed. Can be repeated after any interruption.
     DefinitionChanges apply(Snapshot& backup, const std::string& rabbitmq_version, Mode mode,

@@ -32,6 +32,16 @@ void follow_source(StandbyState& state, const BackupOrigin& source, const Standb
     state.source_name = source.name;
 }
 
+// An empty pattern matches nothing, and serves to end an exclusion.
+void replace_exclusion(StandbyState& state, Exclusion exclusion) {
+    std::erase(exclusion.queues, "");
+    std::erase(exclusion.vhosts, "");
+    if (std::exchange(state.exclusion, exclusion) != exclusion) {
+        // Queues that are no longer excluded are not equal to the applied backup.
+        state.applying = state.applying.empty() ? state.backup : state.applying;
+    }
+}
+
 StandbyState attach_to_standby(PluginTarget& target, const Repository& repository,
                                const FollowOptions& options) {
     Broker& standby = *target.plugin();
@@ -53,6 +63,9 @@ StandbyState attach_to_standby(PluginTarget& target, const Repository& repositor
     state.repository = repository.directory();
     if (options.delay) {
         state.delay_ms = static_cast<std::uint64_t>(options.delay->count());
+    }
+    if (!options.exclusion.empty()) {
+        replace_exclusion(state, options.exclusion);
     }
     write_standby_state(standby, state, !view.state);
     return state;

@@ -25,6 +25,7 @@ struct FollowOptions {
     std::chrono::milliseconds check_interval = std::chrono::hours(6);
     // Asked only when the broker becomes a standby: a backup of the source to follow.
     std::function<BackupOrigin()> choose_source = {};
+    Exclusion exclusion = {};  // empty: as before
 };
 
 class Follower {

@@ -61,7 +61,7 @@ Replica::Replica(PluginTarget& target, const std::vector<Repository>& repositori
       standby_(*target.plugin()),
       repositories_(repositories),
       state_(state),
-      definitions_(target, state.own, state.quorum) {}
+      definitions_(target, state.own, state.quorum, state.exclusion) {}
 
 Round Replica::apply_pinned(const std::string& backup, bool compare) {
     std::list<BackupPin> pins;
@@ -131,7 +131,9 @@ void Replica::release_held_back() {
     TransferPlan plan;
     metadata.for_each(Category::vhosts, [&](const erlang::Term& record) {
         const std::string name(vhost_of(record).name);
-        plan.mqtt_vhosts[name] = name;
+        if (!state_.exclusion.covers_vhost(name)) {
+            plan.mqtt_vhosts[name] = name;
+        }
     });
     Failures failures;
     transfer_retained_messages(plan, last_->queues, target_, RetainedAction::restore, failures);
@@ -171,9 +173,12 @@ void Replica::recall_applied_backup() {
     applied->queues.metadata().for_each(Category::queues, [&](const erlang::Term& record) {
         const auto queue = queue_of(record);
         QueueName name{std::string(queue.resource.vhost), std::string(queue.resource.name)};
-        if (queue.type != QueueType::stream && !state_.behind.contains(name)) {
+        if (state_.behind.contains(name) || state_.exclusion.covers(name)) {
+            return;
+        }
+        if (queue.type != QueueType::stream) {
             names.push_back(std::move(name));
-        } else if (!state_.behind.contains(name)) {
+        } else {
             queues_[name] = {.equal_to = applied};
         }
     });

@@ -58,7 +58,9 @@ StandbyState read_standby_state(const Json& json) {
         .messages = json.at("messages"),
         .held_back = json.at("held_back"),
         .problems = json.at("problems"),
-        .omissions = json.value("omissions", std::vector<std::string>())};
+        .omissions = json.value("omissions", std::vector<std::string>()),
+        .exclusion = {json.value("excluded_queues", std::vector<std::string>()),
+                      json.value("excluded_vhosts", std::vector<std::string>())}};
     for (const auto& queue : json.at("behind")) {
         state.behind.insert({from_base64(queue.at(0).get<std::string>()).value(),
                              from_base64(queue.at(1).get<std::string>()).value()});
@@ -101,7 +103,9 @@ std::string to_text(const StandbyState& state) {
                            {"held_back", state.held_back},
                            {"behind", std::move(behind)},
                            {"problems", state.problems},
-                           {"omissions", state.omissions}};
+                           {"omissions", state.omissions},
+                           {"excluded_queues", state.exclusion.queues},
+                           {"excluded_vhosts", state.exclusion.vhosts}};
     return json.dump(-1, ' ', false, OrderedJson::error_handler_t::replace);
 }
 

@@ -5,6 +5,7 @@
 
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/transfer/source/exclusion.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -49,6 +50,7 @@ struct StandbyState {
     std::set<QueueName> behind = {};
     std::vector<std::string> problems = {};
     std::vector<std::string> omissions = {};  // warnings about what `backup` itself lacks
+    Exclusion exclusion = {};  // following neither creates, changes nor removes these
 };
 
 std::string_view name_of(StandbyState::Phase phase);

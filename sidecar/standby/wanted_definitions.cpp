@@ -229,6 +229,22 @@ bool BrokerMetadata::may_have_skipped(const DefinitionKey& key) const {
            contains_record(skipped, key.category, {}, {});
 }
 
+void BrokerMetadata::remove(const Exclusion& exclusion) {
+    const auto covers = [&](const DefinitionKey& key) {
+        const auto& vhost = key.category == Category::vhosts ? key.name : key.vhost;
+        return key.category == Category::queues ? exclusion.covers(key.resource())
+                                                : !vhost.empty() && exclusion.covers_vhost(vhost);
+    };
+    std::erase_if(definitions, [&](const auto& entry) {
+        return covers(entry.first.category == Category::bindings
+                          ? binding_destination(entry.second.declaration)
+                          : entry.first);
+    });
+    std::erase_if(skipped, [&](const SkippedRecord& record) {
+        return covers({record.category, record.vhost, record.name});
+    });
+}
+
 bool BrokerMetadata::operator==(const BrokerMetadata& other) const {
     return rabbitmq_version == other.rabbitmq_version && rings == other.rings &&
            skipped == other.skipped &&

@@ -23,6 +23,8 @@ struct BrokerMetadata {
 
     // Whether one of the records that cannot be interpreted may have this key.
     bool may_have_skipped(const DefinitionKey& key) const;
+    // Removes the excluded queues with their bindings, and the excluded vhosts with their contents.
+    void remove(const Exclusion& exclusion);
     bool operator==(const BrokerMetadata& other) const;
 };
 
@@ -40,6 +42,7 @@ struct StandbyWishes {
     OwnDefinitions own = {};
     bool quorum = false;
     bool promoted = false;  // nothing is held back
+    Exclusion exclusion = {};
 };
 
 struct WantedDefinitions {

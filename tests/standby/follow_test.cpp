@@ -213,6 +213,32 @@ TEST_CASE("a standby deletes nothing that is not the primary's") {
     CHECK(drain(standby, "orders") == numbers(1, 3));
 }
 
+TEST_CASE("a standby leaves excluded queues and vhosts alone, and remembers them") {
+    skip_without_standby();
+    const Broker primary;
+    const Broker standby;
+    add_vhost(primary, "scratch");
+    AmqpClient client(primary.amqp_port());
+    for (const auto* queue : {"early", "late"}) {
+        declare(client, queue, "classic");
+        client.bind_queue(queue, "amq.fanout", "");
+        publish_numbers(client, queue, 1, 2);
+    }
+    back_up(primary);
+    const auto follow_without = [&](const std::string& queue) {
+        return expect_standby(standby, {"--once", "-r", primary.repository(), "--exclude-queue",
+                                        queue, "--exclude-vhost", "scr*"});
+    };
+    CHECK(follow_without("late").at("queues") == 1);
+    CHECK(follow_without("early").at("messages") == 2);
+    client.delete_queue("early");
+    back_up(primary);
+    CHECK(expect_standby(standby, {"promote"}).at("excluded_queues").at(0) == "early");
+    CHECK(drain(standby, "early") == numbers(1, 2));
+    CHECK(drain(standby, "late") == numbers(1, 2));
+    CHECK(standby.eval(R"(rabbit_vhost:exists(<<"scratch">>).)").is_atom("false"));
+}
+
 TEST_CASE("a standby with a node down applies nothing, and can be promoted as it is") {
     skip_without_standby();
     const Broker primary;

@@ -4,6 +4,7 @@
 #include "sidecar/transfer/definitions/version_changes.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/transfer/definitions/links.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -459,9 +460,9 @@ TEST_CASE("queues that will not last are named, with the shorter of two times") 
     backup.queue("fleeting", "classic", {{"x-message-ttl", 500}});
     backup.policy("p", "^brief$", "queues", {{"expires", 30000}});
     std::vector<hot_backup::RestoredQueue> queues;
-    const auto matched = match_policies(backup.set);
-    for (const auto& [name, definition] : matched) {
-        queues.push_back({name, &definition});
+    const hot_backup::QueuePolicies policies(backup.set);
+    for (const auto& [key, queue] : in_category(backup.set, Category::queues)) {
+        queues.push_back({key.resource(), policies.settings_of(key.resource(), queue)});
     }
     const auto notices = find_lifetimes(queues);
     REQUIRE(notices.size() == 2);
@@ -469,6 +470,40 @@ TEST_CASE("queues that will not last are named, with the shorter of two times") 
     CHECK_THAT(notices[0].what, Catch::EndsWith("had no consumer for 30 s."));
     CHECK(notices[1].queues == std::vector<hot_backup::QueueName>{{"v", "fleeting"}});
     CHECK_THAT(notices[1].what, Catch::StartsWith("its messages expire in 500 ms"));
+    queues.at(1).gets_messages = false;
+    CHECK(find_lifetimes(queues).size() == 1);
+}
+
+TEST_CASE("--everything binds into existing exchanges and dead letter exchanges") {
+    Builder backup;
+    backup.queue("q", "classic", {{"x-dead-letter-exchange", "dead"}});
+    backup.exchange("dead").exchange("here").exchange("source");
+    backup.binding("source", "here", "exchange").binding("source", "dead", "exchange");
+    const auto lines =
+        lines_of(compare_definitions(backup.set, Builder().exchange("here").set,
+                                     {{{"v", "q"}, {"v", "q"}}}, rules, {.everything = true}));
+    CHECK(std::ranges::count(lines, "missing binding source -> exchange here (k)") == 1);
+    CHECK(std::ranges::count(lines, "missing binding source -> exchange dead (k)") == 1);
+}
+
+TEST_CASE("links are named without their credentials, and can be held back") {
+    Builder backup;
+    const Lines uris{"amqps://u:secret@old/v?password=secret", "amqp://u:secret?secret@old",
+                     "amqp://old?password=a@secret", "amqp://"};
+    backup.other({Category::parameters, "v", "shovel s", "shovel"},
+                 {{"value", {{"src-queue", "in"}, {"src-uri", uris}}}});
+    backup.other({Category::parameters, "v", "federation-upstream f", "federation-upstream"},
+                 {{"value", {{"uri", uris.front()}}}});
+    const auto links = find_starting_links(
+        compare_definitions(backup.set, {}, {}, rules, {.parameters = true}), {});
+    REQUIRE(links.size() == 2);
+    CHECK_THAT(links[0].text, Catch::Contains("from old/v immediately"));
+    CHECK_THAT(links[1].text,
+               Catch::Contains("queue in at old/v or") && !Catch::Contains("secret"));
+    const auto held =
+        compare_definitions(backup.set, {}, {}, rules, {.parameters = true, .hold_links = true});
+    CHECK(held.missing.empty());
+    CHECK_THAT(held.findings.at(0).detail, Catch::Contains("--definitions-only"));
 }
 
 }  // namespace

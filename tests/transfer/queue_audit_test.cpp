@@ -50,4 +50,13 @@ TEST_CASE("a shortfall that has another explanation is no loss") {
                Contains("its retention has probably removed older ones"));
 }
 
+TEST_CASE("no second delivery is advised where it would duplicate or cannot help") {
+    const Occupancy dead_lettering{.messages = 9,
+                                   .limits = {.max_length = 9, .dead_letters = true}};
+    CHECK_THAT(compare_counts({}, hundred, dead_lettering).advice, Contains("would duplicate"));
+    const Occupancy full{.messages = 100, .limits = {.max_length = 100}};
+    CHECK_THAT(compare_counts({.messages = 5}, hundred, full).advice, Contains("older ones"));
+    CHECK(compare_counts({}, hundred, {.messages = 9, .limits = {.max_length = 9}}).advice.empty());
+}
+
 }  // namespace queue_audit_cases

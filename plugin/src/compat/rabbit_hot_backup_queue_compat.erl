@@ -20,7 +20,7 @@
                        bytes => non_neg_integer(), type := binary(), limits := limits()}.
 
 -type limits() :: #{max_length | max_length_bytes | message_ttl => integer(),
-                    retention => boolean()}.
+                    retention => boolean(), dead_letters => true}.
 %% The limits by which the queue drops messages that it has confirmed.
 
 -type files() :: #{type => binary(), max_priority => integer(), directory => binary(),
@@ -149,7 +149,22 @@ numbers(Durable, Timeout) ->
 occupancy({VHost, Name}, Timeout) ->
     {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
     Type = type(Queue),
-    (occupancy(Type, Queue, Timeout))#{type => Type, limits => limits(Type, Queue)}.
+    Found = (occupancy(Type, Queue, Timeout))#{type => Type, limits => limits(Type, Queue)},
+    case Found of
+        #{type := <<"stream">>, limits := #{max_length_bytes := _}} ->
+            Found#{bytes => segment_bytes(Queue, Timeout)};
+        _ ->
+            Found
+    end.
+
+-spec segment_bytes(Stream :: term(), timeout()) -> non_neg_integer().
+segment_bytes(Stream, Timeout) ->
+    Call = fun(M, F, A) -> erpc:call(node(amqqueue:get_pid(Stream)), M, F, A, Timeout) end,
+    #{name := Name} = amqqueue:get_type_state(Stream),
+    {ok, Root} = Call(application, get_env, [osiris, data_dir]),
+    Directory = unicode:characters_to_list(filename:join(Root, Name)),
+    Files = [filename:join(Directory, File) || File <- Call(filelib, wildcard, ["*.segment", Directory])],
+    lists:sum(Call(lists, map, [fun filelib:file_size/1, Files])).
 
 -spec occupancy(Type :: binary(), term(), timeout()) -> map().
 occupancy(<<"quorum">>, Queue, Timeout) ->
@@ -206,13 +221,16 @@ limits(Type, Queue) ->
                                         [_ | _] = Set <- [lists:filter(fun is_integer/1, Values(Key))]])
              end,
     Ttl = {message_ttl, <<"message-ttl">>},
+    Bytes = {max_length_bytes, <<"max-length-bytes">>},
+    DeadLetters = maps:from_list([{dead_letters, true} || _ <- Values(<<"dead-letter-exchange">>)]),
     case {Type, lists:usort(Values(<<"overflow">>))} of
         {<<"stream">>, _} ->
-            #{retention => Values(<<"max-length-bytes">>) ++ Values(<<"max-age">>) =/= []};
-        {_, [<<"reject-publish", _/binary>>]} ->
-            Lowest([Ttl]);
+            (Lowest([Bytes]))#{retention => Values(<<"max-length-bytes">>) ++ Values(<<"max-age">>) =/= []};
+        %% A quorum queue treats reject-publish-dlx as drop-head.
+        {_, [<<"reject-publish", Suffix/binary>>]} when Suffix =:= <<>>; Type =:= <<"classic">> ->
+            maps:merge(DeadLetters, Lowest([Ttl]));
         _ ->
-            Lowest([Ttl, {max_length, <<"max-length">>}, {max_length_bytes, <<"max-length-bytes">>}])
+            maps:merge(DeadLetters, Lowest([Ttl, {max_length, <<"max-length">>}, Bytes]))
     end.
 
 -spec keep(rabbit_hot_backup_compat:queue(), timeout()) -> #{}.

@@ -85,6 +85,7 @@ private:
         const auto repositories = open_source_repositories(arguments_.repository, standby);
         FollowOptions options{arguments_.quorum, arguments_.delay};
         options.check_interval = arguments_.check_interval.value_or(options.check_interval);
+        options.exclusion = arguments_.exclusion;
         options.choose_source = [&] {
             return choose_backup_to_restore(
                 repositories.front(), {.source = arguments_.source},
@@ -145,8 +146,10 @@ void promote(const StandbyArguments& arguments, Output& output) {
         RoundPrinter(output).print(round, state);
     }
     print_standby_state(arguments.node.name, state, {}, output);
-    throw_if_problems(state, "the promoted broker",
-                      "It can serve clients. `restore --into --missing` adds what a queue lacks.");
+    throw_if_problems(
+        state, "the promoted broker",
+        "It can serve clients. Before consumers connect, `restore --into --missing` adds what a "
+        "queue lacks; afterwards it also restores what they have consumed.");
 }
 
 void resume(const StandbyArguments& arguments, Output& output) {

@@ -99,6 +99,14 @@ void print_standby_state(const std::string& node, const StandbyState& state,
                         : state.applying.empty() ? "running"
                                                  : "applying " + state.applying);
     }
+    if (!state.exclusion.empty()) {
+        row("excluded", state.exclusion.options());
+        if (promoted) {
+            output.warning(
+                "the excluded queues and vhosts are missing or out of date; `restore --into` "
+                "restores them");
+        }
+    }
     for (const auto& problem : state.problems) {
         row("problem", problem);
     }
@@ -122,7 +130,9 @@ void print_standby_state(const std::string& node, const StandbyState& state,
         {"messages", state.messages},
         {"held_back", state.held_back},
         {"problems", state.problems},
-        {"omissions", state.omissions}};
+        {"omissions", state.omissions},
+        {"excluded_queues", state.exclusion.queues},
+        {"excluded_vhosts", state.exclusion.vhosts}};
     if (has_follower) {
         json["follower"] = *has_follower;
     }

@@ -101,6 +101,11 @@ public:
         print_expected_messages(plan, counts, request_.messages, output_);
     }
 
+    void assessed(const TransferPlan& plan, const std::vector<Eviction>& evictions) override {
+        print_lifetimes(plan, output_);
+        print_evictions(evictions, output_);
+    }
+
     void declared(const TransferPlan& plan, std::uint64_t definitions) override {
         const auto is_declared = [&](const DefinitionFinding& finding, const char* kind) {
             return finding.state == DefinitionFinding::State::missing && finding.kind == kind;

@@ -43,7 +43,7 @@ void print_notice(const QueueNotice& notice, const char* type, Output& output) {
     if (notice.queues.size() > named) {
         names += " and " + plural(notice.queues.size() - named, "other", "others");
     }
-    output.warning(printable(names) + ": " + notice.what);
+    output.warning(printable(names) + ": " + printable(notice.what));
     for (const auto& queue : notice.queues) {
         output.message({{"message_type", type},
                         {"vhost", queue.vhost},
@@ -147,7 +147,27 @@ void print_plan(const TransferPlan& plan, Output& output) {
         print_delayed(delayed, output);
     }
     print_plugin_state(plan.state_left_behind, output);
-    print_lifetimes(plan, output);
+    print_plugin_state(plan.starting_links, output);
+    if (!plan.excluded.empty()) {
+        print_notice({"excluded", plan.excluded}, "left_out", output);
+    }
+    if (!plan.unmatched.empty()) {
+        output.warning("nothing in the selection matches " + printable(plan.unmatched.options()));
+    }
+}
+
+void print_evictions(const std::vector<Eviction>& evictions, Output& output) {
+    for (const auto& eviction : evictions) {
+        output.warning(printable(describe(eviction.queue)) + " " + eviction.reason +
+                       ": it would drop " + (eviction.live > 0 ? "live" : "restored") +
+                       " messages");
+        output.message({{"message_type", "eviction"},
+                        {"vhost", eviction.queue.vhost},
+                        {"queue", eviction.queue.name},
+                        {"present_messages", eviction.live},
+                        {"expected_messages", eviction.incoming},
+                        {"reason", eviction.reason}});
+    }
 }
 
 void print_expected_messages(const TransferPlan& plan,
@@ -307,6 +327,7 @@ void print_audit(const QueueName& queue, const AuditResult& audit, OrderedJson& 
         json["counted"] = *audit.counted;
         json["shortfall"] = audit.shortfall;
         json["lost"] = audit.lost;
+        json["evicted"] = audit.evicted;
     }
 }
 

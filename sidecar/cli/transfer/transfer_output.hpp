@@ -14,6 +14,7 @@ namespace hot_backup {
 // Definitions that are missing or differ, queues that are left out, and what is to be known of
 // others.
 void print_plan(const TransferPlan& plan, Output& output);
+void print_evictions(const std::vector<Eviction>& evictions, Output& output);
 
 // What will be delivered to each queue, and what is there already.
 void print_expected_messages(const TransferPlan& plan,

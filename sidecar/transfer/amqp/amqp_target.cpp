@@ -54,7 +54,9 @@ public:
             exchange_types_.insert(text_of(exchange.text, "type"));
         }
         const auto rules = definition_rules();
-        for (const auto& needed : compare_definitions(backup, found, queues, rules).findings) {
+        const DefinitionWishes widest{.keep_dead_lettering = true};
+        for (const auto& needed :
+             compare_definitions(backup, found, queues, rules, widest).findings) {
             const auto ours = backup.find({Category::exchanges, needed.vhost, needed.name});
             if (needed.kind == "exchange" && ours != backup.end() &&
                 has_exchange(ours->first.resource())) {

@@ -1,28 +1,10 @@
 #include "sidecar/transfer/definitions/lifetimes.hpp"
 
-#include <algorithm>
-#include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 
 namespace hot_backup {
 namespace {
-
-// What the queue's argument and its policy say: the shorter one counts.
-std::optional<std::chrono::milliseconds> shortest(const QueueDefinition& queue,
-                                                  const std::string& key) {
-    std::optional<std::chrono::milliseconds> shortest;
-    for (const auto& [from, name] : {std::pair(part_of(queue.text, "arguments"), "x-" + key),
-                                     std::pair(queue.policy(), key)}) {
-        const auto found = from.find(name);
-        if (found != from.end() && found->is_number_integer()) {
-            const std::chrono::milliseconds value(found->get<std::int64_t>());
-            shortest = std::min(shortest.value_or(value), value);
-        }
-    }
-    return shortest;
-}
 
 std::string seconds(std::chrono::milliseconds time) {
     return time < std::chrono::seconds(1) ? std::to_string(time.count()) + " ms"
@@ -31,21 +13,19 @@ std::string seconds(std::chrono::milliseconds time) {
 
 }  // namespace
 
-std::optional<std::chrono::milliseconds> expiry_of(const QueueDefinition& queue) {
-    return shortest(queue, "expires");
-}
-
 std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues) {
     std::map<std::string, std::vector<QueueName>> by_notice;
-    for (const auto& [name, queue] : queues) {
-        if (const auto expires = expiry_of(*queue)) {
+    for (const auto& [name, settings, gets_messages] : queues) {
+        if (const auto expires = settings.expires) {
             by_notice["RabbitMQ deletes it with its messages when it has had no consumer for " +
                       seconds(*expires) + "."]
                 .push_back(name);
         }
-        if (const auto lifetime = shortest(*queue, "message-ttl")) {
-            by_notice["its messages expire in " + seconds(*lifetime) +
-                      " and are then dropped or dead-lettered."]
+        if (const auto ttl = settings.limits.message_ttl; ttl && gets_messages) {
+            const auto& next = settings.dead_letter_target;
+            by_notice["its messages expire in " + seconds(std::chrono::milliseconds(*ttl)) +
+                      " and are then " + (next.empty() ? "dropped" : "dead-lettered to " + next) +
+                      "."]
                 .push_back(name);
         }
     }

@@ -2,24 +2,19 @@
 // before anybody looks.
 #pragma once
 
-#include "sidecar/definitions/policy_matching.hpp"
 #include "sidecar/transfer/definitions/queue_notice.hpp"
+#include "sidecar/transfer/definitions/queue_settings.hpp"
 
-#include <chrono>
-#include <optional>
 #include <vector>
 
 namespace hot_backup {
 
-// A queue that is in the target, or will be: its policies are matched.
 struct RestoredQueue {
     QueueName name;
-    const QueueDefinition* definition;
+    QueueSettings settings;
+    bool gets_messages = true;
 };
 
 std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues);
-
-// After how long without use RabbitMQ deletes it, if ever.
-std::optional<std::chrono::milliseconds> expiry_of(const QueueDefinition& queue);
 
 }  // namespace hot_backup

@@ -5,6 +5,8 @@
 #include "sidecar/definitions/declaration.hpp"
 #include "sidecar/definitions/definition_comparison.hpp"
 #include "sidecar/transfer/definitions/adaptation.hpp"
+#include "sidecar/transfer/definitions/isolated_copy.hpp"
+#include "sidecar/transfer/definitions/links.hpp"
 
 #include <algorithm>
 #include <array>
@@ -78,7 +80,9 @@ public:
         for (const auto& move : queues) {
             vhost(move.to.vhost);
             queue(move);
-            collect(move);
+            if (!is_isolated(move)) {
+                collect(move);
+            }
         }
         if (wishes_.everything) {
             collect_everything();
@@ -119,6 +123,7 @@ private:
 
     void check_types(const std::vector<QueueMove>& queues) const {
         std::string wrong;
+        bool convertible = false;
         for (const auto& move : queues) {
             const auto found = target_.find(queue_key(move.to));
             if (found == target_.end()) {
@@ -128,15 +133,21 @@ private:
             const auto theirs = queue_type_of(found->second);
             if (ours.type != theirs &&
                 !(theirs == QueueType::quorum && may_be_quorum(ours, wishes_))) {
+                convertible |= theirs == QueueType::quorum && ours.type == QueueType::classic;
                 wrong += (wrong.empty() ? "" : "; ") + describe(move.to) + " is a " +
                          theirs.name() + " queue, but in the backup it is a " + ours.type.name() +
                          " queue";
             }
         }
         if (!wrong.empty()) {
-            throw Error(ErrorCode::usage, wrong,
-                        "Nothing was changed. Leave these queues out, or restore one under another "
-                        "name.");
+            throw Error(
+                ErrorCode::usage, wrong,
+                std::string("Nothing was changed. ") +
+                    (convertible
+                         ? "--queue-type quorum restores classic queues into quorum queues. Or skip"
+                         : "Skip") +
+                    " these queues with --exclude-queue, or restore one under another name with "
+                    "--as.");
         }
     }
 
@@ -175,8 +186,13 @@ private:
         return true;
     }
 
-    void declare(const Key& key, erlang::Term declaration, const std::string& detail = {}) {
-        result_.missing.push_back({result_.findings.size(), std::move(declaration)});
+    void declare(const Key& key, Definition definition, const std::string& detail = {}) {
+        if (wishes_.messages_only) {
+            find(State::withheld, key, "--messages-only declares nothing");
+            return;
+        }
+        result_.missing.push_back({result_.findings.size(), std::move(definition.declaration), key,
+                                   std::move(definition.text)});
         find(State::missing, key, detail);
     }
 
@@ -188,7 +204,7 @@ private:
         if (target_.contains(key)) {
             find(State::same, key);
         } else if (backup_.contains(key)) {
-            declare(key, backup_.at(key).declaration);
+            declare(key, backup_.at(key));
         }
     }
 
@@ -197,7 +213,7 @@ private:
         for (const auto& [key, ours] : in_category(backup_, Category::parameters)) {
             if (key.is_parameter("vhost-limits") && vhosts_.contains(key.vhost) &&
                 !target_.contains({Category::vhosts, {}, key.vhost})) {
-                declare(key, ours.declaration);
+                declare(key, ours);
             }
         }
     }
@@ -207,18 +223,62 @@ private:
         const auto refused = drop_settings(adapted, [&](const std::string& key) {
             return rules_.refused_arguments.contains(key);
         });
+        auto isolated = adapted;
+        const auto lossy = is_isolated(move) ? drop_lossy_arguments(isolated) : "";
+        const auto existing = target_.find(queue_key(move.to));
+        if (existing == target_.end() ||
+            resource_difference(isolated.text, existing->second.text).empty()) {
+            adapted = std::move(isolated);
+        }
         if (report_existing(queue_key(move.to), adapted)) {
             return;
         }
+        if (wishes_.messages_only) {
+            throw Error(ErrorCode::usage,
+                        describe(move.to) + " does not exist, and --messages-only declares nothing",
+                        "Nothing was changed. Declare the queue, skip it with --exclude-queue, or "
+                        "omit --messages-only.");
+        }
         rename_queue(adapted.declaration, move.to.name);
         auto detail = without(refused, "refuses");
+        if (!lossy.empty()) {
+            detail +=
+                (detail.empty() ? "without " : "; without ") + lossy +
+                ", so that the copy keeps its messages (--keep-dead-lettering keeps the settings)";
+        }
         if (wishes_.quorum && queue_type_of(adapted) == QueueType::classic) {
             const auto lost = convert_to_quorum(adapted, rules_);
             detail +=
                 std::string(detail.empty() ? "" : "; ") + "as a quorum queue" +
                 (lost.empty() ? "" : ", without " + lost + ", which quorum queues do not support");
         }
-        declare(queue_key(move.to), std::move(adapted.declaration), detail);
+        if (is_isolated(move)) {
+            shield(move.to, queue_type_of(adapted));
+        }
+        declare(queue_key(move.to), std::move(adapted), detail);
+    }
+
+    bool is_isolated(const QueueMove& move) const {
+        return move.from != move.to && !wishes_.keep_dead_lettering;
+    }
+
+    // AMQP does not show policies, so the backup's are the best guess.
+    void shield(const QueueName& copy, const AnyQueueType& type) {
+        const auto policy = shielding_policy(rules_.only_amqp ? backup_ : target_, copy, type);
+        if (policy && rules_.only_amqp) {
+            throw Error(ErrorCode::usage,
+                        "policy " + policy->overridden +
+                            " of the backup would drop or dead-letter messages of " +
+                            describe(copy) + ", and AMQP cannot override a policy",
+                        "Nothing was changed. Choose a name for --as that the policy does not "
+                        "match, declare the queue yourself, or add --keep-dead-lettering.");
+        }
+        if (policy) {
+            declare(
+                policy->key, policy->definition,
+                "it overrides policy " + policy->overridden +
+                    " for the copy alone, so that it keeps its messages; delete it with the copy");
+        }
     }
 
     // Empty when there are none.
@@ -247,8 +307,13 @@ private:
                 vhost(key.name);
             } else if (key.category == Category::policies) {
                 policies_.insert(key);
-            } else if (key.category == Category::exchanges && exchanges_.insert(key).second) {
-                collect_bindings(key);
+            } else if (key.category == Category::exchanges) {
+                exchanges_.insert(key);
+            } else if (key.category == Category::bindings) {
+                const auto destination = as_exported(binding_destination(definition.declaration));
+                if (destination.category == Category::exchanges) {
+                    collect_bindings(destination);
+                }
             }
         }
     }
@@ -264,9 +329,10 @@ private:
         }
     }
 
-    // What leads to a queue or an exchange, directly or through others.
+    // What leads to a queue or an exchange, directly or through others. Each binding is collected
+    // once.
     void collect_bindings(const Key& destination) {
-        for (const auto& [position, binding] : bindings_to_[destination]) {
+        for (const auto& [position, binding] : std::exchange(bindings_to_[destination], {})) {
             bindings_.push_back(binding);
             if (const auto source = source_of(*binding); exchanges_.insert(source).second) {
                 collect_bindings(source);
@@ -321,7 +387,7 @@ private:
                        !other.empty()) {
                 find(State::withheld, name, "it would change " + other + ", which exists");
             } else {
-                declare(name, std::move(adapted.declaration), without(unknown, "does not support"));
+                declare(name, std::move(adapted), without(unknown, "does not support"));
             }
         }
     }
@@ -383,7 +449,7 @@ private:
             } else if (is_foreign(key)) {
                 find(State::withheld, key, reason_against_type(text_of(ours->second.text, "type")));
             } else if (ours != backup_.end() && !report_existing(key, ours->second)) {
-                declare(key, ours->second.declaration);
+                declare(key, ours->second);
             }
         }
     }
@@ -400,15 +466,14 @@ private:
                 find(State::withheld, key, "the backup's definitions do not have its exchange");
             } else if (is_foreign(source) || (to_exchange && is_foreign(destination))) {
                 find(State::withheld, key, "its exchange is not declared");
-            } else if (to_exchange && exists(destination)) {
+            } else if (to_exchange && exists(destination) && !wishes_.everything) {
                 // Live messages would come to whatever else is behind that exchange.
                 find(State::withheld, key,
                      "it would route messages to exchange " + destination.name + ", which exists");
             } else {
                 const bool may_exist =
                     rules_.only_amqp && exists(source) && target_.contains(destination);
-                declare(key, ours.declaration,
-                        may_exist ? "unless it exists, which AMQP cannot tell" : "");
+                declare(key, ours, may_exist ? "unless it exists, which AMQP cannot tell" : "");
             }
         }
     }
@@ -422,8 +487,12 @@ private:
             if (const auto user = text_of(ours.text, "user");
                 is_permission(category) && !has_user(user)) {
                 find(State::withheld, key, "user " + user + " does not exist");
+            } else if (wishes_.hold_links && is_link(key)) {
+                find(State::withheld, key,
+                     "held back; to start it, restore this backup with --parameters "
+                     "--definitions-only and without --hold-links");
             } else {
-                declare(key, ours.declaration);
+                declare(key, ours);
             }
         }
     }

@@ -33,6 +33,8 @@ struct DefinitionFinding {
 struct MissingDefinition {
     std::size_t finding = 0;
     erlang::Term declaration;
+    DefinitionKey key = {};
+    Json text = {};
 };
 
 struct DefinitionDifference {
@@ -59,7 +61,10 @@ struct DefinitionWishes {
     bool users = false;
     bool permissions = false;
     bool parameters = false;
-    bool everything = false;  // also policies and exchanges that no queue needs
+    bool everything = false;           // also policies and exchanges that no queue needs
+    bool keep_dead_lettering = false;  // a renamed queue is not isolated (isolated_copy.hpp)
+    bool hold_links = false;           // shovels and federation upstreams are withheld
+    bool messages_only = false;        // everything that is missing is withheld
 };
 
 // Whether a queue of the backup may be a quorum queue in the broker although it was none: it was
@@ -74,7 +79,8 @@ struct QueueMove {
 };
 
 // Error usage: a queue exists with another type than in the backup; it names all of these. One that
-// was mirrored may have become a quorum queue.
+// was mirrored may have become a quorum queue. Also if a queue cannot be declared as `wishes`
+// require.
 DefinitionDifference compare_definitions(const DefinitionSet& backup, const DefinitionSet& target,
                                          const std::vector<QueueMove>& queues,
                                          const DefinitionRules& rules,

@@ -1,16 +1,18 @@
 #include "sidecar/transfer/definitions/plugin_state.hpp"
 
+#include "sidecar/transfer/definitions/links.hpp"
+
 namespace hot_backup {
 namespace {
 
 // The exchanges that get a binding, or are declared.
 std::set<QueueName> changed_exchanges(const DefinitionDifference& difference) {
     std::set<QueueName> names;
-    for (const auto& [finding, declaration] : difference.missing) {
-        const auto& kind = difference.findings[finding].kind;
+    for (const auto& missing : difference.missing) {
+        const auto& kind = difference.findings[missing.finding].kind;
         if (kind == "exchange" || kind == "binding") {
-            names.insert({difference.findings[finding].vhost,
-                          declaration.element(2)->as<erlang::Binary>()->bytes});
+            names.insert(
+                {missing.key.vhost, missing.declaration.element(2)->as<erlang::Binary>()->bytes});
         }
     }
     return names;
@@ -56,8 +58,7 @@ void name_queue_state(const DefinitionDifference& difference, std::vector<StateN
 void name_parameters(const DefinitionSet& backup, const DefinitionSet& target,
                      const std::set<std::string>& vhosts, std::vector<StateNotice>& notices) {
     for (const auto& [key, parameter] : in_category(backup, Category::parameters)) {
-        if (vhosts.contains(key.vhost) && !target.contains(key) &&
-            (key.qualifier == "shovel" || key.qualifier.starts_with("federation-"))) {
+        if (vhosts.contains(key.vhost) && !target.contains(key) && is_link(key)) {
             notices.push_back({"parameter", key.vhost, key.name, false,
                                key.name + " in vhost " + key.vhost +
                                    " is left behind: --parameters restores it"});

@@ -23,6 +23,9 @@ std::string obstacle(const DefinitionFinding& exchange, const DefinitionSet& tar
                " does not run the plugin rabbitmq_delayed_message_exchange: enable it, and "
                "restore again";
     }
+    if (exchange.state == DefinitionFinding::State::withheld) {
+        return "their exchange is not declared";
+    }
     const auto type = exchange_type_in(target, {exchange.vhost, exchange.name});
     if (!type.empty() && type != delayed_exchange_type) {
         return "the exchange is of type " + type + " on the target";

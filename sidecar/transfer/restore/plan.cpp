@@ -1,9 +1,11 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
-#include "sidecar/transfer/definitions/lifetimes.hpp"
+#include "sidecar/transfer/definitions/isolated_copy.hpp"
+#include "sidecar/transfer/definitions/links.hpp"
 #include "sidecar/transfer/definitions/version_changes.hpp"
 #include "sidecar/transfer/restore/delayed_messages.hpp"
+#include "sidecar/transfer/restore/eviction.hpp"
 #include "sidecar/transfer/restore/transfer.hpp"
 
 #include <algorithm>
@@ -35,6 +37,38 @@ std::set<std::string> vhosts_of(Snapshot& backup) {
     backup.for_each(Category::vhosts,
                     [&](const erlang::Term& record) { vhosts.emplace(vhost_of(record).name); });
     return vhosts;
+}
+
+// Returns the selected queues that are not excluded.
+std::vector<QueueName> select_for_plan(TransferPlan& plan, Snapshot& backup,
+                                       const TransferRequest& request) {
+    const bool everything = request.definitions.everything;
+    auto chosen = everything && restorable_queues(backup).empty()
+                      ? ChosenQueues()
+                      : choose_queues(backup, request.selection);
+    const auto& exclusion = request.exclusion;
+    std::vector<QueueName> queues;
+    for (const auto& queue : chosen.queues) {
+        (exclusion.covers(queue) ? plan.excluded : queues).push_back(queue);
+    }
+    if (queues.empty() && !plan.excluded.empty() && !everything) {
+        throw Error(ErrorCode::usage, "all selected queues are excluded by " + exclusion.options(),
+                    "Select more queues, or exclude fewer.");
+    }
+    plan.left_out = std::move(chosen.left_out);
+    plan.whole_vhosts = std::move(chosen.whole_vhosts);
+    plan.unmatched = exclusion;
+    std::erase_if(plan.unmatched.queues, [&](const std::string& pattern) {
+        const Exclusion one{.queues = {pattern}};
+        return std::ranges::any_of(plan.excluded,
+                                   [&](const auto& queue) { return one.covers(queue); });
+    });
+    std::erase_if(plan.unmatched.vhosts, [&](const std::string& pattern) {
+        const Exclusion one{.vhosts = {pattern}};
+        return std::ranges::any_of(vhosts_of(backup),
+                                   [&](const auto& vhost) { return one.covers_vhost(vhost); });
+    });
+    return queues;
 }
 
 void look_at_existing(TransferPlan& plan, TransferTarget& target) {
@@ -112,6 +146,7 @@ void plan_plugin_state(TransferPlan& plan, Snapshot& backup, const DefinitionSet
     }
     plan.state_left_behind =
         find_state_left_behind(plan.difference, ours, theirs, request.definitions, whole);
+    plan.starting_links = find_starting_links(plan.difference, theirs);
 }
 
 }  // namespace
@@ -119,22 +154,21 @@ void plan_plugin_state(TransferPlan& plan, Snapshot& backup, const DefinitionSet
 TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version,
                            TransferTarget& target, const TransferRequest& request) {
     TransferPlan plan;
-    auto chosen = choose_queues(backup, request.selection);
-    plan.left_out = std::move(chosen.left_out);
-    plan.whole_vhosts = std::move(chosen.whole_vhosts);
+    const auto selected = select_for_plan(plan, backup, request);
     const auto& wishes = request.definitions;
     auto vhosts = wishes.everything ? vhosts_of(backup) : std::set<std::string>();
-    for (const auto& queue : chosen.queues) {
+    std::erase_if(vhosts, [&](const auto& vhost) { return request.exclusion.covers_vhost(vhost); });
+    for (const auto& queue : selected) {
         vhosts.insert(queue.vhost);
     }
-    check_names(chosen.queues, vhosts, request);
+    check_names(selected, vhosts, request);
 
     const bool others = wishes.users || wishes.permissions || wishes.parameters;
     const auto ours =
         read_definitions(backup, rabbitmq_version, {vhosts, others, request.to_vhost});
     const auto our_queues = match_policies(ours);
     std::vector<QueueMove> candidates;
-    for (const auto& name : chosen.queues) {
+    for (const auto& name : selected) {
         const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
         if (our_queues.contains(moved)) {
             candidates.push_back({moved, {moved.vhost, request.as.value_or(name.name)}});
@@ -142,13 +176,11 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     }
     const auto theirs = target.read_definitions(
         {request.to_vhost ? std::set{*request.to_vhost} : vhosts, others}, ours, candidates);
-    const auto their_queues = match_policies(theirs);
 
     // By their names in `ours`, and in the target.
     std::vector<QueueMove> moves;
-    std::vector<RestoredQueue> all;
     QueueDefinitions to_declare;
-    for (const auto& name : chosen.queues) {
+    for (const auto& name : selected) {
         const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
         if (!our_queues.contains(moved)) {
             plan.uninterpretable.emplace_back(
@@ -170,15 +202,8 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
             continue;
         }
         moves.push_back({moved, to});
-        const auto found = their_queues.find(to);
-        const bool missing = found == their_queues.end();
-        all.push_back({to, missing ? &queue : &found->second});
-        plan.queues.push_back({{name, to},
-                               *type,
-                               missing,
-                               may_be_quorum(queue, wishes),
-                               {},
-                               expiry_of(*all.back().definition)});
+        const bool missing = !theirs.contains(queue_key(to));
+        plan.queues.push_back({{name, to}, *type, missing, may_be_quorum(queue, wishes)});
         if (missing) {
             to_declare.emplace(moved, queue);
         }
@@ -186,7 +211,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     const auto rules = target.definition_rules();
     plan.difference = compare_definitions(ours, theirs, moves, rules, wishes);
     for (const auto& record : backup.skipped()) {
-        if (is_concerned(record, chosen.queues, vhosts, wishes)) {
+        if (is_concerned(record, selected, vhosts, wishes)) {
             plan.difference.findings.push_back(
                 {DefinitionFinding::State::withheld, std::string(singular_of(record.category)),
                  replace_invalid_utf8(record.vhost), replace_invalid_utf8(record.name),
@@ -199,7 +224,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     look_at_existing(plan, target);
     plan.changes =
         find_version_changes(to_declare, rabbitmq_version, target.identity().rabbitmq_version);
-    plan.lifetimes = find_lifetimes(all);
+    plan_limits(plan, ours, theirs, target);
     if (request.delayed_only) {
         plan.queues.clear();
     }
@@ -234,10 +259,13 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
                                   (finding.kind == "vhost" ? "" : " in vhost " + finding.vhost) +
                                   " was refused by " + target.identity().node + ": " + reason,
                               "Declare it manually and restore again.");
-        if (finding.kind == "queue") {
-            const QueueName name{finding.vhost, finding.name};
-            std::erase_if(plan.queues, [&](const auto& queue) { return queue.move.to == name; });
-        }
+        // A copy without its shielding policy would feed other queues.
+        std::erase_if(plan.queues, [&](const PlannedQueue& queue) {
+            const auto& to = queue.move.to;
+            return to.vhost == finding.vhost &&
+                   ((finding.kind == "queue" && finding.name == to.name) ||
+                    (finding.kind == "policy" && finding.name == shielding_policy_name(to)));
+        });
         for (auto& delayed : plan.delayed) {
             if (finding.kind == "exchange" &&
                 delayed.exchange.to == QueueName{finding.vhost, finding.name}) {

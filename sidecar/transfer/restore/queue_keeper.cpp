@@ -6,9 +6,10 @@ namespace hot_backup {
 
 QueueKeeper::QueueKeeper(TransferTarget& target, const TransferPlan& plan) : target_(target) {
     for (const auto& queue : plan.queues) {
-        if (queue.expires) {
+        if (queue.settings.expires) {
             queues_.push_back(queue.move.to);
-            pause_ = std::min(pause_.value_or(*queue.expires / 3), *queue.expires / 3);
+            pause_ =
+                std::min(pause_.value_or(*queue.settings.expires / 3), *queue.settings.expires / 3);
         }
     }
 }

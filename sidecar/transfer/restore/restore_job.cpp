@@ -5,6 +5,7 @@
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
 #include "sidecar/transfer/restore/audit_log.hpp"
+#include "sidecar/transfer/restore/eviction.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 #include "sidecar/transfer/source/queue_gaps.hpp"
@@ -33,6 +34,16 @@ std::map<QueueName, ExpectedCount> estimate_from_statistics(const BackupSet& bac
         });
     }
     return messages;
+}
+
+std::map<QueueName, ExpectedCount> counts_in_sandbox(const SandboxSource& sandbox) {
+    std::map<QueueName, ExpectedCount> counts;
+    for (const auto& [queue, contents] : sandbox.contents()) {
+        if (contents.messages) {
+            counts[queue] = {*contents.messages, false};
+        }
+    }
+    return counts;
 }
 
 std::uint64_t count_remaining(MessageSource& messages) {
@@ -71,6 +82,7 @@ public:
         if (request_.dry_run) {
             survey();
             listener_.predicted(plan_, predict());
+            assess(estimate_from_statistics(backup_));
             restore_retained();
         } else if (request_.definitions_only) {
             restore_definitions();
@@ -112,8 +124,9 @@ private:
 
     BackupOrigin choose_backup() {
         if (period_) {
-            return read_origin(repositories_.front(),
-                               find_definitions(repositories_, *period_, scope_.selection));
+            return read_origin(
+                repositories_.front(),
+                find_definitions(repositories_, *period_, scope_.selection, scope_.exclusion));
         }
         auto origin = environment_.choose_backup();
         if (!request_.dry_run) {
@@ -269,6 +282,55 @@ private:
         return count;
     }
 
+    // `booted` has the lengths of the queues that only a sandbox can read.
+    void assess(const std::map<QueueName, ExpectedCount>& booted) {
+        const auto evictions =
+            assess_plan(plan_, [&](const PlannedQueue& queue) { return pending(queue, booted); });
+        listener_.assessed(plan_, evictions);
+        if (!request_.allow_eviction) {
+            refuse_evictions(evictions);
+        }
+    }
+
+    PendingMessages pending(const PlannedQueue& queue,
+                            const std::map<QueueName, ExpectedCount>& booted) {
+        const auto& from = queue.move.from;
+        const auto entry =
+            journal_ && !queue.to_declare ? journal_->find(queue.move.to) : QueueJournal();
+        // A stream that an earlier run began has only restored messages, and its original may have
+        // exceeded the limit by a segment.
+        if (request_.definitions_only ||
+            (queue.type == QueueType::stream && entry.sent > 0 && entry.stream.start_offset == 0)) {
+            return {0};
+        }
+        const auto delivered = entry.sent;
+        if (survey_.readable.contains(from)) {
+            return {period_ ? std::nullopt : std::optional(survey_.readable.at(from).messages),
+                    [this, &queue, delivered] { return measure(queue, delivered); }};
+        }
+        if (!booted.contains(from) || only_missing() || !request_.messages.is_all()) {
+            return {};
+        }
+        return {std::max(booted.at(from).messages, delivered) - delivered};
+    }
+
+    QueueLoad measure(const PlannedQueue& queue, std::uint64_t delivered) {
+        const auto reader = source_->open(queue.move.from, poll_);
+        ChosenMessages chosen(*reader, request_.messages, poll_);
+        const auto rule = size_rule(queue.type, target_->identity().rabbitmq_version);
+        if (!only_missing()) {
+            while (delivered > 0 && chosen.next()) {
+                --delivered;
+            }
+            return measure_load(chosen, rule);
+        }
+        MissingMessages missing(
+            chosen,
+            read_fingerprints(*target_->plugin(), queue.move, queue.type, backup_.rabbitmq_version),
+            poll_);
+        return measure_load(missing, rule);
+    }
+
     JournalLocation journal_location() const {
         return locate_journal(request_, repositories_.front(), backup_,
                               target_->identity().cluster);
@@ -279,6 +341,7 @@ private:
         if (const auto location = journal_location(); std::filesystem::exists(location.path)) {
             journal_ = std::make_unique<Journal>(location.path, location.identity);
         }
+        assess({});
         declare();
         restore_retained();
     }
@@ -421,6 +484,7 @@ private:
         if (request_.non_empty == NonEmptyPolicy::refuse) {
             apply_non_empty_policy();
         }
+        assess(counts_in_sandbox(sandbox));
         declare();
         copy_delayed_messages(plan_, sandbox);
         for (auto& delayed : plan_.delayed) {
@@ -434,9 +498,10 @@ private:
         };
         const TransferSources sources{select, files_, backup_.rabbitmq_version,
                                       [&] { sandbox.keep_alive(); }};
-        fail(transfer_messages(plan_, sources, *target_, *journal_,
-                               {request_.rate_limit, request_.messages, only_missing()}, listener_,
-                               [this](const QueueOutcome& outcome) { record(outcome); }));
+        fail(transfer_messages(
+            plan_, sources, *target_, *journal_,
+            {request_.rate_limit, request_.messages, only_missing(), request_.allow_eviction},
+            listener_, [this](const QueueOutcome& outcome) { record(outcome); }));
     }
 
     void restore_retained() {

@@ -42,6 +42,9 @@ public:
     virtual void already_present(const QueueName&, const PresentCounts&) {}
     virtual void predicted(const TransferPlan&, const std::map<QueueName, ExpectedCount>&) {}
 
+    // Evictions of live messages end the job after this, unless the request allows them.
+    virtual void assessed(const TransferPlan&, const std::vector<Eviction>&) {}
+
     // The target has not been changed before the declarations.
     virtual void declared(const TransferPlan&, std::uint64_t /*definitions*/) {}
     virtual void delivered(const QueueOutcome&) {}

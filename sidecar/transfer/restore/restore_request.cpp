@@ -31,6 +31,9 @@ JournalLocation locate_journal(const RestoreRequest& request, const Repository& 
     if (!to_text(request.messages).empty()) {
         key.push_back({{"messages", to_text(request.messages)}});
     }
+    if (!scope.exclusion.empty()) {
+        key.push_back(scope.exclusion.options());
+    }
     if (scope.delayed_only) {
         key.push_back("delayed");
     }

@@ -31,6 +31,7 @@ struct RestoreRequest {
     std::uint64_t rate_limit = 0;  // message bytes per second; 0: unlimited
     Path scratch = {};             // the parent of sandboxes and journals
     std::optional<std::string> journal = {};  // overrides the journal's path
+    bool allow_eviction = false;              // restore even if live messages would be dropped
 
     // `scope` with everything that it implies.
     TransferRequest full_scope() const;

@@ -68,7 +68,11 @@ public:
         if (outcome_.audit.lost > 0) {
             // The next run must not take the queue for complete.
             journal_.forget(to, queue.destination);
-            throw_if_lost(to, outcome_.audit, "restore the queue again with --missing");
+            throw_if_lost(
+                to, outcome_.audit,
+                target_.plugin() != nullptr
+                    ? "restore the queue again with --missing, before consumers take the rest"
+                    : "restore the dropped messages with --message");
         }
         throw_if_refused(to, entry);
         if (choice_.numbers.empty()) {
@@ -121,6 +125,7 @@ private:
         }
         const auto stream = begin_stream(queue, source, delivery);
         QueueAudit audit(target_, to, queue.type, queue.destination);
+        audit.guard(queue.settings.limits, options_.allow_eviction);
         chosen_ = &chosen;
         refused_ = &delivery.entry().refused;
         const auto name = queue.destination == Destination::queue ? describe(queue.move.from)

@@ -14,10 +14,12 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/transfer/definitions/missing_definitions.hpp"
 #include "sidecar/transfer/definitions/queue_notice.hpp"
+#include "sidecar/transfer/definitions/queue_settings.hpp"
 #include "sidecar/transfer/messages/chosen_messages.hpp"
 #include "sidecar/transfer/messages/missing_messages.hpp"
 #include "sidecar/transfer/restore/journal.hpp"
 #include "sidecar/transfer/restore/stream_outcome.hpp"
+#include "sidecar/transfer/source/exclusion.hpp"
 #include "sidecar/transfer/source/queue_source.hpp"
 #include "sidecar/transfer/source/selection.hpp"
 #include "sidecar/transfer/target/hash_rings.hpp"
@@ -47,6 +49,7 @@ struct TransferRequest {
     // Delayed messages, too. They come without this where a whole vhost is chosen.
     bool delayed = false;
     bool delayed_only = false;  // and nothing into any queue
+    Exclusion exclusion = {};
 };
 
 struct PlannedQueue {
@@ -57,7 +60,8 @@ struct PlannedQueue {
     // wanted.
     bool may_be_quorum = false;
     std::optional<Occupancy> there = {};  // of the target's queue, where there is one
-    std::optional<std::chrono::milliseconds> expires = {};  // when nobody uses the target's queue
+    QueueSettings settings = {};          // of the target's queue, after the declarations
+    bool limits_assumed = false;          // the target does not show all of `settings`
     // For an exchange, `move.from` is the sandbox's classic queue with the delayed messages.
     Destination destination = Destination::queue;
 };
@@ -78,6 +82,14 @@ struct TransferLimitation {
     std::string what;
 };
 
+// A queue that would drop its oldest messages.
+struct Eviction {
+    QueueName queue;
+    std::uint64_t live = 0;      // its messages now; 0: only restored messages are at risk
+    std::uint64_t incoming = 0;  // 0: an operator policy is the cause
+    std::string reason = {};     // follows the queue's name
+};
+
 struct TransferPlan {
     std::vector<PlannedQueue> queues;
     std::vector<DelayedMessages> delayed;
@@ -86,12 +98,16 @@ struct TransferPlan {
     std::vector<Error> uninterpretable;  // one for each chosen queue whose record was skipped
     DefinitionDifference difference;
     std::vector<QueueNotice> changes;    // by the target's version: of queues to be declared
-    std::vector<QueueNotice> lifetimes;  // of all
+    std::vector<QueueNotice> lifetimes;  // set by the job, which knows the empty queues
     std::vector<PlannedRing> rings;
     std::vector<StateNotice> state_left_behind;
     // Whose retained MQTT messages are of interest: their names in the backup and in the target.
     std::map<std::string, std::string> mqtt_vhosts;
     std::vector<TransferLimitation> limitations;
+    std::vector<Eviction> policy_evictions;
+    std::vector<StateNotice> starting_links;
+    std::vector<QueueName> excluded;
+    Exclusion unmatched;  // the entries of the request's exclusion that have no effect
 };
 
 // Changes nothing. Error usage: the selection matches nothing, or not what the request says of it;
@@ -123,6 +139,7 @@ struct TransferOptions {
     MessageChoice messages = {};
     // Only messages that the target's queue lacks. The journal then has to be a new one.
     bool missing = false;
+    bool allow_eviction = false;
 };
 
 // What happened to one queue, in this run and in earlier ones of the same journal.

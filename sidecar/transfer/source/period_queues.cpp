@@ -17,8 +17,9 @@ bool names_one_queue(const Selection& selection) {
 
 class DefinitionSearch {
 public:
-    DefinitionSearch(const std::vector<Repository>& repositories, const Selection& selection)
-        : repositories_(repositories), selection_(selection) {}
+    DefinitionSearch(const std::vector<Repository>& repositories, const Selection& selection,
+                     const Exclusion& exclusion)
+        : repositories_(repositories), selection_(selection), exclusion_(exclusion) {}
 
     bool has_found() const { return !queues_.empty(); }
 
@@ -30,7 +31,7 @@ public:
             auto metadata = files.metadata();
             auto chosen = selection_.choose(metadata);
             std::erase_if(chosen, [&](const QueueName& name) {
-                return only_streams && !files.is_stream(name);
+                return exclusion_.covers(name) || (only_streams && !files.is_stream(name));
             });
             queues_.insert(chosen.begin(), chosen.end());
             if (chosen.size() > best_.size()) {
@@ -50,6 +51,9 @@ public:
             throw Error(*unreadable_);
         }
         selection_.throw_if_unmatched();
+        if (!has_found() && !exclusion_.empty() && !period.backups.empty()) {
+            return period.backups.back();  // its plan reports that everything is excluded
+        }
         if (!has_found()) {
             throw Error(ErrorCode::not_found,
                         period.backups.empty() ? "there is no backup in the period"
@@ -61,7 +65,8 @@ public:
                 throw Error(ErrorCode::usage,
                             "no backup of the period has all the chosen queues: " + best_id_ +
                                 " has the most, but not " + describe(queue),
-                            "Restore the queues separately with --queue.");
+                            "Restore the queues separately with --queue, or skip some with "
+                            "--exclude-queue.");
             }
         }
         return best_id_;
@@ -70,6 +75,7 @@ public:
 private:
     const std::vector<Repository>& repositories_;
     PeriodSelection selection_;
+    const Exclusion& exclusion_;
     std::set<QueueName> queues_;
     std::vector<QueueName> best_;
     std::string best_id_;
@@ -125,8 +131,8 @@ void PeriodSelection::throw_if_unmatched() const {
 }
 
 std::string find_definitions(const std::vector<Repository>& repositories, const Period& period,
-                             const Selection& selection) {
-    DefinitionSearch search(repositories, selection);
+                             const Selection& selection, const Exclusion& exclusion) {
+    DefinitionSearch search(repositories, selection, exclusion);
     for (auto id = period.backups.rbegin();
          id != period.backups.rend() && !(search.has_found() && names_one_queue(selection)); ++id) {
         search.look_at(*id, false);

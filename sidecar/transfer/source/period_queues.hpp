@@ -4,6 +4,7 @@
 
 #include "sidecar/contents/period_reader.hpp"
 #include "sidecar/transfer/messages/message_choice.hpp"
+#include "sidecar/transfer/source/exclusion.hpp"
 #include "sidecar/transfer/source/queue_source.hpp"
 #include "sidecar/transfer/source/selection.hpp"
 
@@ -32,7 +33,7 @@ private:
 // streams that none of them has, the first later one. Error usage: there is none. Backups that
 // cannot be read are passed over, and their error is thrown if no other has the queues.
 std::string find_definitions(const std::vector<Repository>& repositories, const Period& period,
-                             const Selection& selection);
+                             const Selection& selection, const Exclusion& exclusion = {});
 
 // Provides each message of the period once, however many backups contain it.
 class PeriodSource final : public QueueSource {

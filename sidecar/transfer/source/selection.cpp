@@ -21,22 +21,6 @@ std::string full_name(const QueueName& queue) {
     return queue.vhost + "/" + queue.name;
 }
 
-std::set<QueueName> restorable_queues(Snapshot& snapshot) {
-    std::set<QueueName> queues;
-    snapshot.for_each(Category::queues, [&](const erlang::Term& record) {
-        const auto queue = queue_of(record);
-        if (queue.is_lasting()) {
-            queues.insert({std::string(queue.resource.vhost), std::string(queue.resource.name)});
-        }
-    });
-    for (const auto& skipped : snapshot.skipped()) {
-        if (skipped.category == Category::queues) {
-            queues.insert({skipped.vhost, skipped.name});
-        }
-    }
-    return queues;
-}
-
 [[noreturn]] void nothing_matches(QueueHome home, const std::string& what,
                                   const std::string& meant = {}) {
     if (home == QueueHome::directory) {
@@ -176,6 +160,22 @@ ChosenQueues choose_among(const std::set<QueueName>& queues, const Selection& se
 }
 
 }  // namespace
+
+std::set<QueueName> restorable_queues(Snapshot& snapshot) {
+    std::set<QueueName> queues;
+    snapshot.for_each(Category::queues, [&](const erlang::Term& record) {
+        const auto queue = queue_of(record);
+        if (queue.is_lasting()) {
+            queues.insert({std::string(queue.resource.vhost), std::string(queue.resource.name)});
+        }
+    });
+    for (const auto& skipped : snapshot.skipped()) {
+        if (skipped.category == Category::queues) {
+            queues.insert({skipped.vhost, skipped.name});
+        }
+    }
+    return queues;
+}
 
 ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection, QueueHome home) {
     return choose_among(restorable_queues(snapshot), selection, home);

@@ -36,6 +36,9 @@ struct ChosenQueues {
     std::vector<std::string> whole_vhosts;  // of the selection's: all of their queues are chosen
 };
 
+// All queues that a selection can choose from.
+std::set<QueueName> restorable_queues(Snapshot& snapshot);
+
 // Exclusive and non-durable queues are never among them: backups do not bring them back. Error
 // usage: a part of the selection matches nothing. `home` is for its words.
 ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection,

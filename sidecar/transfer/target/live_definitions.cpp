@@ -43,7 +43,8 @@ std::optional<Occupancy> occupancy_of(const MapFields& queue) {
         found.limits = {limits.optional_count("max_length"),
                         limits.optional_count("max_length_bytes"),
                         limits.optional_count("message_ttl"),
-                        found.is_stream && limits.atom("retention") == "true"};
+                        found.is_stream && limits.atom("retention") == "true",
+                        limits.find("dead_letters") != nullptr};
     }
     return found;
 }

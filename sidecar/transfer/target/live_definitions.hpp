@@ -3,6 +3,7 @@
 
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/transfer/definitions/drop_limits.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -23,21 +24,14 @@ std::vector<Refusal> declare(Broker& broker, const std::vector<erlang::Term>& de
 std::vector<Refusal> submit_definitions(Broker& broker, const std::string& operation,
                                         const std::vector<erlang::Term>& declarations);
 
-// The limits by which a queue drops messages that it has confirmed, from arguments and policies.
-struct DropLimits {
-    std::optional<std::uint64_t> max_length = {};
-    std::optional<std::uint64_t> max_length_bytes = {};
-    std::optional<std::uint64_t> message_ttl = {};  // milliseconds
-    bool retention = false;                         // of a stream
-};
-
 // What is in a queue now, and who waits for it.
 struct Occupancy {
     std::uint64_t messages = 0;
     std::uint64_t consumers = 0;
-    std::uint64_t bytes = 0;  // of the ready messages' bodies
+    std::uint64_t bytes = 0;  // of the ready messages' bodies, or of a stream's segments
     bool is_stream = false;
     DropLimits limits = {};
+    bool limits_assumed = false;  // the target does not report `limits` and `bytes`
 };
 
 // In the order of the queues. Nothing of one that does not say.

@@ -27,6 +27,7 @@ struct DropCause {
     // It also removes old messages when nothing is delivered, so their absence proves nothing.
     bool routine = false;
     bool reached = true;  // otherwise: it may have been, while a consumer lagged
+    bool expiry = false;
 };
 
 std::optional<DropCause> find_drop_cause(const Occupancy& before, const DeliveredTotals& delivered,
@@ -59,12 +60,29 @@ std::optional<DropCause> find_drop_cause(const Occupancy& before, const Delivere
     }
     const auto elapsed = static_cast<std::uint64_t>(delivered.elapsed.count());
     if (limits.message_ttl && *limits.message_ttl <= elapsed) {
-        return DropCause{named("its message-ttl", *limits.message_ttl, " ms"), true};
+        return DropCause{named("its message-ttl", *limits.message_ttl, " ms"), true, true, true};
     }
     if (delivered.shortest_ttl && *delivered.shortest_ttl <= elapsed) {
-        return DropCause{named("a per-message TTL", *delivered.shortest_ttl, " ms"), true};
+        return DropCause{named("a per-message TTL", *delivered.shortest_ttl, " ms"), true, true,
+                         true};
+    }
+    // A length limit leaves messages behind, whereas a retry queue empties itself.
+    if (after.limits_assumed && after.messages > 0) {
+        return DropCause{"a length limit, which AMQP does not show"};
     }
     return possible;
+}
+
+std::string advice_after_loss(const AuditResult& result, const Occupancy& after) {
+    if (after.limits.dead_letters) {
+        return "The dropped messages went to the queue's dead letter exchange. Recover them from "
+               "there: delivering them again would duplicate them.";
+    }
+    if (result.evicted == result.lost) {
+        return "The delivered messages pushed out older ones, so do not deliver them again. Raise "
+               "the limit; `history` shows whether a backup has the older ones.";
+    }
+    return {};
 }
 
 // A queue does not answer while its leader restarts. The leaders of all streams on a node do when
@@ -104,6 +122,10 @@ AuditResult compare_counts(const Occupancy& before, const DeliveredTotals& deliv
         result.finding =
             fewer + "a client took or purged them, or " +
             (cause ? cause->text + " dropped some" : "a TTL or a length limit removed them");
+    } else if (cause->expiry && after.limits.dead_letters) {
+        result.finding = "has passed " + std::to_string(result.shortfall) +
+                         " of its messages to its dead letter exchange (" + numbers +
+                         "), because of " + cause->text;
     } else if (cause->routine && after.messages >= delivered.messages) {
         result.finding = fewer + cause->text + " has probably removed older ones";
     } else {
@@ -111,6 +133,8 @@ AuditResult compare_counts(const Occupancy& before, const DeliveredTotals& deliv
         result.finding = "dropped " + std::to_string(result.lost) +
                          (result.lost == 1 ? " message (" : " messages (") + numbers +
                          "); the likely cause is " + cause->text;
+        result.evicted = cause->routine ? 0 : std::min(result.lost, before.messages);
+        result.advice = advice_after_loss(result, after);
     }
     return result;
 }
@@ -120,8 +144,7 @@ void throw_if_lost(const QueueName& queue, const AuditResult& result,
     if (result.lost > 0) {
         throw Error(
             ErrorCode::failed, describe(queue) + " " + result.finding,
-            "Raise the limit or attach a consumer, then " + next_step +
-                ". A dead letter exchange, if the queue has one, got the dropped messages.");
+            result.advice.empty() ? "Raise the limit, then " + next_step + "." : result.advice);
     }
 }
 
@@ -130,7 +153,38 @@ QueueAudit::QueueAudit(TransferTarget& target, QueueName queue, const AnyQueueTy
     : target_(target),
       queue_(std::move(queue)),
       is_stream_(type == QueueType::stream),
+      size_rule_(size_rule(type, target.identity().rabbitmq_version)),
       countable_(destination == Destination::queue && (!is_stream_ || target.plugin() != nullptr)) {
+}
+
+void QueueAudit::guard(const DropLimits& planned, bool allow_eviction) {
+    planned_ = planned;
+    on_eviction_ = allow_eviction ? OnEviction::accept : OnEviction::prevent;
+}
+
+std::optional<Occupancy> QueueAudit::with_planned_limits(std::optional<Occupancy> queue) const {
+    if (queue && target_.plugin() == nullptr) {
+        queue->limits = planned_;
+        queue->limits_assumed = true;
+    } else if (queue) {
+        queue->limits.dead_letters |= planned_.dead_letters;
+    }
+    return queue;
+}
+
+// Only the plan judges streams: one that is resumed may rightly exceed its limit by a segment.
+void QueueAudit::prevent_eviction(const Message& message) {
+    if (on_eviction_ != OnEviction::prevent || !before_ || before_->messages == 0 || is_stream_) {
+        return;
+    }
+    load_.add(message, size_rule_);
+    if (const auto limit = exceeded_limit(*before_, load_); !limit.empty()) {
+        throw Error(
+            ErrorCode::failed,
+            describe(queue_) + " is incomplete: more messages would exceed its " + limit +
+                " and evict live messages",
+            "Raise the limit and run the same command again. --allow-eviction accepts the loss.");
+    }
 }
 
 void QueueAudit::add(const Message& message) {
@@ -140,9 +194,10 @@ void QueueAudit::add(const Message& message) {
     if (delivered_.messages++ == 0) {
         began_ = std::chrono::steady_clock::now();
         // Another queue may never answer: over AMQP, the user may lack the permission.
-        before_ = is_stream_ ? count_with_retries(target_, queue_)
-                             : target_.look_at_queues({queue_}).at(0);
+        before_ = with_planned_limits(is_stream_ ? count_with_retries(target_, queue_)
+                                                 : target_.look_at_queues({queue_}).at(0));
     }
+    prevent_eviction(message);
     const std::uint64_t size =
         std::max(message.size(), message.stored ? message.stored->bytes.size() : 0);
     delivered_.bytes += size;
@@ -156,13 +211,18 @@ AuditResult QueueAudit::finish() {
     if (delivered_.messages == 0) {
         return {};
     }
-    const auto after = before_ ? count_with_retries(target_, queue_) : std::nullopt;
+    const auto after =
+        before_ ? with_planned_limits(count_with_retries(target_, queue_)) : std::nullopt;
     if (!after) {
         return {.finding = "has confirmed all messages, but did not answer when it was counted"};
     }
     delivered_.elapsed =
         std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began_);
-    return compare_counts(*before_, delivered_, *after);
+    auto result = compare_counts(*before_, delivered_, *after);
+    if (on_eviction_ == OnEviction::accept) {
+        result.lost -= result.evicted;
+    }
+    return result;
 }
 
 }  // namespace hot_backup

@@ -4,6 +4,7 @@
 
 #include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/transfer/target/destination.hpp"
+#include "sidecar/transfer/target/queue_capacity.hpp"
 #include "sidecar/transfer/target/transfer_target.hpp"
 
 #include <chrono>
@@ -29,10 +30,13 @@ struct AuditResult {
     std::uint64_t lost = 0;  // of the shortfall, what nothing but the queue's limits explains
     // What to say after the queue's name: an error if any are lost, otherwise a warning or empty.
     std::string finding = {};
+    std::uint64_t evicted = 0;  // of the shortfall, older messages that a length limit pushed out
+    std::string advice = {};  // why delivering the lost messages again would not help; may be empty
 };
 
 // Consumers, basic.get and a purge shorten a queue too. So messages count as lost only if the queue
-// had no consumers and one of its limits was reached.
+// had no consumers and one of its limits was reached. Expiry into a dead letter exchange is
+// intended, and no loss.
 AuditResult compare_counts(const Occupancy& before, const DeliveredTotals& delivered,
                            const Occupancy& after);
 
@@ -45,19 +49,33 @@ public:
     QueueAudit(TransferTarget& target, QueueName queue, const AnyQueueType& type,
                Destination destination = Destination::queue);
 
+    // For a restore. `planned` supplies the limits that the target does not report. With
+    // `allow_eviction`, evicted messages do not count as lost. Without it, add() throws Error
+    // failed for a message that would evict one: the queue may have grown since the plan.
+    void guard(const DropLimits& planned, bool allow_eviction);
+
     // Call it before the message is delivered: the first call counts the queue.
     void add(const Message& message);
     // Call it when the queue has confirmed everything.
     AuditResult finish();
 
 private:
+    enum class OnEviction { report, prevent, accept };
+
+    std::optional<Occupancy> with_planned_limits(std::optional<Occupancy> queue) const;
+    void prevent_eviction(const Message& message);
+
     TransferTarget& target_;
     QueueName queue_;
     bool is_stream_;
+    SizeRule size_rule_;
     bool countable_;
     std::optional<Occupancy> before_;
     std::chrono::steady_clock::time_point began_;
     DeliveredTotals delivered_;
+    DropLimits planned_;
+    OnEviction on_eviction_ = OnEviction::report;
+    QueueLoad load_;
 };
 
 }  // namespace hot_backup

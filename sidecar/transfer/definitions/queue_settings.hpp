@@ -1,0 +1,38 @@
+// Queue settings: combines a queue's arguments, policy and operator policy as RabbitMQ does.
+#pragma once
+
+#include "sidecar/definitions/policy_matching.hpp"
+#include "sidecar/transfer/definitions/drop_limits.hpp"
+
+#include <chrono>
+
+namespace hot_backup {
+
+struct QueueSettings {
+    DropLimits limits = {};
+    std::optional<std::chrono::milliseconds> expires = {};  // when nobody uses the queue
+    std::string dead_letter_target = {};                    // "queue work", "exchange dlx" or empty
+};
+
+class QueuePolicies {
+public:
+    QueuePolicies() = default;
+    explicit QueuePolicies(const DefinitionSet& definitions);
+
+    // Ignores anything but policies and operator policies with a supported pattern.
+    void add(const DefinitionKey& key, const Json& text);
+    QueueSettings settings_of(const QueueName& name, const Definition& queue) const;
+
+private:
+    struct Rule {
+        PolicyMatcher matcher;
+        std::int64_t priority;
+        Json settings;
+        bool by_operator;
+    };
+    Json effective(const QueueName& name, const AnyQueueType& type, bool by_operator) const;
+
+    std::map<std::string, std::vector<Rule>> by_vhost_;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,175 @@
+#include "sidecar/transfer/restore/eviction.hpp"
+
+#include "sidecar/base/plural.hpp"
+#include "sidecar/transfer/definitions/lifetimes.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+template <class Limit>
+bool is_tightened(const std::optional<Limit>& before, const std::optional<Limit>& after) {
+    return after && (!before || *after < *before);
+}
+
+// The new limit by which the queue would lose messages, or empty.
+std::string harmful_new_limit(const QueueSettings& before, const QueueSettings& after,
+                              Occupancy queue) {
+    if (is_tightened(before.limits.message_ttl, after.limits.message_ttl)) {
+        return "message-ttl of " + std::to_string(*after.limits.message_ttl) + " ms";
+    }
+    if (is_tightened(before.expires, after.expires) && queue.consumers == 0) {
+        return "queue expiry of " + std::to_string(after.expires->count()) + " ms";
+    }
+    queue.limits = after.limits;
+    return exceeded_limit(queue, {});
+}
+
+// An operator policy also affects queues that the restore does not select.
+std::vector<Eviction> find_policy_evictions(const DefinitionSet& live, const QueuePolicies& before,
+                                            const QueuePolicies& after, TransferTarget& target) {
+    std::vector<QueueName> names;
+    std::vector<std::pair<QueueSettings, QueueSettings>> changes;
+    for (const auto& [key, queue] : in_category(live, Category::queues)) {
+        const auto from = before.settings_of(key.resource(), queue);
+        const auto to = after.settings_of(key.resource(), queue);
+        if (from.limits != to.limits || from.expires != to.expires) {
+            names.push_back(key.resource());
+            changes.emplace_back(from, to);
+        }
+    }
+    std::vector<Eviction> evictions;
+    const auto found = target.look_at_queues(names);
+    for (std::size_t n = 0; n < names.size(); ++n) {
+        const auto queue = found[n].value_or(Occupancy{});
+        const auto limit = harmful_new_limit(changes[n].first, changes[n].second, queue);
+        if (queue.messages > 0 && !limit.empty()) {
+            evictions.push_back({names[n], queue.messages, 0,
+                                 "has " + plural(queue.messages, "message", "messages") +
+                                     ", and an operator policy of the backup sets a " + limit});
+        }
+    }
+    return evictions;
+}
+
+// The broker knows best which policies apply now. Older plugins omit a stream's size limit.
+void adopt_reported_limits(DropLimits& limits, const DropLimits& reported) {
+    limits.max_length = reported.max_length;
+    limits.message_ttl = reported.message_ttl;
+    if (reported.max_length_bytes || !reported.retention) {
+        limits.max_length_bytes = reported.max_length_bytes;
+    }
+}
+
+bool may_overflow(const PlannedQueue& queue, std::optional<std::uint64_t> most) {
+    const auto& limits = queue.settings.limits;
+    const auto live = queue.there ? queue.there->messages : 0;
+    // A byte limit is worth a second reading of the backup only if live messages are at stake.
+    return (limits.max_length_bytes && live > 0) ||
+           (limits.max_length && (!most || live + *most > *limits.max_length));
+}
+
+// An unreadable queue must not stop the others. Its delivery reports the error.
+QueueLoad pending_load(const PendingMessages& messages) {
+    try {
+        return messages.measure ? messages.measure() : QueueLoad{messages.most.value_or(0)};
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
+            throw;
+        }
+        return {};
+    }
+}
+
+}  // namespace
+
+void plan_limits(TransferPlan& plan, const DefinitionSet& backup, const DefinitionSet& live,
+                 TransferTarget& target) {
+    // AMQP does not show policies, so the backup's are the best guess for an existing queue.
+    const bool over_amqp = target.plugin() == nullptr;
+    const QueuePolicies before(over_amqp ? backup : live);
+    QueuePolicies after(live);
+    DefinitionSet declared;
+    for (const auto& missing : plan.difference.missing) {
+        after.add(missing.key, missing.text);
+        if (missing.key.category == Category::queues) {
+            declared[missing.key].text = missing.text;
+        }
+    }
+    for (auto& queue : plan.queues) {
+        const auto& name = queue.move.to;
+        const auto& definition = (queue.to_declare ? declared : live).at(queue_key(name));
+        const auto current = before.settings_of(name, definition);
+        queue.limits_assumed = over_amqp && !queue.to_declare;
+        queue.settings = queue.limits_assumed ? current : after.settings_of(name, definition);
+        auto& limits = queue.settings.limits;
+        if (queue.there && !over_amqp && limits == current.limits) {
+            adopt_reported_limits(limits, queue.there->limits);
+        } else if (queue.there && over_amqp && limits.max_length < queue.there->messages) {
+            limits.max_length.reset();
+        }
+    }
+    if (!over_amqp) {
+        plan.policy_evictions = find_policy_evictions(live, before, after, target);
+    }
+}
+
+std::vector<Eviction> assess_plan(
+    TransferPlan& plan, const std::function<PendingMessages(const PlannedQueue&)>& pending) {
+    auto evictions = plan.policy_evictions;
+    std::vector<RestoredQueue> restored;
+    for (const auto& queue : plan.queues) {
+        const auto messages = pending(queue);
+        restored.push_back({queue.move.to, queue.settings, messages.most != 0U});
+        if (messages.most != 0U && may_overflow(queue, messages.most)) {
+            if (auto eviction = predict_eviction(queue, pending_load(messages))) {
+                evictions.push_back(std::move(*eviction));
+            }
+        }
+    }
+    plan.lifetimes = find_lifetimes(restored);
+    return evictions;
+}
+
+std::optional<Eviction> predict_eviction(const PlannedQueue& queue, const QueueLoad& load) {
+    if (load.messages == 0) {
+        return std::nullopt;
+    }
+    auto live = queue.there.value_or(Occupancy{});
+    live.limits = queue.settings.limits;
+    // AMQP reports no sizes, and older plugins none for streams.
+    if (live.bytes == 0 && (queue.limits_assumed || live.is_stream)) {
+        live.bytes = live.messages * (load.bytes / load.messages);
+    }
+    const auto limit = exceeded_limit(live, load);
+    if (limit.empty()) {
+        return std::nullopt;
+    }
+    return Eviction{queue.move.to, live.messages, load.messages,
+                    "has " + plural(live.messages, "message", "messages") + ", and " +
+                        std::to_string(load.messages) + " more would exceed its " + limit +
+                        (queue.limits_assumed ? " (inferred: AMQP does not show limits)" : "")};
+}
+
+void refuse_evictions(const std::vector<Eviction>& evictions) {
+    auto harmful = evictions;
+    std::erase_if(harmful, [](const Eviction& eviction) { return eviction.live == 0; });
+    if (harmful.empty()) {
+        return;
+    }
+    const auto& first = harmful.front();
+    const auto others = harmful.size() - 1;
+    throw Error(
+        ErrorCode::failed,
+        "the restore would evict live messages: " + describe(first.queue) + " " + first.reason +
+            (others == 0 ? "" : "; likewise " + plural(others, "other queue", "other queues")),
+        std::string("Nothing was changed. ") +
+            (first.incoming == 0
+                 ? "Create an operator policy of the same name with higher limits, or restore "
+                   "without --parameters and --everything."
+                 : "Raise the limit, let consumers drain the queue, or restore a copy with --as.") +
+            " --allow-eviction accepts the loss.");
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,46 @@
+#include "sidecar/transfer/source/exclusion.hpp"
+
+#include "sidecar/base/shell_word.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/storage/http/http_url.hpp"
+
+#include <fnmatch.h>
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+bool is_excluded_name(const std::vector<std::string>& patterns, const std::string& name) {
+    return std::ranges::any_of(patterns, [&](const std::string& pattern) {
+        return pattern == name || percent_decode(pattern) == name ||
+               ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
+    });
+}
+
+}  // namespace
+
+bool Exclusion::covers_vhost(const std::string& vhost) const {
+    return is_excluded_name(vhosts, vhost);
+}
+
+// Only a pattern with a slash sees the vhost: `shop*` must not exclude all of vhost `shop`.
+bool Exclusion::covers(const QueueName& queue) const {
+    auto qualified = queues;
+    std::erase_if(qualified, [](const auto& one) { return one.find('/') == std::string::npos; });
+    return covers_vhost(queue.vhost) || is_excluded_name(queues, queue.name) ||
+           is_excluded_name(qualified, queue.vhost + "/" + queue.name);
+}
+
+std::string Exclusion::options() const {
+    std::vector<std::string> words;
+    for (const auto& queue : queues) {
+        words.push_back("--exclude-queue " + shell_word(queue));
+    }
+    for (const auto& vhost : vhosts) {
+        words.push_back("--exclude-vhost " + shell_word(vhost));
+    }
+    return joined(words, " ");
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,26 @@
+// Exclusion: the queues and vhosts that `--exclude-queue` and `--exclude-vhost` leave out.
+#pragma once
+
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
+
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+// All entries are names or shell patterns. Their meaning does not depend on which queues exist,
+// because a standby applies them to every backup.
+struct Exclusion {
+    std::vector<std::string> queues = {};  // VHOST/NAME, or NAME in any vhost
+    std::vector<std::string> vhosts = {};
+
+    bool empty() const { return queues.empty() && vhosts.empty(); }
+    bool covers_vhost(const std::string& vhost) const;
+    bool covers(const QueueName& queue) const;
+    // As options of a shell command.
+    std::string options() const;
+
+    bool operator==(const Exclusion&) const = default;
+};
+
+}  // namespace hot_backup
