@@ -82,6 +82,7 @@ public:
     // Of all queues that are not `present`.
     std::map<QueueName, Lifecycle> irregular_lifecycles();
 
+    bool has_queue(const QueueName& queue) { return definitions().contains(queue); }
     bool is_stream(const QueueName& queue);
     // Equal in two backups only if the queue has the same messages in both. A classic queue that
     // has messages in the shared store needs `with_shared_store`: they arrive there and leave while

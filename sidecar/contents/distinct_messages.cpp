@@ -1,7 +1,7 @@
 #include "sidecar/contents/distinct_messages.hpp"
 
 #include "sidecar/base/big_endian.hpp"
-#include "sidecar/rabbitmq/message/message_identity.hpp"
+#include "sidecar/base/plural.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -60,6 +60,7 @@ void DistinctMessages::begin(BackupQueue& queue, std::size_t backup) {
     queue_ = &queue;
     next_position_ = 0;
     newest_before_ = newest_;
+    may_be_recreated_ = true;
     current_ = nullptr;
     file_ = nullptr;
 }
@@ -83,6 +84,17 @@ Sighting DistinctMessages::last_seen(std::size_t number) const {
     return {passes_[message.pass], message.position};
 }
 
+std::vector<std::string> DistinctMessages::warnings(const std::string& subject) const {
+    auto texts = doubts_.warnings(subject);
+    if (copies_by_content_ > 0) {
+        texts.push_back(subject + ": the stream was recreated, and " +
+                        plural(copies_by_content_, "message was", "messages were") +
+                        " skipped because the earlier stream had the same content. To include such "
+                        "messages, start the period after the stream was recreated");
+    }
+    return texts;
+}
+
 std::optional<Message> DistinctMessages::visit_stored(const MessageLocation& location) {
     const auto key = key_of(location);
     if (key && current_ == nullptr) {
@@ -99,22 +111,12 @@ std::optional<Message> DistinctMessages::visit_stored(const MessageLocation& loc
             return std::nullopt;
         }
         auto message = queue_->read(position_);
-        add(distinct_[known->first].key);
+        identify(*message);
         return message;
     }
     auto message = queue_->read(position_);
-    auto first = none;
-    bool is_new = false;
-    if (!filter_.accepts || filter_.accepts(*message)) {
-        const auto [content, received] = identity_of(*message);
-        const Key identity{load_big_endian<8>(content.data()),
-                           load_big_endian<8>(content.data() + 8) ^ received};
-        first = identities_.find(distinct_, identity);
-        is_new = first == none || !count_equal(first);
-        if (is_new) {
-            first = add(identity);
-        }
-    }
+    const auto [first, is_new] =
+        !filter_.accepts || filter_.accepts(*message) ? identify(*message) : std::pair(none, false);
     if (key) {
         current_->push_back({*key, first});
     }
@@ -124,25 +126,58 @@ std::optional<Message> DistinctMessages::visit_stored(const MessageLocation& loc
     return message;
 }
 
+// Counts or adds the message. Returns the first of those that are equal to it, and whether it is
+// new.
+std::pair<std::uint32_t, bool> DistinctMessages::identify(const Message& message) {
+    const auto stable = stable_identity_of(message, rules_);
+    const Key identity{stable.high ^ stable.route, stable.low ^ stable.sender ^ stable.received};
+    auto first = identities_.find(distinct_, identity);
+    const bool is_new = first == none || !count_equal(first);
+    if (is_new) {
+        first = add(identity);
+        doubts_.without_id += rules_.key && !stable.body ? 1U : 0U;
+    }
+    if (stable.body) {
+        const auto before =
+            std::exchange(distinct_[distinct_[first].last_equal].body, *stable.body);
+        doubts_.other_body += !is_new && before != *stable.body ? 1U : 0U;
+    }
+    return {first, is_new};
+}
+
 // A stream that was declared anew, or cut back, uses offsets again, but at later times.
 std::optional<Message> DistinctMessages::visit_in_stream(const StreamPlace& place) {
     if (place.time < filter_.earliest || place.time > filter_.latest) {
         return std::nullopt;
     }
     const Key identity{place.time, place.offset};
+    const bool is_first = std::exchange(may_be_recreated_, false);
     if (place.offset <= newest_before_.offset && place.time <= newest_before_.time) {
         if (const auto number = identities_.find(distinct_, identity); number != none) {
             see(number);
         }
         return std::nullopt;
     }
+    if (is_first && place.offset <= newest_before_.offset) {
+        stream_copies_.recreate(filter_.poll);
+    }
     auto message = queue_->read(position_);
     newest_ = {place.offset, std::max(newest_.time, place.time)};
-    if (filter_.accepts && !filter_.accepts(*message)) {
+    if ((filter_.accepts && !filter_.accepts(*message)) ||
+        (filter_.skips_stream_copies && is_stream_copy(*message))) {
         return std::nullopt;
     }
     add(identity);
     return message;
+}
+
+bool DistinctMessages::is_stream_copy(const Message& message) {
+    const auto identity = stable_identity_of(message, {.key = rules_.key});
+    const auto match = stream_copies_.add(identity);
+    doubts_.without_id += rules_.key && !identity.body ? 1U : 0U;
+    doubts_.other_body += match == StreamCopies::Match::by_id_with_other_body ? 1U : 0U;
+    copies_by_content_ += match == StreamCopies::Match::by_content ? 1U : 0U;
+    return match != StreamCopies::Match::none;
 }
 
 // The digests of the blocks that hold the message, and where it is in them.

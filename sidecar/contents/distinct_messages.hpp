@@ -1,14 +1,16 @@
 // Distinct messages: follows one queue through successive backups and gives each message once.
 //
 // A message that is stored in the same bytes as in the previous backup is not read again. Any other
-// is recognized by its identity; equal ones are counted, and there are as many of them as the
-// backup with the most has. A stream's message is recognized by its offset and time.
+// is recognized by its stable identity; equal ones are counted, and there are as many of them as
+// the backup with the most has. A stream's message is recognized by its offset and time, and in a
+// recreated stream by StreamCopies.
 //
 // Memory: about 50 bytes for each distinct message that is wanted, and 24 for each message that a
 // classic or quorum queue has in the last backup (60 while one is read).
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/contents/stream_copies.hpp"
 
 #include <deque>
 #include <functional>
@@ -21,6 +23,9 @@ struct MessageFilter {
     // Of a stream's messages, in milliseconds since 1970; both included.
     std::uint64_t earliest = 0;
     std::uint64_t latest = std::numeric_limits<std::uint64_t>::max();
+    std::optional<MessageKey> key = {};
+    bool skips_stream_copies = false;
+    std::function<void()> poll = [] {};
 };
 
 struct Sighting {
@@ -31,7 +36,8 @@ struct Sighting {
 class DistinctMessages {
 public:
     // The filter outlives it.
-    explicit DistinctMessages(const MessageFilter& filter) : filter_(filter) {}
+    DistinctMessages(const MessageFilter& filter, const std::string& queue)
+        : filter_(filter), rules_{{queue}, filter.key}, stream_copies_(queue) {}
 
     // `queue` is used until next() returns nothing, or until the next begin().
     void begin(BackupQueue& queue, std::size_t backup);
@@ -43,6 +49,8 @@ public:
 
     // Of the message that next() gave as its `number`th, counted from 0.
     Sighting last_seen(std::size_t number) const;
+    // About the matches so far that may be wrong. `subject` names the queue.
+    std::vector<std::string> warnings(const std::string& subject) const;
 
 private:
     static constexpr std::uint32_t none = std::numeric_limits<std::uint32_t>::max();
@@ -58,6 +66,7 @@ private:
         std::uint32_t pass = 0;           // the last that saw it
         std::uint32_t next_equal = none;  // in distinct_
         std::uint32_t last_equal = none;  // of the first of equal ones: the last that `pass` saw
+        std::uint32_t body = 0;           // as in StableIdentity
     };
     struct Stored {
         Key key;                     // its location
@@ -81,6 +90,8 @@ private:
 
     std::optional<Message> visit_stored(const MessageLocation& location);
     std::optional<Message> visit_in_stream(const StreamPlace& place);
+    bool is_stream_copy(const Message& message);
+    std::pair<std::uint32_t, bool> identify(const Message& message);
     std::optional<Key> key_of(const MessageLocation& location);
     const Stored* find_previous(const Key& key);
     std::uint32_t add(const Key& identity);
@@ -88,6 +99,8 @@ private:
     void see(std::uint32_t number);
 
     const MessageFilter& filter_;
+    IdentityRules rules_;
+    KeyDoubts doubts_;
     std::vector<std::size_t> passes_;  // the last backup that each stands for
     std::deque<Distinct> distinct_;    // in the order in which next() gave them
     KeyIndex identities_;              // of the first of equal ones
@@ -95,12 +108,15 @@ private:
     // By node, since each backup of a cluster may be read from another member.
     std::map<const ScanCache*, std::vector<Stored>> stored_;
     StreamPlace newest_;  // the last offset, and the latest time, that were read of a stream
+    StreamCopies stream_copies_;
+    std::uint64_t copies_by_content_ = 0;
 
     // Of the present pass.
     BackupQueue* queue_ = nullptr;
     std::uint64_t position_ = 0;  // of the message at hand
     std::uint64_t next_position_ = 0;
     StreamPlace newest_before_;
+    bool may_be_recreated_ = false;  // nothing of the stream has been seen yet
     std::vector<Stored>* current_ = nullptr;
     std::vector<Stored> previous_;
     std::size_t expected_ = 0;  // in previous_: behind the last one that was found

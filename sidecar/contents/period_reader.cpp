@@ -17,11 +17,14 @@ std::uint64_t stream_time_of(Timestamp time) {
 }  // namespace
 
 PeriodReader::PeriodReader(const std::vector<Repository>& repositories, Period period,
-                           Callbacks callbacks)
+                           Callbacks callbacks, std::optional<MessageKey> key)
     : repositories_(repositories),
       period_(std::move(period)),
       callbacks_(std::move(callbacks)),
-      filter_{callbacks_.accepts} {
+      filter_{.accepts = callbacks_.accepts,
+              .key = std::move(key),
+              .skips_stream_copies = callbacks_.warning != nullptr,
+              .poll = [this] { callbacks_.before_read(0); }} {
     if (period_.since) {
         filter_.earliest = stream_time_of(*period_.since);
     }
@@ -39,6 +42,7 @@ std::optional<Message> PeriodReader::next() {
         } else if (next_queue_ < chosen_.size()) {
             open_next_queue();
         } else if (!open_next_backup()) {
+            report_doubts();
             return std::nullopt;
         }
     }
@@ -78,7 +82,7 @@ bool PeriodReader::open_next_backup() {
 void PeriodReader::open_next_queue() {
     const auto& name = chosen_[next_queue_++];
     callbacks_.before_read(0);
-    following_ = &followed_.try_emplace(name, filter_).first->second;
+    following_ = &followed_.try_emplace(name, filter_, name.name).first->second;
     try {
         if (following_->fingerprint &&
             *following_->fingerprint == files_->fingerprint(name, following_->uses_shared_store)) {
@@ -115,6 +119,15 @@ std::optional<Message> PeriodReader::read_queue() {
     }
     open_.reset();
     return std::nullopt;
+}
+
+void PeriodReader::report_doubts() {
+    if (const auto warn = std::exchange(callbacks_.warning, {})) {
+        for (const auto& [name, followed] : followed_) {
+            std::ranges::for_each(followed.messages.warnings(describe(name) + " in the period"),
+                                  warn);
+        }
+    }
 }
 
 void PeriodReader::report_queue(const Error& error) {

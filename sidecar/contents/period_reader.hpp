@@ -20,6 +20,9 @@ public:
         std::function<void(const Error&)> left_out;
         // As in BackupDirectory; also called with 0 for each queue.
         BackupDirectory::BeforeRead before_read;
+        // Told at the end about matches that may be wrong. Without it, the copies in a recreated
+        // stream count as messages of their own.
+        std::function<void(const std::string&)> warning = {};
     };
     struct Backup {
         std::string id;
@@ -27,7 +30,8 @@ public:
     };
 
     // The repositories outlive it.
-    PeriodReader(const std::vector<Repository>& repositories, Period period, Callbacks callbacks);
+    PeriodReader(const std::vector<Repository>& repositories, Period period, Callbacks callbacks,
+                 std::optional<MessageKey> key = {});
 
     std::optional<Message> next() override;
     // Of the message that next() gave.
@@ -41,7 +45,7 @@ public:
 
 private:
     struct Followed {
-        explicit Followed(const MessageFilter& filter) : messages(filter) {}
+        Followed(const MessageFilter& filter, const std::string& name) : messages(filter, name) {}
         DistinctMessages messages;
         std::optional<Digest> fingerprint;  // of its files, if its last pass read all of them
         bool uses_shared_store = false;
@@ -50,6 +54,7 @@ private:
     bool open_next_backup();
     void open_next_queue();
     std::optional<Message> read_queue();
+    void report_doubts();
     void report(const Error& error, const std::string& what);
     void report_queue(const Error& error);
 

@@ -76,6 +76,18 @@ TEST_CASE("held messages come first, and dead letters last") {
     CHECK(member.open()->counts().dead_letters == 1);
 }
 
+TEST_CASE("a high delivery limit is supported until a message's count saturates") {
+    Member member(8, ", delivery_limit => 100000");
+    publish(member, "a");
+    member.apply({atom("enqueue"), atom("undefined"), atom("undefined"),
+                  message_of('b', erlang::map({{"delivery_count", integer(70'000)}}))});
+    const auto consumer = subscribe(member, 1, 2);
+    member.apply({atom("return"), consumer, list({integer(0)})});
+    CHECK(member.open()->counts().messages == 2);
+    member.apply({atom("return"), consumer, list({integer(1)})});
+    CHECK_THROWS_AS(member.open(), UnsupportedQueue);
+}
+
 TEST_CASE("a delayed retry waits for its timer") {
     Member member(8, ", delayed_retry => {all,100,1000}");
     publish(member, "abc");

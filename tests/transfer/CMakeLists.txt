@@ -40,7 +40,7 @@ add_hot_backup_test(transfer.interrupted
 add_hot_backup_test(transfer.command
     LABEL integration
     TIMEOUT 600
-    SOURCES command_test.cpp filter_test.cpp harm_test.cpp missing_test.cpp period_test.cpp
+    SOURCES command_test.cpp filter_test.cpp harm_test.cpp identity_test.cpp missing_test.cpp period_test.cpp
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.unfinished
     LABEL integration

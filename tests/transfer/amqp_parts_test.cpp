@@ -25,10 +25,14 @@ TEST_CASE("an AMQP URL gives only the parts that it has") {
         CHECK_FALSE((bare.user || bare.password || bare.vhost));
     }
     CHECK(parse_amqp_url("amqps://guest@host/%2F").vhost == "/");
+    CHECK(parse_amqp_url("amqp://guest@host:5672//").vhost == "/");
+    CHECK(parse_amqp_url("amqp://host/caf%C3%a9%25C3").vhost == "café%C3");
+    CHECK(parse_amqp_url("amqp://user:%E2%82%AC@host").password == "€");
     CHECK_FALSE(parse_amqp_url("amqps://guest@host").password);
     CHECK(parse_amqp_url("amqps://host").port == 5671);
-    for (const char* url : {"http://host", "amqp://host:0", "amqp://host:70000", "amqp://h/a/b",
-                            "amqp://host?heartbeat=5", "amqp://host/a%00b", "user:secret@host"}) {
+    for (const char* url :
+         {"http://host", "amqp://host:0", "amqp://host:70000", "amqp://h/a/b", "amqp://h/a//",
+          "amqp://h/%C", "amqp://host?heartbeat=5", "amqp://host/a%00b", "user:secret@host"}) {
         CAPTURE(url);
         CHECK(is_url(url));
         CHECK_THROWS_AS(parse_amqp_url(url), Error);

@@ -1,6 +1,8 @@
 #include "sidecar/transfer/messages/missing_messages.hpp"
 
+#include "sidecar/base/error.hpp"
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
+#include "sidecar/rabbitmq/message/field_bytes.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 
 #include <catch2/catch.hpp>
@@ -22,6 +24,24 @@ Message plain(const std::string& body, std::optional<std::uint64_t> received = {
             .received = received};
 }
 
+Message with_header(const std::string& name, const std::string& value, std::uint64_t received = 1) {
+    BasicProperties properties;
+    properties.prepend_header(name, value);
+    return plain("a", received, properties);
+}
+
+// plain("a", 1) after these queues have dead-lettered it, one after the other.
+Message dead_letter(const std::vector<std::string_view>& queues) {
+    std::vector<MessageDeath> deaths;
+    for (const auto queue : queues) {
+        deaths.insert(deaths.begin(),
+                      {queue, "rejected", deaths.empty() ? "x" : "dlx", {"key"}, 1, 0, {}});
+    }
+    auto message = with_header("x-death", deaths_field(deaths));
+    message.exchange = "dlx";
+    return message;
+}
+
 class Listed final : public MessageSource {
 public:
     explicit Listed(std::vector<Message> messages) : messages_(std::move(messages)) {}
@@ -36,15 +56,18 @@ private:
 
 // The numbers of the backup's messages that are missing.
 Places subtract(std::vector<Message> backup, std::vector<Message> live,
-                PresentCounts* present = nullptr) {
+                PresentCounts* present = nullptr,
+                const std::optional<IdentityRules>& rules = IdentityRules{.queues = {"q"}}) {
+    const auto sent = decode_identity_rules(encode_identity_rules(rules.value_or(IdentityRules{})));
     std::deque<Fingerprint> fingerprints;
     for (auto& message : live) {
         std::string bytes;
-        fingerprint_of(message).append_to(bytes);
+        (rules ? Fingerprint::of(stable_identity_of(message, sent)) : fingerprint_of(message))
+            .append_to(bytes);
         fingerprints.push_back(Fingerprint::decode(bytes));
     }
     Listed source(backup);
-    MissingMessages missing(source, std::move(fingerprints), [] {});
+    MissingMessages missing(source, {"q", std::move(fingerprints), rules}, [] {});
     Places places;
     while (const auto message = missing.next()) {
         CHECK(message->body == backup[source.given - 1].body);
@@ -115,6 +138,57 @@ TEST_CASE("fields that only AMQP 1.0 has count where both sides have them") {
     converted.stored.reset();
     CHECK(subtract({record("", 'a')}, {converted}).empty());
     CHECK(subtract({converted}, {record("", 'a')}).empty());
+}
+
+TEST_CASE("a retry keeps a message's identity, but dead letters of different queues differ") {
+    CHECK(subtract({plain("a", 1)}, {dead_letter({"q", "retry"})}).empty());
+    CHECK(subtract({dead_letter({"delay"})}, {dead_letter({"delay", "q", "retry"})}).empty());
+    CHECK(subtract({dead_letter({"a"}), dead_letter({"b"})}, {dead_letter({"b"})}) == Places{1});
+    CHECK(subtract({dead_letter({"delay", "a"})}, {dead_letter({"delay", "b"})}) == Places{1});
+    auto other_key = plain("a", 1);
+    other_key.routing_key = "other";
+    CHECK(subtract({other_key}, {dead_letter({"q", "retry"})}) == Places{1});
+}
+
+TEST_CASE("a publisher's headers distinguish messages, whatever their names") {
+    for (const auto* name : {"x-opt-id", "x-death", "CC"}) {
+        CHECK(subtract({with_header(name, sized_field('A', "b1"))},
+                       {with_header(name, sized_field('A', "b2"))}) == Places{1});
+    }
+}
+
+TEST_CASE("a comparison by content recognizes a message that was restored over AMQP") {
+    BasicProperties properties;
+    properties.user_id = "app";
+    auto restored = with_header("x-original-user-id", sized_field('S', "app"), 9);
+    restored.exchange = "";
+    restored.routing_key = "q";
+    PresentCounts present;
+    CHECK(subtract(std::vector(2, plain("a", {}, properties)), {restored}, &present) == Places{2});
+    CHECK(present.rerouted == 1);
+    CHECK(subtract({plain("a", 1, properties)}, {restored}) == Places{1});
+}
+
+TEST_CASE("a node of version 1.0.0 is compared by exact fingerprints") {
+    PresentCounts present;
+    CHECK(subtract({plain("a", 1), plain("b", 1)}, {dead_letter({"q"}), plain("b", 1)}, &present,
+                   std::nullopt) == Places{1});
+    CHECK(present.outdated_node);
+}
+
+TEST_CASE("an application's IDs are compared as text, and counted") {
+    const auto numbered = with_header("id", "s\xff\xfe");
+    const auto empty = with_header("id", sized_field('S', ""));
+    PresentCounts present;
+    CHECK(subtract({numbered, numbered, empty, plain("b", 1)},
+                   {with_header("id", sized_field('S', "-2"), 9),
+                    with_header("id", sized_field('S', ""), 9), plain("b", 1)},
+                   &present, IdentityRules{.key = MessageKey::parse("header:id")}) == Places{2, 3});
+    CHECK(present.doubts.without_id == 2);
+    CHECK(present.doubts.other_body == 0);
+    for (const auto* text : {"", "id", "header:"}) {
+        CHECK_THROWS_AS(MessageKey::parse(text), Error);
+    }
 }
 
 }  // namespace missing_messages_cases

@@ -1,6 +1,5 @@
 #include "tests/transfer/period_oracle.hpp"
 
-#include "sidecar/rabbitmq/message/message_identity.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 
 #include <catch2/catch.hpp>
@@ -12,8 +11,10 @@ namespace period_oracle {
 
 using namespace hot_backup;
 
+using Identity = std::array<std::uint64_t, 6>;
+
 struct Seen {
-    MessageIdentity identity;
+    Identity identity;
     std::size_t first_backup = 0;
     std::size_t last_backup = 0;
     std::uint64_t last_position = 0;
@@ -21,24 +22,24 @@ struct Seen {
 };
 using SeenByQueue = std::map<QueueName, std::vector<Seen>>;
 
-MessageIdentity identity_with_offset(const Message& message) {
-    auto identity = identity_of(message);
-    identity.received += message.in_stream ? message.in_stream->offset : 0;
-    return identity;
+Identity identity_with_offset(const Message& message, const QueueName& queue) {
+    const auto stable = stable_identity_of(message, {.queues = {queue.name}});
+    return {stable.high,   stable.low,      stable.route,
+            stable.sender, stable.received, message.in_stream ? message.in_stream->offset : 0};
 }
 
 SeenByQueue read_everything(const std::vector<Repository>& repositories, const Period& period) {
     SeenByQueue seen;
-    std::map<QueueName, std::map<MessageIdentity, std::vector<std::size_t>>> equal;
+    std::map<QueueName, std::map<Identity, std::vector<std::size_t>>> equal;
     for (std::size_t number = 0; number < period.backups.size(); ++number) {
         const auto backup = find_backup_set(repositories, period.backups[number]);
         BackupQueues files(backup, [](std::uint64_t) {});
         auto metadata = files.metadata();
         for (const auto& name : choose_queues(metadata, {{}, {}, true}).queues) {
-            std::map<MessageIdentity, std::size_t> counted;
+            std::map<Identity, std::size_t> counted;
             const auto queue = files.open(name);
             for (std::uint64_t position = 0; const auto message = queue->next(); ++position) {
-                const auto identity = identity_with_offset(*message);
+                const auto identity = identity_with_offset(*message, name);
                 auto& known = equal[name][identity];
                 if (counted[identity] == known.size()) {
                     known.push_back(seen[name].size());
@@ -63,7 +64,7 @@ SeenByQueue read_changes(const std::vector<Repository>& repositories, const Peri
     SeenByQueue seen;
     while (const auto message = reader.next()) {
         seen[reader.queue()].push_back(
-            {identity_with_offset(*message), reader.backups().size() - 1});
+            {identity_with_offset(*message, reader.queue()), reader.backups().size() - 1});
     }
     for (auto& [name, messages] : seen) {
         for (std::size_t number = 0; number < messages.size(); ++number) {

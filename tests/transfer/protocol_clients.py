@@ -1,4 +1,4 @@
-"""Clients of AMQP 1.0, MQTT and STOMP for protocols_test.cpp.
+"""Clients of AMQP 1.0, MQTT and STOMP for the tests in this folder.
 
     protocol_clients.py FUNCTION PORT [ARGUMENT...]
 
@@ -19,9 +19,9 @@ from proton.utils import BlockingConnection
 PATIENCE = 60
 
 
-def amqp_connect(port):
+def amqp_connect(port, **options):
     return BlockingConnection(f"amqp://guest:guest@127.0.0.1:{port}", timeout=PATIENCE,
-                              allowed_mechs="PLAIN")
+                              allowed_mechs="PLAIN", **options)
 
 
 def amqp_send(port, *names):
@@ -46,6 +46,21 @@ def amqp_receive(port, *names):
             message = receiver.receive()
             print(message.subject, message.encode().hex())
             receiver.accept()
+    connection.close()
+
+
+def amqp_modify(port, vhost, name):
+    """Prints the annotations of the first message, and returns it with more."""
+    connection = amqp_connect(port, virtual_host="vhost:" + vhost)
+    receiver = connection.create_receiver("/queues/" + name, credit=0)
+    print(receiver.receive().annotations)
+    delivery = receiver.fetcher.unsettled.popleft()
+    delivery.local.annotations = {proton.symbol("x-reason"): "busy",
+                                  proton.symbol("x-opt-tried"): ["first", "second"]}
+    delivery.update(delivery.MODIFIED)
+    delivery.settle()
+    # The redelivery shows that the queue has applied the outcome.
+    receiver.receive()
     connection.close()
 
 

@@ -206,7 +206,7 @@ plan(fingerprint_stream, #{stream := Stream, vhost := VHost, queue := Queue,
                            source_queue := Source, source_version := Version} = Request, _)
   when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue), is_binary(Source),
        is_binary(Version) ->
-    Known = maps:with([vhost, queue, source_queue, source_version], Request),
+    Known = maps:with([vhost, queue, source_queue, source_version, identity_rules], Request),
     {stream, Stream, fun(HandOver) -> rabbit_hot_backup_live_queue:run(Known, HandOver) end};
 plan(hash_ring, #{vhost := VHost, exchange := Exchange, order := Order}, _)
   when is_binary(VHost), is_binary(Exchange), is_list(Order) ->

@@ -12,7 +12,7 @@
 -export_type([request/0]).
 
 -type request() :: #{vhost := binary(), queue := binary(), source_queue := binary(),
-                     source_version := binary()}.
+                     source_version := binary(), identity_rules => binary()}.
 
 -type item() :: #{fingerprints := binary()} | #{restart := true}
               | #{error := rabbit_hot_backup_protocol:error()}.
@@ -90,12 +90,12 @@ find(#{vhost := VHost, queue := Name} = Request) ->
 
 -spec describe(node(), rabbit_hot_backup_queue_compat:files(), request()) ->
           {read, node(), map()} | {error, rabbit_hot_backup_protocol:error()}.
-describe(Node, Files, #{source_version := Version} = Request) ->
+describe(Node, Files, Request) ->
     case is_pid(rpc:call(Node, erlang, whereis, [rabbit_hot_backup_programs], ?ANSWER)) of
         true ->
             Names = maps:map(fun(_, Name) -> base64:encode(Name) end,
                              maps:with([vhost, queue, source_queue], Request)),
-            {read, Node, maps:merge(Files, Names#{source_version => Version})};
+            {read, Node, maps:merge(Files, maps:merge(Request, Names))};
         false ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "its leader is on ~ts, where the plugin is not running", [Node],

@@ -36,7 +36,14 @@ ExitCode fingerprint_command(Output& output) {
                           std::move(transient)};
     const auto version = RabbitmqVersion::of(request.at("source_version").get<std::string>());
 
-    std::string batch;
+    std::optional<IdentityRules> rules;
+    std::string preamble;
+    if (const auto text = request.value("identity_rules", std::string()); !text.empty()) {
+        rules = decode_identity_rules(text);
+        rules_applied_marker.append_to(preamble);
+    }
+
+    auto batch = preamble;
     const auto print_batch = [&] {
         output.message({{"message_type", "fingerprints"}, {"data", to_base64(batch)}});
         batch.clear();
@@ -44,13 +51,15 @@ ExitCode fingerprint_command(Output& output) {
     read_live_queue(
         queue, {version.value_or(RabbitmqVersion{}), decoded("source_queue")},
         [&](Message message) {
-            fingerprint_of(message).append_to(batch);
+            const auto fingerprint = rules ? Fingerprint::of(stable_identity_of(message, *rules))
+                                           : fingerprint_of(message);
+            fingerprint.append_to(batch);
             if (batch.size() >= batch_size) {
                 print_batch();
             }
         },
         [&] {
-            batch.clear();
+            batch = preamble;
             output.message({{"message_type", "restart"}});
         });
     print_batch();

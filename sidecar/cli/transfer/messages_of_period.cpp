@@ -34,7 +34,7 @@ ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& 
         failures.push_back(error);
         warn(error.what());
     };
-    PeriodSource source(repositories, files, {period, selection, arguments.filter, left_out});
+    PeriodSource source(repositories, files, {period, selection, arguments.filter, left_out, warn});
     const auto printed = MessagePrinter(arguments, output)
                              .print(*source.open(queue, throw_if_interrupted), queue, "the period");
     output.summary({{"backups", period.backups},

@@ -229,6 +229,19 @@ void print_matched_by_content(const QueueName& queue, const PresentCounts& prese
                        " by content alone, without a time of arrival: equal messages cannot be "
                        "told apart, only counted");
     }
+    if (present.rerouted > 0) {
+        output.warning(std::to_string(present.rerouted) +
+                       " of them matched regardless of exchange and routing key, which a restore "
+                       "over AMQP replaces");
+    }
+    if (present.outdated_node) {
+        output.warning("the plugin that reads " + printable(describe(queue)) +
+                       " is too old to recognize retried or annotated messages, so they count as "
+                       "missing. Upgrade it on all nodes");
+    }
+    for (const auto& text : present.doubts.warnings(describe(queue))) {
+        output.warning(printable(text));
+    }
 }
 
 void print_outcome(const QueueOutcome& outcome, Output& output) {

@@ -126,6 +126,26 @@ void BasicProperties::deduplicate_headers() {
     }
 }
 
+bool BasicProperties::rename_routing_headers() {
+    bool renamed = false;
+    if (headers) {
+        for (auto& header : *headers) {
+            if (header.name == "CC" || header.name == "BCC") {
+                header.name.insert(0, "x-original-");
+                renamed = true;
+            }
+        }
+    }
+    return renamed;
+}
+
+void BasicProperties::move_user_id_to_header() {
+    if (user_id) {
+        prepend_header("x-original-user-id", sized_field('S', *user_id));
+        user_id.reset();
+    }
+}
+
 std::string deaths_field(const std::vector<MessageDeath>& deaths) {
     std::string tables;
     for (const auto& death : deaths) {

@@ -44,6 +44,11 @@ struct BasicProperties {
     void sort_headers();
     // Sorts the headers and keeps the first of each name.
     void deduplicate_headers();
+
+    // Renames CC and BCC to x-original-CC and x-original-BCC. Returns whether there were any.
+    bool rename_routing_headers();
+    // Replaces any user_id with the header x-original-user-id.
+    void move_user_id_to_header();
 };
 
 // Calls `visit` with each property, in the order of the encoding.

@@ -5,7 +5,6 @@
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 
 namespace hot_backup {
-namespace {
 
 // These hold what AMQP 0-9-1 has no field for. The rest of a term is left out: the order of a map's
 // keys may change when the node restarts, and queues add annotations of their own.
@@ -17,13 +16,8 @@ std::string_view bytes_of_sender(const StoredForm& stored) {
                                           : std::string_view();
 }
 
-}  // namespace
-
-MessageIdentity identity_of(const Message& message) {
+Digest digest_of_parts(std::initializer_list<std::string_view> parts) {
     thread_local Checksum sum;
-    const std::array<std::string_view, 5> parts{
-        message.exchange, message.routing_key, message.properties, message.body,
-        message.stored ? bytes_of_sender(*message.stored) : std::string_view()};
     std::string sizes;
     sum.reset();
     for (const auto part : parts) {
@@ -31,7 +25,14 @@ MessageIdentity identity_of(const Message& message) {
         append_big_endian(sizes, part.size(), 4);
     }
     sum.update(sizes);
-    return {sum.digest().bytes, message.received.value_or(0)};
+    return sum.digest();
+}
+
+MessageIdentity identity_of(const Message& message) {
+    const auto content =
+        digest_of_parts({message.exchange, message.routing_key, message.properties, message.body,
+                         message.stored ? bytes_of_sender(*message.stored) : std::string_view()});
+    return {content.bytes, message.received.value_or(0)};
 }
 
 }  // namespace hot_backup

@@ -22,4 +22,9 @@ struct MessageIdentity {
 
 MessageIdentity identity_of(const Message& message);
 
+// The digest of the parts and their sizes.
+Digest digest_of_parts(std::initializer_list<std::string_view> parts);
+// The AMQP 1.0 sections of a stored form; empty if it has none.
+std::string_view bytes_of_sender(const StoredForm& stored);
+
 }  // namespace hot_backup

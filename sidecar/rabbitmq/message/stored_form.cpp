@@ -3,17 +3,22 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/message/amqp10_message.hpp"
+#include "sidecar/rabbitmq/message/death_history.hpp"
 #include "sidecar/rabbitmq/message/message_properties.hpp"
 #include "sidecar/rabbitmq/message/term_fields.hpp"
 
 #include <algorithm>
 #include <cstring>
+#include <iterator>
 #include <utility>
 
 namespace hot_backup {
 namespace {
 
 using erlang::TermView;
+
+// The first release in which a consumer can annotate a message, with the outcome `modified`.
+constexpr RabbitmqVersion modified_outcome_version{4, 0, 0};
 
 std::string first_routing_key(TermView keys) {
     std::optional<std::string_view> first;
@@ -142,16 +147,23 @@ void apply_header_annotation(std::string_view name, TermView value, BasicPropert
     }
 }
 
-// Completes the message with what the container's annotations say. Returns whether it has deaths.
+bool is_consumer_annotation(std::string_view name) {
+    return name.starts_with("x-") && name != "x-routed-by" && !is_death_header(name);
+}
+
+// Completes the message with what the container's annotations say. Returns whether they hold more
+// than headers can: deaths, or consumers' annotations, which may have any AMQP 1.0 type.
 bool apply_annotations(TermView annotations, RabbitmqVersion version, BasicProperties& basic,
                        Message& message) {
     const bool fills_defaults = version.major >= 4;
     bool durable = true;
-    bool has_deaths = false;
+    bool exceeds_headers = false;
     basic.timestamp.reset();
     annotations.for_each_pair([&](TermView key, TermView value) {
         if (key.type() == TermView::Type::binary) {
             apply_header_annotation(key.binary(), value, basic);
+            exceeds_headers |=
+                version >= modified_outcome_version && is_consumer_annotation(key.binary());
             return;
         }
         const auto name = key.type() == TermView::Type::atom ? key.atom() : "";
@@ -174,7 +186,7 @@ bool apply_annotations(TermView annotations, RabbitmqVersion version, BasicPrope
         } else if (name == "p" && fills_defaults && !basic.priority) {
             basic.priority = static_cast<std::uint8_t>(value.integer());
         } else if (name == "deaths") {
-            has_deaths = true;
+            exceeds_headers = true;
             basic.prepend_header("x-death", deaths_field(deaths_of_term(value)));
         }
     });
@@ -183,14 +195,13 @@ bool apply_annotations(TermView annotations, RabbitmqVersion version, BasicPrope
     }
     basic.deduplicate_headers();
     message.properties = basic.encode();
-    return has_deaths;
+    return exceeds_headers;
 }
 
-// {mc, Module, Data, Annotations}; `bytes` are those of the whole term.
-Message message_of_container(TermView container, std::string_view bytes, RabbitmqVersion version) {
+// {mc, Module, Data, Annotations}: sets the body, and returns the publisher's properties.
+BasicProperties unpack_container(TermView container, RabbitmqVersion version, Message& message) {
     const auto protocol = container[1].atom();
     const auto data = container[2];
-    Message message;
     BasicProperties basic;
     if (protocol == "mc_amqpl") {
         message.body = content_body(data);
@@ -207,7 +218,15 @@ Message message_of_container(TermView container, std::string_view bytes, Rabbitm
     } else {
         refuse_stored_form("a container of " + replace_invalid_utf8(protocol));
     }
-    if (apply_annotations(container[3], version, basic, message) || protocol != "mc_amqpl") {
+    return basic;
+}
+
+// `bytes` are those of the whole term.
+Message message_of_container(TermView container, std::string_view bytes, RabbitmqVersion version) {
+    Message message;
+    auto basic = unpack_container(container, version, message);
+    if (apply_annotations(container[3], version, basic, message) ||
+        !container[1].is_atom("mc_amqpl")) {
         message.stored = StoredForm{StoredForm::Encoding::term, std::string(bytes)};
     }
     return message;
@@ -279,6 +298,29 @@ std::string_view form_name(const StoredForm& stored) {
         return view.is_record("mc") ? view[1].atom() : "";
     } catch (const Error&) {
         return "";
+    }
+}
+
+void undo_annotations(const StoredForm& stored, MessageHeaders& headers) {
+    if (!form_name(stored).starts_with("mc_")) {
+        return;
+    }
+    const auto container = TermView::of_message(stored.bytes);
+    std::vector<std::string_view> names;
+    container[3].for_each_pair([&](TermView key, TermView) {
+        if (key.type() == TermView::Type::binary && is_consumer_annotation(key.binary())) {
+            names.push_back(key.binary());
+        }
+    });
+    const auto is_annotated = [&](const MessageHeader& header) {
+        return std::ranges::find(names, header.name) != names.end();
+    };
+    if (std::erase_if(headers, is_annotated) > 0) {
+        Message published;
+        if (const auto sent =
+                unpack_container(container, modified_outcome_version, published).headers) {
+            std::ranges::copy_if(*sent, std::back_inserter(headers), is_annotated);
+        }
     }
 }
 

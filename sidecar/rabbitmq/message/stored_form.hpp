@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
 
 #include <cstddef>
@@ -23,6 +24,9 @@ std::optional<std::string> filter_value_of_record(std::string_view record);
 
 // "record", or the module that a container names; empty if the term is no container.
 std::string_view form_name(const StoredForm& stored);
+
+// Resets the headers that consumers have set through annotations to what the publisher sent.
+void undo_annotations(const StoredForm& stored, MessageHeaders& headers);
 
 // Where the stored form has `body` in one piece.
 std::optional<std::size_t> find_body(const StoredForm& stored, std::string_view body);

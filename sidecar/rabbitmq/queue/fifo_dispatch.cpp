@@ -137,6 +137,17 @@ auto next_waiting(State& state) {
     return best;
 }
 
+bool exceeds_delivery_limit(const State& state, const Entry& entry) {
+    const auto& limit = state.settings.delivery_limit;
+    // Version 8 counts only failed deliveries.
+    const auto count = state.version >= 8 ? entry.failures : entry.returns;
+    if (count == highest_count && limit >= highest_count) {
+        throw UnsupportedQueue("a message was returned at least " + std::to_string(highest_count) +
+                               " times, and may have reached the delivery limit");
+    }
+    return limit && count > *limit;
+}
+
 }  // namespace
 
 std::int64_t ready_count(const State& state) {
@@ -355,9 +366,7 @@ void return_messages(State& state, const ConsumerKey& key, const std::vector<std
         for (const auto& [name, value] : terms.annotations) {
             state.annotations[entry.index][name] = value;
         }
-        // Version 8 counts only failed deliveries.
-        const auto& limit = state.settings.delivery_limit;
-        const bool spent = limit && (state.version >= 8 ? entry.failures : entry.returns) > *limit;
+        const bool spent = exceeds_delivery_limit(state, entry);
         if (spent || state.version >= 3) {
             add_credit(state, found->second, 1);
         }

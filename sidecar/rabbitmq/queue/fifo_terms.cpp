@@ -33,12 +33,6 @@ DelayedRetry decode_retry(std::optional<TermView> retry) {
     return {kind != "returned", kind != "failed", bounded((*retry)[1]), bounded((*retry)[2])};
 }
 
-void check_limit(const Settings& settings) {
-    if (settings.delivery_limit >= highest_count) {
-        throw UnsupportedQueue("its delivery limit is above " + std::to_string(highest_count - 1));
-    }
-}
-
 // `[Head | Tail]`.
 std::pair<TermView, TermView> split_pair(TermView pair) {
     std::vector<TermView> heads;
@@ -92,16 +86,14 @@ Entries decode_queue(TermView queue, const Decode& decode) {
 }
 
 Settings decode_saved_settings(TermView saved, std::int64_t version) {
-    const Settings settings{optional_integer(saved[7]),
-                            optional_integer(saved[8]),
-                            optional_integer(saved[10]),
-                            optional_integer(saved[12]),
-                            !saved[6].is_atom("reject_publish"),
-                            saved[9].is_atom("single_active"),
-                            saved[4].is_atom("at_least_once"),
-                            version >= 8 ? decode_retry(saved[14]) : DelayedRetry{}};
-    check_limit(settings);
-    return settings;
+    return {optional_integer(saved[7]),
+            optional_integer(saved[8]),
+            optional_integer(saved[10]),
+            optional_integer(saved[12]),
+            !saved[6].is_atom("reject_publish"),
+            saved[9].is_atom("single_active"),
+            saved[4].is_atom("at_least_once"),
+            version >= 8 ? decode_retry(saved[14]) : DelayedRetry{}};
 }
 
 void decode_ready(TermView ready, TermView returned, State& state) {
@@ -292,7 +284,6 @@ Settings decode_settings(TermView config, std::int64_t version) {
     if (version >= 4 && settings.delivery_limit < 0) {
         settings.delivery_limit.reset();
     }
-    check_limit(settings);
     return settings;
 }
 

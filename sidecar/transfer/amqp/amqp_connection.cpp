@@ -65,6 +65,16 @@ amqp_frame_t frame_of_type(std::uint8_t type) {
     return frame;
 }
 
+const char* login_hint(const AmqpRefusal& refusal) {
+    if (refusal.text.find("connection limit") != std::string::npos) {
+        return "Close other connections or raise the limit. A restore needs two connections.";
+    }
+    return refusal.code == AMQP_NOT_ALLOWED
+               ? "AMQP cannot create a vhost: create it and give the user permissions in it, "
+                 "or name another one at the end of the URL."
+               : "Check the user in the URL and the password.";
+}
+
 }  // namespace
 
 AmqpConnection::AmqpConnection(const AmqpEndpoint& endpoint, std::string vhost,
@@ -120,11 +130,7 @@ void AmqpConnection::log_in(const AmqpEndpoint& endpoint) {
              "client certificate (--amqp-cert-file), and the user in the URL."});
     }
     const auto refused = refusal_of<amqp_connection_close_t>(reply.reply);
-    throw Error(ErrorCode::unreachable, what + refused.text,
-                refused.code == AMQP_NOT_ALLOWED
-                    ? "AMQP cannot create a vhost: create it and give the user permissions in it, "
-                      "or name another one at the end of the URL."
-                    : "Check the user in the URL and the password.");
+    throw Error(ErrorCode::unreachable, what + refused.text, login_hint(refused));
 }
 
 std::string AmqpConnection::server_property(std::string_view name) const {

@@ -1,12 +1,37 @@
 #include "sidecar/transfer/amqp/amqp_endpoint.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <amqp.h>
 
 #include <functional>
 
 namespace hot_backup {
+namespace {
+
+// librabbitmq accepts bytes above 127 only if they are not percent-encoded, and rejects Celery's
+// notation for the default vhost, HOST//.
+std::string url_for_librabbitmq(std::string_view url) {
+    std::string adapted;
+    for (std::size_t at = 0; at < url.size(); ++at) {
+        char byte = 0;
+        if (url[at] == '%' && decode_hex(to_ascii_lower(url.substr(at + 1, 2)), {&byte, 1}) &&
+            (byte & 0x80) != 0) {
+            adapted += byte;
+            at += 2;
+        } else {
+            adapted += url[at];
+        }
+    }
+    if (adapted.ends_with("//") && !adapted.ends_with("://") && !adapted.ends_with(":///")) {
+        adapted.pop_back();
+        adapted += "%2F";
+    }
+    return adapted;
+}
+
+}  // namespace
 
 std::string AmqpEndpoint::name() const {
     const bool is_ipv6 = host.find(':') != std::string::npos;
@@ -21,7 +46,7 @@ bool is_url(std::string_view text) {
 }
 
 AmqpEndpoint parse_amqp_url(const std::string& url) {
-    auto buffer = url;
+    auto buffer = url_for_librabbitmq(url);
     amqp_connection_info info{};
     // The library would end a part at an encoded zero byte.
     if (url.find("%00") != std::string::npos ||

@@ -16,18 +16,9 @@ bool make_publishable(std::string& properties,
         return false;
     }
     auto decoded = BasicProperties::decode(properties);
-    bool changed = false;
-    if (decoded.headers) {
-        for (auto& header : *decoded.headers) {
-            if (header.name == "CC" || header.name == "BCC") {
-                header.name.insert(0, "x-original-");
-                changed = true;
-            }
-        }
-    }
+    bool changed = decoded.rename_routing_headers();
     if (decoded.user_id && !is_accepted(*decoded.user_id)) {
-        decoded.prepend_header("x-original-user-id", sized_field('S', *decoded.user_id));
-        decoded.user_id.reset();
+        decoded.move_user_id_to_header();
         changed = true;
     }
     if (changed) {

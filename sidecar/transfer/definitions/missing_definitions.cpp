@@ -186,13 +186,14 @@ private:
         return true;
     }
 
-    void declare(const Key& key, Definition definition, const std::string& detail = {}) {
+    void declare(const Key& key, Definition definition, const std::string& detail = {},
+                 bool may_exist = false) {
         if (wishes_.messages_only) {
             find(State::withheld, key, "--messages-only declares nothing");
             return;
         }
         result_.missing.push_back({result_.findings.size(), std::move(definition.declaration), key,
-                                   std::move(definition.text)});
+                                   std::move(definition.text), may_exist});
         find(State::missing, key, detail);
     }
 
@@ -473,7 +474,8 @@ private:
             } else {
                 const bool may_exist =
                     rules_.only_amqp && exists(source) && target_.contains(destination);
-                declare(key, ours, may_exist ? "unless it exists, which AMQP cannot tell" : "");
+                declare(key, ours, may_exist ? "unless it exists, which AMQP cannot tell" : "",
+                        may_exist);
             }
         }
     }

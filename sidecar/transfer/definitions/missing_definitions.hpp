@@ -35,6 +35,7 @@ struct MissingDefinition {
     erlang::Term declaration;
     DefinitionKey key = {};
     Json text = {};
+    bool may_exist = false;  // AMQP cannot list bindings
 };
 
 struct DefinitionDifference {

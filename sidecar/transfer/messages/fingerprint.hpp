@@ -5,7 +5,7 @@
 // two are left out, and the last two are fields of their own, which a comparison can ignore.
 #pragma once
 
-#include "sidecar/rabbitmq/message/message.hpp"
+#include "sidecar/rabbitmq/message/stable_identity.hpp"
 
 #include <compare>
 #include <cstdint>
@@ -24,12 +24,26 @@ struct Fingerprint {
 
     auto operator<=>(const Fingerprint&) const = default;
 
+    // For a message with an ID, `received` is the digest of its body.
+    static Fingerprint of(const StableIdentity& identity);
+    Fingerprint with(std::uint32_t other_sender, std::uint64_t other_received) const {
+        return {content_high, content_low, other_sender, other_received};
+    }
+
     void append_to(std::string& bytes) const;
     // `bytes` has at least encoded_size.
     static Fingerprint decode(std::string_view bytes);
 };
 
+// The exact fingerprint, which a retry changes. It must stay as version 1.0.0 computes it.
 // Leaves the message as it was; it only borrows its parts, to save a copy.
 Fingerprint fingerprint_of(Message& message);
+
+// The rules as they are sent to the program on a queue's node, in base64.
+std::string encode_identity_rules(const IdentityRules& rules);
+IdentityRules decode_identity_rules(std::string_view text);
+// That program sends this first if it has applied the rules. Version 1.0.0 ignores them, and its
+// plugin relays nothing but fingerprints.
+inline constexpr Fingerprint rules_applied_marker{0, 0, 0, 1};
 
 }  // namespace hot_backup

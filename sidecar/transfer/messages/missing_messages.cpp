@@ -1,32 +1,25 @@
 #include "sidecar/transfer/messages/missing_messages.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace hot_backup {
 
-MissingMessages::MissingMessages(MessageSource& source, std::deque<Fingerprint> live,
+MissingMessages::MissingMessages(MessageSource& source, LiveMessages live,
                                  std::function<void()> poll)
-    : source_(source), live_(std::move(live)), claimed_(live_.size() + 1), poll_(std::move(poll)) {
-    constexpr std::uint64_t comparisons_between_polls = std::uint64_t{1} << 22;
-    std::uint64_t comparisons = 0;
-    std::sort(live_.begin(), live_.end(), [&](const Fingerprint& left, const Fingerprint& right) {
-        if (++comparisons % comparisons_between_polls == 0) {
-            poll_();
-        }
-        return left < right;
-    });
-}
+    : source_(source),
+      poll_(std::move(poll)),
+      live_(std::move(live.fingerprints), poll_),
+      rules_(std::move(live.rules)),
+      direct_route_(route_digest("", live.queue)),
+      present_{.outdated_node = !rules_} {}
 
 std::optional<Message> MissingMessages::next() {
     constexpr std::uint64_t messages_between_polls = 1000;
+    const bool counts_ids = rules_ && rules_->key;
     while (auto message = source_.next()) {
-        const auto* match =
-            present_.messages == live_.size() ? nullptr : claim(fingerprint_of(*message));
-        if (match == nullptr) {
+        if ((present_.messages == live_.size() && !counts_ids) || !claim(*message)) {
             return message;
         }
-        present_.by_content += match->received == 0 || !message->received ? 1U : 0U;
         if (++present_.messages % messages_between_polls == 0) {
             poll_();
         }
@@ -34,34 +27,56 @@ std::optional<Message> MissingMessages::next() {
     return std::nullopt;
 }
 
-// The closest match first: a live message may have lost either field in a restore.
-const Fingerprint* MissingMessages::claim(const Fingerprint& wanted) {
-    const auto with = [&](std::uint32_t sender, std::uint64_t received) {
-        return Fingerprint{wanted.content_high, wanted.content_low, sender, received};
-    };
-    for (const auto& candidate :
-         {wanted, with(0, wanted.received), with(wanted.sender, 0), with(0, 0)}) {
-        if (const auto* match = claim_between(candidate, candidate)) {
-            return match;
-        }
+bool MissingMessages::claim(Message& message) {
+    if (!rules_) {
+        return claim_closest(fingerprint_of(message));
     }
-    // A backup of RabbitMQ 3.12 or earlier, and a booted broker, know neither.
-    return wanted == with(0, 0) ? claim_between(wanted, with(UINT32_MAX, UINT64_MAX)) : nullptr;
+    auto identity = stable_identity_of(message, *rules_);
+    if (identity.body) {
+        return claim_by_id(Fingerprint::of(identity));
+    }
+    present_.doubts.without_id += rules_->key ? 1U : 0U;
+    if (claim_closest(Fingerprint::of(identity))) {
+        return true;
+    }
+    // A restore without the stored form turns annotations into headers.
+    if (message.stored && message.stored->encoding == StoredForm::Encoding::term &&
+        claim_closest(Fingerprint::of(
+            stable_identity_of(message, {.queues = rules_->queues, .keeps_annotations = true})))) {
+        return true;
+    }
+    // A restore over AMQP replaces the route, and also any time of arrival.
+    identity.route = direct_route_;
+    const bool rerouted = !message.received && claim_closest(Fingerprint::of(identity));
+    present_.rerouted += rerouted ? 1U : 0U;
+    return rerouted;
 }
 
-const Fingerprint* MissingMessages::claim_between(const Fingerprint& first,
-                                                  const Fingerprint& last) {
-    auto at = static_cast<std::size_t>(std::lower_bound(live_.begin(), live_.end(), first) -
-                                       live_.begin());
-    while (claimed_[at] != 0) {
-        claimed_[at] += claimed_[at + claimed_[at]];
-        at += claimed_[at];
+bool MissingMessages::claim_by_id(const Fingerprint& wanted) {
+    if (live_.claim(wanted) != nullptr) {
+        return true;
     }
-    if (at == live_.size() || last < live_[at]) {
-        return nullptr;
+    const bool found = live_.claim(wanted.with(0, 0), wanted.with(0, UINT64_MAX)) != nullptr;
+    present_.doubts.other_body += found ? 1U : 0U;
+    return found;
+}
+
+// A live message may have lost the sender's bytes or the time of arrival in a restore.
+bool MissingMessages::claim_closest(const Fingerprint& wanted) {
+    const auto bare = wanted.with(0, 0);
+    const Fingerprint* match = nullptr;
+    for (const auto& candidate :
+         {wanted, wanted.with(0, wanted.received), wanted.with(wanted.sender, 0), bare}) {
+        match = match != nullptr ? match : live_.claim(candidate);
     }
-    claimed_[at] = 1;
-    return &live_[at];
+    // A backup of RabbitMQ 3.12 or earlier, and a booted broker, know neither.
+    if (match == nullptr && wanted == bare) {
+        match = live_.claim(bare, wanted.with(UINT32_MAX, UINT64_MAX));
+    }
+    if (match != nullptr && (match->received == 0 || wanted.received == 0)) {
+        ++present_.by_content;
+    }
+    return match != nullptr;
 }
 
 }  // namespace hot_backup

@@ -2,42 +2,47 @@
 // at most one of the source, so equal messages are counted.
 #pragma once
 
+#include "sidecar/base/claim_set.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/transfer/messages/fingerprint.hpp"
 
-#include <deque>
-#include <functional>
-#include <vector>
-
 namespace hot_backup {
+
+struct LiveMessages {
+    std::string queue;
+    std::deque<Fingerprint> fingerprints;
+    std::optional<IdentityRules> rules;  // none: version 1.0.0 has computed exact fingerprints
+};
 
 // Of the messages that were left out because the live queue has them.
 struct PresentCounts {
     std::uint64_t messages = 0;
     std::uint64_t by_content = 0;  // of these: one side has no time of arrival
+    std::uint64_t rerouted = 0;    // of those: the live one has the route of a restore over AMQP
+    KeyDoubts doubts = {};
+    bool outdated_node = false;  // it cannot recognize retried messages
 };
 
 // Memory: 28 bytes for each live message.
 class MissingMessages final : public MessageSource {
 public:
     // `poll` is called now and then while messages are passed over. `source` outlives the object.
-    MissingMessages(MessageSource& source, std::deque<Fingerprint> live,
-                    std::function<void()> poll);
+    MissingMessages(MessageSource& source, LiveMessages live, std::function<void()> poll);
 
     std::optional<Message> next() override;
     const PresentCounts& present() const noexcept { return present_; }
 
 private:
-    // The live message that stands for this one from now on, or null.
-    const Fingerprint* claim(const Fingerprint& wanted);
-    const Fingerprint* claim_between(const Fingerprint& first, const Fingerprint& last);
+    // Each returns whether a live message stands for this one from now on.
+    bool claim(Message& message);
+    bool claim_by_id(const Fingerprint& wanted);
+    bool claim_closest(const Fingerprint& wanted);
 
     MessageSource& source_;
-    std::deque<Fingerprint> live_;  // sorted
-    // For each of live_: 0 if it is unclaimed, or else how many from there on are known to be
-    // claimed. This keeps a run of a million equal messages from costing quadratic time.
-    std::vector<std::uint32_t> claimed_;
     std::function<void()> poll_;
+    ClaimSet<Fingerprint> live_;
+    std::optional<IdentityRules> rules_;
+    std::uint64_t direct_route_;  // of a message that was restored over AMQP
     PresentCounts present_;
 };
 

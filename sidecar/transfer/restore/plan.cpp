@@ -254,6 +254,12 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
         auto& finding = findings[missing[number].finding];
         finding.state = DefinitionFinding::State::refused;
         finding.detail = reason;
+        if (missing[number].may_exist && reason.find("ACCESS_REFUSED") != std::string::npos) {
+            plan.unverified_bindings.push_back("this user may not declare binding " + finding.name +
+                                               " in vhost " + finding.vhost +
+                                               ": check that it exists");
+            continue;
+        }
         failures.emplace_back(ErrorCode::failed,
                               finding.kind + " " + finding.name +
                                   (finding.kind == "vhost" ? "" : " in vhost " + finding.vhost) +

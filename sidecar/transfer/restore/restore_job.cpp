@@ -147,9 +147,14 @@ private:
                 fail({error});
             }
         };
+        const auto warn = [this](const std::string& text) {
+            if (period_errors_.insert(text).second) {
+                listener_.warning(text);
+            }
+        };
         return std::make_unique<PeriodSource>(
             repositories_, files_,
-            PeriodSource::Options{*period_, scope_.selection, request_.messages, left_out});
+            PeriodSource::Options{*period_, scope_.selection, request_.messages, left_out, warn});
     }
 
     void make_plan() {
@@ -271,11 +276,14 @@ private:
         }
     }
 
+    LiveMessages live_messages(const PlannedQueue& queue) {
+        return read_live_messages(*target_->plugin(), queue.move, queue.type,
+                                  backup_.rabbitmq_version, request_.messages.match_by,
+                                  !survey_.readable.contains(queue.move.from));
+    }
+
     std::uint64_t count_missing(const PlannedQueue& queue, MessageSource& chosen) {
-        MissingMessages missing(
-            chosen,
-            read_fingerprints(*target_->plugin(), queue.move, queue.type, backup_.rabbitmq_version),
-            poll_);
+        MissingMessages missing(chosen, live_messages(queue), poll_);
         const auto count = count_remaining(missing);
         result_.present += missing.present().messages;
         listener_.already_present(queue.move.to, missing.present());
@@ -324,10 +332,7 @@ private:
             }
             return measure_load(chosen, rule);
         }
-        MissingMessages missing(
-            chosen,
-            read_fingerprints(*target_->plugin(), queue.move, queue.type, backup_.rabbitmq_version),
-            poll_);
+        MissingMessages missing(chosen, live_messages(queue), poll_);
         return measure_load(missing, rule);
     }
 
@@ -470,6 +475,9 @@ private:
     void declare() {
         log_restore(*target_, backup_.id, plan_, request_);
         fail(declare_missing(plan_, *target_, journal_.get()));
+        for (const auto& text : plan_.unverified_bindings) {
+            listener_.warning(text);
+        }
         result_.declared = static_cast<std::uint64_t>(
             std::ranges::count(plan_.difference.findings, DefinitionFinding::State::missing,
                                &DefinitionFinding::state));

@@ -45,10 +45,8 @@ bool StreamDelivery::is_possible(const Broker& target, const Delivery& delivery,
             RabbitmqVersion::of(target.identity().rabbitmq_version) >= series);
 }
 
-StreamOutcome StreamDelivery::without_chunks(bool from_files) {
-    return {.warnings = {std::string(from_files ? "the target's RabbitMQ or plugin is too old for "
-                                                  "its chunks"
-                                                : "it was read from a booted broker") +
+StreamOutcome StreamDelivery::without_chunks(const std::string& reason) {
+    return {.warnings = {reason +
                          ", so its messages were republished. Not restored: their offsets and "
                          "chunk timestamps, consumers' stored offsets, publishers' sequences, and "
                          "filter values set over the stream protocol. They may take more space, "

@@ -17,7 +17,7 @@ public:
     static bool is_possible(const Broker& target, const Delivery& delivery,
                             const std::string& backup_version);
     // Of a stream whose messages were published one by one.
-    static StreamOutcome without_chunks(bool from_files);
+    static StreamOutcome without_chunks(const std::string& reason);
 
     // All but `backup` outlive it. `journal` gets the marks that `delivery` reports.
     // `of_period`: the messages are from many backups, so their count does not prove completeness.

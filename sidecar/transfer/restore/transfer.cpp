@@ -98,6 +98,10 @@ private:
         if (queue.type != QueueType::stream || to_plugin == nullptr) {
             return nullptr;
         }
+        if (source.had_other_type(queue.move.from, [this] { poll(); })) {
+            outcome_.stream = StreamDelivery::without_chunks("it was not a stream in all backups");
+            return nullptr;
+        }
         Broker& broker = *target_.plugin();
         if (entry.from_files &&
             StreamDelivery::is_possible(broker, *to_plugin, sources_.rabbitmq_version)) {
@@ -105,7 +109,9 @@ private:
                                                     sources_.files, queue.move.from, entry,
                                                     source.kind() == QueueSource::Kind::period);
         }
-        outcome_.stream = StreamDelivery::without_chunks(entry.from_files);
+        outcome_.stream = StreamDelivery::without_chunks(
+            entry.from_files ? "the target's RabbitMQ or plugin is too old for its chunks"
+                             : "it was read from a booted broker");
         return nullptr;
     }
 
@@ -118,10 +124,12 @@ private:
         MessageSource* messages = &chosen;
         std::optional<MissingMessages> missing;
         if (options_.missing) {
-            messages = &missing.emplace(chosen,
-                                        read_fingerprints(*target_.plugin(), queue.move, queue.type,
-                                                          sources_.rabbitmq_version),
-                                        [this] { poll(); });
+            messages =
+                &missing.emplace(chosen,
+                                 read_live_messages(*target_.plugin(), queue.move, queue.type,
+                                                    sources_.rabbitmq_version, choice_.match_by,
+                                                    source.kind() == QueueSource::Kind::sandbox),
+                                 [this] { poll(); });
         }
         const auto stream = begin_stream(queue, source, delivery);
         QueueAudit audit(target_, to, queue.type, queue.destination);

@@ -162,8 +162,25 @@ std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const 
             };
     }
     callbacks.left_out = options_.left_out;
+    callbacks.warning = options_.warning;
     callbacks.before_read = [poll](std::uint64_t) { poll(); };
-    return std::make_unique<PeriodReader>(repositories_, std::move(period), std::move(callbacks));
+    return std::make_unique<PeriodReader>(repositories_, std::move(period), std::move(callbacks),
+                                          options_.filter.match_by);
+}
+
+bool PeriodSource::had_other_type(const QueueName& stream, const Poll& poll) const {
+    return std::ranges::any_of(options_.period.backups, [&](const std::string& id) {
+        try {
+            const auto backup = find_backup_set(repositories_, id);
+            BackupQueues files(backup, [&](std::uint64_t) { poll(); });
+            return files.has_queue(stream) && !files.is_stream(stream);
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
+            }
+            return false;  // the period reader reports it
+        }
+    });
 }
 
 }  // namespace hot_backup

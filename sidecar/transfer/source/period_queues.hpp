@@ -44,6 +44,7 @@ public:
         // Only clear misses are omitted, so that ChosenMessages counts each caveat once.
         MessageChoice filter;
         std::function<void(const Error&)> left_out;  // a backup or queue cannot be read
+        std::function<void(const std::string&)> warning;
     };
 
     // `definitions`: the backup of find_definitions(). It and the repositories outlive the source.
@@ -54,6 +55,7 @@ public:
     Kind kind() const override { return Kind::period; }
     std::optional<std::uint64_t> count(const QueueName&) override { return std::nullopt; }
     std::unique_ptr<MessageSource> open(const QueueName& queue, const Poll& poll) override;
+    bool had_other_type(const QueueName& stream, const Poll& poll) const override;
 
 private:
     const std::vector<Repository>& repositories_;

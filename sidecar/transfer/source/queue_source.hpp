@@ -25,6 +25,8 @@ public:
     virtual std::unique_ptr<MessageSource> open(const QueueName& queue, const Poll& poll) = 0;
     // Error failed: the queue has more messages than open() can provide.
     virtual void require_complete(const QueueName&) {}
+    // Whether some messages of a stream come from a classic or quorum queue of the same name.
+    virtual bool had_other_type(const QueueName&, const Poll&) const { return false; }
 };
 
 class FileSource final : public QueueSource {

@@ -5,26 +5,12 @@
 #include "sidecar/broker/fields.hpp"
 
 namespace hot_backup {
+namespace {
 
-void require_live_messages(TransferTarget& target) {
-    if (target.plugin() == nullptr) {
-        throw Error(
-            ErrorCode::usage,
-            "--missing needs the plugin: AMQP cannot read a queue without consuming from it",
-            "Name the node with --into rabbit@HOST, or leave out --missing.");
-    }
-}
-
-void lock_live_queue(Broker& target, const QueueName& queue) {
-    target.call(
-        "lock_queue",
-        make_map({{"vhost", erlang::binary(queue.vhost)}, {"queue", erlang::binary(queue.name)}}),
-        std::chrono::minutes(3));
-}
-
-std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue,
-                                          const AnyQueueType& type,
-                                          const std::string& backup_version) {
+std::deque<Fingerprint> request_fingerprints(Broker& target, const QueueMove& queue,
+                                             const AnyQueueType& type,
+                                             const std::string& backup_version,
+                                             const std::string& rules) {
     const auto& [from, to] = queue;
     std::deque<Fingerprint> all;
     std::optional<Error> failure;
@@ -32,7 +18,8 @@ std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue
                        {{"vhost", erlang::binary(to.vhost)},
                         {"queue", erlang::binary(to.name)},
                         {"source_queue", erlang::binary(from.name)},
-                        {"source_version", erlang::binary(backup_version)}},
+                        {"source_version", erlang::binary(backup_version)},
+                        {"identity_rules", erlang::binary(rules)}},
                        [&](const erlang::Map& item) {
                            const MapFields fields("fingerprints", item);
                            if (fields.find("error") != nullptr) {
@@ -63,6 +50,54 @@ std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue
         }
     }
     return all;
+}
+
+}  // namespace
+
+void require_live_messages(TransferTarget& target) {
+    if (target.plugin() == nullptr) {
+        throw Error(
+            ErrorCode::usage,
+            "--missing needs the plugin: AMQP cannot read a queue without consuming from it",
+            "Name the node with --into rabbit@HOST, or leave out --missing.");
+    }
+}
+
+void lock_live_queue(Broker& target, const QueueName& queue) {
+    target.call(
+        "lock_queue",
+        make_map({{"vhost", erlang::binary(queue.vhost)}, {"queue", erlang::binary(queue.name)}}),
+        std::chrono::minutes(3));
+}
+
+std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue,
+                                          const AnyQueueType& type,
+                                          const std::string& backup_version) {
+    return request_fingerprints(target, queue, type, backup_version, {});
+}
+
+LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const AnyQueueType& type,
+                                const std::string& backup_version,
+                                const std::optional<MessageKey>& key, bool booted) {
+    IdentityRules rules{.key = key, .keeps_annotations = booted};
+    if (type != QueueType::stream) {
+        rules.queues = {queue.from.name, queue.to.name};
+    }
+    auto all =
+        request_fingerprints(target, queue, type, backup_version, encode_identity_rules(rules));
+    if (all.empty()) {
+        return {queue.to.name, {}, rules};
+    }
+    if (all.front() == rules_applied_marker) {
+        all.pop_front();
+        return {queue.to.name, std::move(all), rules};
+    }
+    if (key) {
+        throw Error(ErrorCode::failed,
+                    "the plugin that reads " + describe(queue.to) + " is too old for --match-by",
+                    "Upgrade the plugin on all nodes, or leave out --match-by.");
+    }
+    return {queue.to.name, std::move(all), std::nullopt};
 }
 
 }  // namespace hot_backup

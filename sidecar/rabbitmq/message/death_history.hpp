@@ -1,0 +1,29 @@
+// Death history: uses the header x-death to undo what a retry loop has changed in a message.
+#pragma once
+
+#include "sidecar/rabbitmq/message/basic_properties.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace hot_backup {
+
+// How a message first reached a queue.
+struct FirstArrival {
+    std::string exchange;
+    std::string routing_key;
+    // Opaque: where it had been dead-lettered before. It distinguishes the copies of one
+    // publication that reach a shared dead letter queue from different queues.
+    std::string path = {};
+};
+
+// x-death, x-first-death-* or x-last-death-*.
+bool is_death_header(std::string_view name);
+
+// Removes those headers, and resets `arrival` and the expiration to what they were before one of
+// `queues` dead-lettered the message. Changes nothing unless x-death has RabbitMQ's format.
+void undo_deaths(const std::vector<std::string>& queues, BasicProperties& basic,
+                 FirstArrival& arrival);
+
+}  // namespace hot_backup
