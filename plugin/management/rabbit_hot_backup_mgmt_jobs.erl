@@ -50,16 +50,18 @@ of_backup(Name, Backup, Request) ->
 
 -spec restore(plan | restore, Repository :: binary(), Backup :: binary(),
               rabbit_hot_backup_mgmt_resource:request()) -> reply().
-restore(Name, Repository, Backup, #{body := Body, actor := Actor}) ->
+restore(Name, Repository, Backup, #{body := Body, actor := Actor, bindings := #{id := Id}, query := Query}) ->
+    At = rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>),
+    Origin = #{repository => Repository, was_latest => {Id, At} =:= {<<"latest">>, <<>>}},
     case {Name, selection(Body)} of
         {plan, {ok, Selection}} ->
-            case rabbit_hot_backup:plan_restore(Backup, Selection#{repository => Repository}) of
+            case rabbit_hot_backup:plan_restore(Backup, maps:merge(Selection, Origin)) of
                 {ok, Objects} -> {ok, rabbit_hot_backup_json:report(Objects)};
                 {error, Error} -> {error, Error}
             end;
         {restore, {ok, Selection}} ->
             rabbit_hot_backup_mgmt_reply:started(
-              rabbit_hot_backup:start_restore(Backup, Selection#{repository => Repository}, Actor));
+              rabbit_hot_backup:start_restore(Backup, maps:merge(Selection, Origin), Actor));
         {_, {error, Error}} ->
             {error, Error}
     end.

@@ -223,6 +223,16 @@ constexpr std::tuple command_table{
         },
         .run = import_command,
     },
+    CommandEntry<JournalsArguments>{
+        .name = "journals",
+        .description = "List or discard interrupted queue restores and imports.",
+        .examples = "  sudo rabbitmq-hot-backup journals\n",
+        .bind = bind_journals,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = !arguments.discard, .setup = RepositorySetup::none};
+        },
+        .run = journals_command,
+    },
     CommandEntry<StandbyArguments>{
         .name = "standby",
         .description = "Keep a warm standby in sync with the backups, and fail over to it.",

@@ -81,8 +81,10 @@ ExitCode run_invocation(const Invocation& invocation, Output& output) {
     keys_at_hand() = key_source(repository.keys, invocation.json, output);
     try {
         return set_up_and_run(invocation, output);
-    } catch (const Error&) {
-        throw_if_interrupted();  // an interrupted call can look like any other failure
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::interrupted) {
+            throw_if_interrupted();  // an interrupted call can look like any other failure
+        }
         throw;
     }
 }

@@ -45,8 +45,15 @@ struct ImportArguments {
     std::uint64_t from = 1;
     std::optional<std::string> body_directory;
     std::string file;  // empty: standard input
+    std::optional<std::string> scratch;
 };
 ExitCode import_command(const ImportArguments& arguments, Output& output);
+
+struct JournalsArguments {
+    std::optional<std::string> scratch;
+    std::optional<std::string> discard;
+};
+ExitCode journals_command(const JournalsArguments& arguments, Output& output);
 
 // For the plugin: identifies the messages in a live queue on this machine.
 ExitCode fingerprint_command(Output& output);

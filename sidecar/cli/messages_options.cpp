@@ -13,6 +13,13 @@ CLI::Option* add_queue(CLI::App& command, std::string& name, std::optional<std::
     return queue->type_name("[VHOST/]NAME")->required();
 }
 
+void add_journal_directory(CLI::App& command, std::optional<std::string>& scratch) {
+    command
+        .add_option("--scratch", scratch,
+                    "Directory for journals. Default: $TMPDIR, then /var/tmp.")
+        ->type_name("DIR");
+}
+
 void add_directory_source(CLI::App& messages, MessagesArguments& arguments,
                           const std::vector<CLI::Option*>& sandbox_options) {
     auto& directory = arguments.directory;
@@ -118,6 +125,7 @@ void bind_import(CLI::App& command, ImportArguments& arguments) {
         .add_option("--body-dir", arguments.body_directory,
                     "The directory of bodies written by `messages --body-dir`.")
         ->type_name("DIR");
+    add_journal_directory(command, arguments.scratch);
     add_connection(command, arguments.target.credentials);
     add_amqp_options(command);
     add_json(command, "Print JSON Lines: status, summary, errors.");
@@ -125,6 +133,16 @@ void bind_import(CLI::App& command, ImportArguments& arguments) {
 
 void validate_import(const CLI::App& command, ImportArguments& arguments) {
     read_amqp_options(command, arguments.target, "--vhost", arguments.vhost);
+}
+
+void bind_journals(CLI::App& command, JournalsArguments& arguments) {
+    add_journal_directory(command, arguments.scratch);
+    command
+        .add_option("--discard", arguments.discard,
+                    "Abandon the restore or import with this journal, and unpin its backup. "
+                    "Delivered messages stay in their queues.")
+        ->type_name("FILE");
+    add_json(command, "Print JSON Lines: journals, summary, errors.");
 }
 
 }  // namespace hot_backup

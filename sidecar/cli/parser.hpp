@@ -90,6 +90,7 @@ void bind_search(CLI::App& command, SearchArguments& arguments);
 void validate_search(const CLI::App& command, SearchArguments& arguments);
 void bind_import(CLI::App& command, ImportArguments& arguments);
 void validate_import(const CLI::App& command, ImportArguments& arguments);
+void bind_journals(CLI::App& command, JournalsArguments& arguments);
 void bind_standby(CLI::App& command, StandbyArguments& arguments);
 void bind_archive(CLI::App& command, ArchiveArguments& arguments);
 void validate_archive(const CLI::App& command, ArchiveArguments& arguments);

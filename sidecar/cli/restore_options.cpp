@@ -148,8 +148,9 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
                       "--missing", [&request] { request.non_empty = NonEmptyPolicy::only_missing; },
                       "Restore only messages that are not in the live queue. Consumes "
                       "nothing; a second run adds nothing.")
-                  ->excludes("--if-empty", "--definitions-only", "--delayed", "--delayed-only",
-                             "--journal"));
+                  ->excludes("--if-empty", "--definitions-only", "--delayed", "--delayed-only"));
+    // Hidden: the HTTP API resolves `latest` itself, and passes the ID.
+    restore.add_flag("--was-latest")->group("");
     add_choice(restore, request.messages, into);
     add_rate_limit(
         restore, [&request](std::uint64_t rate) { request.rate_limit = rate; },
@@ -165,9 +166,9 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
 }
 
 std::optional<std::string> quote_reusable_options(const CLI::App& restore) {
-    static const std::set<std::string> replaced{"ID",        "--at",      "--queue",    "--vhost",
-                                                "--all",     "--missing", "--if-empty", "--journal",
-                                                "--dry-run", "--json"};
+    static const std::set<std::string> replaced{
+        "ID",         "--at",      "--queue",   "--vhost", "--all",       "--missing",
+        "--if-empty", "--journal", "--dry-run", "--json",  "--was-latest"};
     // Numbers belong to one backup, and the command may contain the password.
     static const std::set<std::string> obstacles{"--message", "--password-command"};
     const auto conflicts = restore.get_option("--missing")->get_excludes();
@@ -190,6 +191,14 @@ std::optional<std::string> quote_reusable_options(const CLI::App& restore) {
         }
     }
     return words;
+}
+
+std::string backup_selector(const CLI::App& restore, const BackupArguments& backup) {
+    if (!backup.is_latest() && restore.count("--was-latest") == 0) {
+        return {};
+    }
+    return (backup.moment ? "--at " + restore.get_option("--at")->as<std::string>() : "latest") +
+           (backup.source.empty() ? "" : " --source " + backup.source);
 }
 
 }  // namespace
@@ -243,6 +252,7 @@ void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
         throw Error(ErrorCode::usage, "--since cannot be combined with a backup ID",
                     "Omit the ID: the period selects the backups.");
     }
+    arguments.request.selector = backup_selector(command, arguments.backup);
     auto& scope = arguments.request.scope;
     if (arguments.target_dir.empty() && arguments.target.into.empty()) {
         throw Error(

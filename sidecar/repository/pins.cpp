@@ -201,6 +201,16 @@ void BackupPin::complete() noexcept {
     }
 }
 
+void release_task_pins(FileSystem& file_system, const Path& repository, std::string_view task) {
+    const Path marks = repository / "marks";
+    const std::string ending = '_' + checksum(task).hex();
+    for (const std::string& name : file_system.list(marks)) {
+        if (name.starts_with("pin_") && name.ends_with(ending)) {
+            file_system.remove(marks / name);
+        }
+    }
+}
+
 bool LivePin::holds(std::string_view backup_id) const {
     return backup_ids.empty() ? first <= backup_id && backup_id <= last
                               : std::ranges::binary_search(backup_ids, backup_id);

@@ -52,6 +52,9 @@ private:
     std::jthread renewal_;
 };
 
+// Releases the persistent pins of an abandoned task. Needs no key.
+void release_task_pins(FileSystem& file_system, const Path& repository, std::string_view task);
+
 struct LivePin {
     std::string first;  // the lowest and the highest pinned ID
     std::string last;

@@ -130,6 +130,28 @@ TEST_CASE("a restore from after the accident prints the command for the last bac
                Contains(before) && !Contains("run:"));
 }
 
+TEST_CASE("a failed restore of latest resumes from its backup, by the API and rabbitmqctl") {
+    Tenant tenant("twice");
+    tenant.declare_queue("q", {.arguments = {{"x-max-length", {std::int32_t{2}}},
+                                             {"x-overflow", {std::string("reject-publish")}}}});
+    tenant.publish("", "q", "one");
+    tenant.publish("", "q", "two");
+    const auto client = administrator(managed_broker());
+    const auto first = make_backup(client);
+    const bool by_api = GENERATE(true, false);
+    const auto restore = [&] {
+        return by_api ? run_job(client, "/backups/latest/restore", {{"queues", {"twice/q"}}}).dump()
+                      : restore_queue({"--vhost", "twice", "q", "--append"}).output;
+    };
+    restore();
+    tenant.purge_queue("q");
+    make_backup(client);
+    CHECK_THAT(restore(), Contains("resuming from backup " + first));
+    CHECK(tenant.get("q") == "one");
+    CHECK(tenant.get("q") == "two");
+    tenant.delete_queue("q");
+}
+
 TEST_CASE("the filter of the list finds tags and times") {
     const auto client = administrator(managed_broker());
     const std::string id = run_job(client, "/backups", {{"tags", {"before-filtering"}}})["backup"];

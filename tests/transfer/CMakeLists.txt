@@ -35,7 +35,7 @@ add_hot_backup_test(transfer.messages
 add_hot_backup_test(transfer.interrupted
     LABEL integration
     TIMEOUT 600
-    SOURCES interrupted_test.cpp
+    SOURCES interrupted_test.cpp resume_test.cpp
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.command
     LABEL integration

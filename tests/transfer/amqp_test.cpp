@@ -292,7 +292,7 @@ TEST_CASE("a restore over AMQP goes on exactly behind what a full queue accepted
     const Words part{"--queue", "backlog", "--message", "1-2500"};
     CHECK_THAT(error_of(scene.restore(scene.url("full"), part, 1)), Contains("rejects messages"));
     check_bodies(consume_all(scene.target(), "full", "backlog"), 0, 0, 1500);
-    const auto summary = scene.restore(scene.url("full"), part).line("summary");
+    const auto summary = scene.restore(scene.url("full"), part, 1).line("summary");
     CHECK(summary["earlier"] == 1500);
     CHECK(summary["doubtful"] == 0);
     CHECK_THAT(summary["warnings"].dump(), Contains("had only 0 of the 1500 messages"));

@@ -92,6 +92,7 @@ TEST_CASE("a file that is no journal stays as it is") {
                                       "{\"format\":\"something else\"}\n{\"half\":"}) {
         harness::write_file(path, content);
         CHECK_THROWS_AS(Journal(path, identity), Error);
+        CHECK_THROWS_AS(Journal::claim(path), Error);
         CHECK(harness::read_file(path) == content);
     }
 }
@@ -101,7 +102,7 @@ TEST_CASE("a journal belongs to one restore at a time") {
     const auto path = directory.path() / "journal";
     {
         const Journal journal(path, identity);
-        CHECK_THROWS_WITH(Journal(path, identity), Catch::Contains("another restore is using"));
+        CHECK_THROWS_WITH(Journal(path, identity), Catch::Contains("or import is using"));
     }
     auto other = identity;
     other.backup = "20261123T000000.000Z";
@@ -115,6 +116,21 @@ TEST_CASE("a journal belongs to one restore at a time") {
     std::filesystem::create_symlink(directory.path() / "elsewhere", path);
     CHECK_THROWS_WITH(Journal(path, identity), Catch::Contains("cannot open"));
     CHECK_FALSE(std::filesystem::exists(directory.path() / "elsewhere"));
+}
+
+TEST_CASE("--missing invalidates a journal's positions with its first message") {
+    const harness::TempDir directory;
+    const auto path = directory.path() / "journal";
+    Journal journal(path, identity);
+    journal.write({"/", "a"}, entry(5));
+    journal.ignore_positions();
+    CHECK(journal.find({"/", "a"}).sent == 0);
+    journal.forget({"/", "a"});
+    CHECK(Journal::inspect(path).find({"/", "a"}).confirmed == 5);
+    CHECK_FALSE(Journal::inspect(path).used_missing());
+    journal.write({"/", "a"}, entry(1));
+    CHECK(Journal::inspect(path).used_missing());
+    CHECK_THROWS_WITH(Journal::claim(path), Catch::Contains("is using"));
 }
 
 TEST_CASE("a sum depends on the messages and not on their order") {

@@ -169,7 +169,7 @@ TEST_CASE("--missing recognizes every kind of message, wherever a restore has pu
     CHECK(backup.restored("kinds.quorum") == 0);
 }
 
-TEST_CASE("--missing continues after a kill without a journal, and never beside another run") {
+TEST_CASE("--missing continues after a kill, and never beside another run") {
     require_readers();
     constexpr std::size_t total = 3000;
     const auto& broker = source_broker();
@@ -188,7 +188,8 @@ TEST_CASE("--missing continues after a kill without a journal, and never beside 
                 .is_atom("true");
         });
         const auto second =
-            harness::run_cli(backup.arguments("killed"), {broker.client_environment()});
+            harness::run_cli(backup.arguments("killed", {"--scratch", backup.directory.path()}),
+                             {broker.client_environment()});
         CHECK(second.exit_code == 11);
         CHECK_THAT(second.output,
                    Catch::Contains("another restore is in progress for queue killed"));

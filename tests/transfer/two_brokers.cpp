@@ -11,7 +11,6 @@
 #include "tests/harness/wait.hpp"
 
 #include <algorithm>
-#include <fstream>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -30,6 +29,11 @@ harness::Broker& target_broker() {
     return broker;
 }
 
+std::filesystem::path source_repository() {
+    static const harness::TempDir directory;
+    return directory.path() / "repository";
+}
+
 namespace {
 
 std::unique_ptr<erlang::Channel> channel_to(const harness::Broker& broker) {
@@ -37,18 +41,6 @@ std::unique_ptr<erlang::Channel> channel_to(const harness::Broker& broker) {
     broker.eval("ok.");
     return std::make_unique<erlang::NodeChannel>(
         erlang::NodeOptions{.node = broker.node(), .cookie = broker.cookie()});
-}
-
-std::filesystem::path source_repository() {
-    static const harness::TempDir directory;
-    return directory.path() / "repository";
-}
-
-std::string backup_for(const Wishes& wishes) {
-    std::string header;
-    return std::getline(std::ifstream(wishes.journal), header)
-               ? nlohmann::json::parse(header).at("backup").get<std::string>()
-               : back_up_source(!wishes.boot);
 }
 
 struct Recorder final : hot_backup::RestoreListener {
@@ -62,6 +54,15 @@ struct Recorder final : hot_backup::RestoreListener {
     }
     void blocked(const std::vector<std::string>& alarms) override {
         wishes.callbacks.blocked(alarms);
+    }
+    void warning(const std::string& text) override { result.warnings.push_back(text); }
+    void predicted(
+        const hot_backup::TransferPlan& plan,
+        const std::map<hot_backup::QueueName, hot_backup::ExpectedCount>& counts) override {
+        for (const auto& queue : plan.queues) {
+            const auto found = counts.find(queue.move.from);
+            result.predicted += found == counts.end() ? 0 : found->second.messages;
+        }
     }
     void delivered(const hot_backup::QueueOutcome& outcome) override {
         result.outcomes.push_back(outcome);
@@ -94,14 +95,19 @@ hot_backup::TransferPlan make_plan(const std::vector<std::string>& queues) {
 Transferred transfer(const std::vector<std::string>& queues, const Wishes& wishes) {
     using namespace hot_backup;
     const harness::TempDir scratch;
-    const auto id = backup_for(wishes);
+    if (wishes.scratch.empty() && !exists(wishes.journal)) {
+        back_up_source(!wishes.boot);
+    }
     Recorder recorder(wishes);
     RestoreEnvironment environment;
     environment.repositories.push_back(open_repository(source_repository()));
     environment.connect = [] {
         return std::make_unique<PluginTarget>(channel_to(target_broker()), nullptr);
     };
-    environment.choose_backup = [&] { return read_origin(environment.repositories.front(), id); };
+    environment.choose_backup = [&] {
+        const auto& repository = environment.repositories.front();
+        return read_origin(repository, repository.resolve("latest"));
+    };
     environment.boot = [&](const BackupSet& backup, const Poll& poll) {
         recorder.result.booted = true;
         const SandboxOptions options{
@@ -122,10 +128,15 @@ Transferred transfer(const std::vector<std::string>& queues, const Wishes& wishe
         .non_empty = wishes.non_empty,
         .dry_run = wishes.dry_run,
         .boot = wishes.boot,
-        .scratch = scratch.path(),
-        .journal = wishes.journal.empty() ? std::nullopt : std::optional(wishes.journal.string())};
+        .scratch = wishes.scratch.empty() ? scratch.path() : wishes.scratch,
+        .journal = wishes.journal.empty() ? std::nullopt : std::optional(wishes.journal.string()),
+        .selector = "latest"};
     auto result = restore_queues(request, environment, recorder);
-    throw_if_incomplete(result.failures);
+    if (wishes.throws_if_incomplete) {
+        throw_if_incomplete(result.failures);
+    }
+    recorder.result.backup = result.origin.id;
+    recorder.result.failures = std::move(result.failures);
     recorder.result.plan = std::move(result.plan);
     return recorder.result;
 }

@@ -40,6 +40,10 @@ struct Wishes {
     bool confirms_append = false;
     bool boot = false;  // the backup then omits transient messages, which a sandbox discards
     bool dry_run = false;
+    // A directory that outlives the attempts. With it, the transfer is `restore latest`: it creates
+    // no backup, so call back_up_source() first.
+    std::filesystem::path scratch = {};
+    bool throws_if_incomplete = true;
 };
 
 struct Transferred {
@@ -47,8 +51,13 @@ struct Transferred {
     std::vector<hot_backup::QueueOutcome> outcomes;
     bool resumed = false;
     bool booted = false;
+    std::string backup;
+    std::uint64_t predicted = 0;  // by a dry run, over all queues
+    std::vector<std::string> warnings;
+    hot_backup::Failures failures;
 };
 
+std::filesystem::path source_repository();
 // Returns the ID of the new backup.
 std::string back_up_source(bool with_transient = true);
 // The plan of a dry run.

@@ -256,7 +256,7 @@ plan(Operation, #{queues := Queues}, _)
     end;
 plan(Operation, Arguments, #{session := Session})
   when Operation =:= deliver_begin; Operation =:= deliver_part; Operation =:= deliver;
-       Operation =:= deliver_end ->
+       Operation =:= deliver_end; Operation =:= deliver_status ->
     plan_delivery(Operation, Arguments, Session);
 plan(Operation, Arguments, #{part := Part})
   when Operation =:= part_ready; Operation =:= part_prepared; Operation =:= cluster_published;
@@ -398,6 +398,8 @@ plan_delivery(Operation, Arguments, Session) ->
                 false ->
                     bad_arguments(Operation)
             end;
+        {deliver_status, {ok, Key}, _} ->
+            {later, fun() -> delivered(rabbit_hot_backup_delivery:status(Key)) end};
         {deliver_end, {ok, Key}, _} ->
             {later, fun() -> delivered(rabbit_hot_backup_delivery:close(Key, Session)) end};
         _ ->

@@ -52,8 +52,9 @@ types(Rows) ->
     maps:from_list([{Key, Type} || {Key, Type, _} <- Rows]).
 
 -spec arguments(selection()) -> [iodata()].
+%% `was_latest`: the caller resolved `latest`, so an interrupted restore keeps its own backup.
 arguments(Selection) ->
-    arguments(scope() ++ filter(), Selection).
+    arguments([{was_latest, boolean, "--was-latest"} | scope()] ++ filter(), Selection).
 
 -spec describe(selection()) -> binary().
 %% For the audit log. It omits the values of the filter, which may be contents of messages.

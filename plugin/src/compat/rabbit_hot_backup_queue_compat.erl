@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_queue_compat).
 
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
-         member_uid/3, depth/2, local/0, server/1, leader_count/2]).
+         member_uid/3, depth/2, local/0, server/1, leader_count/2, capacity/1]).
 %% Called by Ra in a queue's own process.
 -export([count/1]).
 
@@ -208,30 +208,36 @@ depth({VHost, Name}, Timeout) ->
     {Ready, Unacknowledged}.
 
 -spec limits(Type :: binary(), term()) -> limits().
-%% Of an argument and a policy, the lower limit applies.
-limits(Type, Queue) ->
-    Values = fun(Key) ->
-                     [Value || {<<"x-", Name/binary>>, _, Value} <- amqqueue:get_arguments(Queue),
-                               Name =:= Key]
-                         ++ [Value || Value <- [rabbit_policy:get(Key, Queue)], Value =/= undefined]
-             end,
-    Lowest = fun(Keys) ->
-                     maps:from_list([{Limit, lists:min(Set)}
-                                     || {Limit, Key} <- Keys,
-                                        [_ | _] = Set <- [lists:filter(fun is_integer/1, Values(Key))]])
-             end,
-    Ttl = {message_ttl, <<"message-ttl">>},
-    Bytes = {max_length_bytes, <<"max-length-bytes">>},
-    DeadLetters = maps:from_list([{dead_letters, true} || _ <- Values(<<"dead-letter-exchange">>)]),
-    case {Type, lists:usort(Values(<<"overflow">>))} of
-        {<<"stream">>, _} ->
-            (Lowest([Bytes]))#{retention => Values(<<"max-length-bytes">>) ++ Values(<<"max-age">>) =/= []};
+limits(<<"stream">>, Queue) ->
+    Retention = settings(<<"max-length-bytes">>, Queue) ++ settings(<<"max-age">>, Queue),
+    (maps:with([max_length_bytes], lowest_limits(Queue)))#{retention => Retention =/= []};
+limits(_, Queue) ->
+    DeadLetters = maps:from_list([{dead_letters, true} || _ <- settings(<<"dead-letter-exchange">>, Queue)]),
+    maps:merge(DeadLetters, maps:without(maps:keys(capacity(Queue)), lowest_limits(Queue))).
+
+-spec capacity(term()) -> limits().
+%% The limits at which the queue rejects messages.
+capacity(Queue) ->
+    case {type(Queue), lists:usort(settings(<<"overflow">>, Queue))} of
         %% A quorum queue treats reject-publish-dlx as drop-head.
-        {_, [<<"reject-publish", Suffix/binary>>]} when Suffix =:= <<>>; Type =:= <<"classic">> ->
-            maps:merge(DeadLetters, Lowest([Ttl]));
+        {Type, [<<"reject-publish", Suffix/binary>>]} when Suffix =:= <<>>; Type =:= <<"classic">> ->
+            maps:remove(message_ttl, lowest_limits(Queue));
         _ ->
-            maps:merge(DeadLetters, Lowest([Ttl, {max_length, <<"max-length">>}, Bytes]))
+            #{}
     end.
+
+-spec lowest_limits(term()) -> limits().
+%% Of an argument and a policy, the lower limit applies.
+lowest_limits(Queue) ->
+    maps:from_list([{Limit, lists:min(Set)}
+                    || {Limit, Key} <- [{message_ttl, <<"message-ttl">>}, {max_length, <<"max-length">>},
+                                        {max_length_bytes, <<"max-length-bytes">>}],
+                       [_ | _] = Set <- [lists:filter(fun is_integer/1, settings(Key, Queue))]]).
+
+-spec settings(Key :: binary(), term()) -> [term()].
+settings(Key, Queue) ->
+    [Value || {<<"x-", Name/binary>>, _, Value} <- amqqueue:get_arguments(Queue), Name =:= Key]
+        ++ [Value || Value <- [rabbit_policy:get(Key, Queue)], Value =/= undefined].
 
 -spec keep(rabbit_hot_backup_compat:queue(), timeout()) -> #{}.
 %% What RabbitMQ asks of a queue that a client declares passively: a classic queue counts as used

@@ -9,7 +9,7 @@
 %% The functions called here exist from 3.8 to 4.3 unless a comment says otherwise.
 -module(rabbit_hot_backup_declaration).
 
--export([declare/1, withdraw/2, is_definition/1, binding/1, refusal/2]).
+-export([declare/1, withdraw/2, uninterrupted/1, is_definition/1, binding/1, refusal/2]).
 -export([refused_arguments/0, exchange_types/0, quorum_arguments/0]).
 
 -export_type([definition/0, outcome/0]).
@@ -46,7 +46,22 @@
 -spec declare([definition()]) -> [outcome()].
 %% In their order: what others need comes first.
 declare(Definitions) ->
-    [declare_one(Definition) || Definition <- Definitions].
+    [uninterrupted(fun() -> declare_one(Definition) end) || Definition <- Definitions].
+
+-spec uninterrupted(fun(() -> Result)) -> Result.
+%% Completes a change even if the caller is killed or the plugin stops. RabbitMQ declares and
+%% deletes in several steps: a quorum queue that has only its record never starts.
+uninterrupted(Change) ->
+    {group_leader, Rabbit} = process_info(whereis(rabbit_sup), group_leader),
+    {Pid, Monitor} = spawn_monitor(fun() ->
+                                           %% A stopping application kills its process group.
+                                           true = group_leader(Rabbit, self()),
+                                           exit({changed, Change()})
+                                   end),
+    receive
+        {'DOWN', Monitor, process, Pid, {changed, Result}} -> Result;
+        {'DOWN', Monitor, process, Pid, Reason} -> exit(Reason)
+    end.
 
 -spec withdraw(VHost :: binary(), Queue :: binary()) -> boolean().
 %% Deletes a queue that was declared for nothing: one of ours without messages and consumers. Only a

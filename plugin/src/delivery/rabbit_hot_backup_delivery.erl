@@ -14,7 +14,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/3, open/3, append_part/4, deliver/4, close/2, settle/1]).
+-export([start_link/3, open/3, status/1, append_part/4, deliver/4, close/2, settle/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -export_type([key/0, memory/0, position/0, progress/0]).
@@ -92,7 +92,8 @@ start_link(Key, Session, Memory) ->
 -spec open(key(), Session :: pid(), position()) ->
           {ok, #{type := binary(), identity := binary(), position := position(),
                  known := boolean(), deleted := boolean(), uncertain := non_neg_integer(),
-                 forms := [binary()], takes_received := true,
+                 forms := [binary()], takes_received := true, ahead := non_neg_integer(),
+                 frame_max | max_message_size | max_length | max_length_bytes => integer(),
                  marks := rabbit_hot_backup_osiris:marks()}}
         | {error, rabbit_hot_backup_protocol:error()}.
 %% The position counts if no earlier engine has begun this delivery. If one has (`known`) the answer
@@ -127,12 +128,28 @@ begin_with(#{confirmed := Confirmed, uncertain := Uncertain} = Memory, Earlier, 
               restart => temporary, shutdown => 5000},
     case rabbit_hot_backup_child_sup:start_child(?SUPERVISOR, Child) of
         {ok, Pid} ->
-            {Type, Identity, Forms} = call(Pid, queue),
-            {ok, Earlier#{type => Type, identity => Identity, position => Confirmed,
-                          uncertain => Uncertain, forms => Forms, takes_received => true,
-                          marks => map_get(marks, Memory)}};
+            Known = maps:merge(Earlier, call(Pid, queue)),
+            {ok, Known#{position => Confirmed, uncertain => Uncertain, takes_received => true,
+                        ahead => map_size(map_get(beyond, Memory)), marks => map_get(marks, Memory)}};
         {error, Error} ->
             {error, Error}
+    end.
+
+-spec status(key()) -> {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
+%% Where open/3 would resume. Changes nothing.
+status({_, VHost, Queue} = Key) ->
+    Status = case rabbit_hot_backup_delivery_compat:open(VHost, Queue) of
+                 {ok, Target} ->
+                     #{identity => rabbit_hot_backup_delivery_compat:identity(Target), deleted => false};
+                 {error, not_found} ->
+                     #{identity => <<>>, deleted => true}
+             end,
+    case [call(Pid, leave) || {ok, Pid} <- [find(Key)]] of
+        [] -> {ok, Status};
+        [{ok, deleted}] -> {ok, Status#{deleted := true}};
+        [{ok, #{confirmed := Confirmed, beyond := Beyond}}] ->
+            {ok, Status#{position => Confirmed, ahead => map_size(Beyond)}};
+        [{error, Error}] -> {error, Error}
     end.
 
 -spec find(key()) -> {ok, pid()} | error.
@@ -212,9 +229,10 @@ init({{_, VHost, Queue} = Key, Session,
 -spec handle_call(term(), gen_server:from(), #state{}) ->
           {reply, term(), #state{}} | {noreply, #state{}} | {stop, normal, ok, #state{}}.
 handle_call(queue, _, #state{target = Target} = State) ->
-    {reply, {rabbit_hot_backup_delivery_compat:type(Target),
-             rabbit_hot_backup_delivery_compat:identity(Target),
-             rabbit_hot_backup_delivery_compat:forms(Target)}, State};
+    Limits = rabbit_hot_backup_delivery_compat:limits(Target),
+    {reply, Limits#{type => rabbit_hot_backup_delivery_compat:type(Target),
+                    identity => rabbit_hot_backup_delivery_compat:identity(Target),
+                    forms => rabbit_hot_backup_delivery_compat:forms(Target)}, State};
 handle_call(leave, From, #state{session = undefined, waiting = undefined} = State) ->
     {noreply, attempt(wait(From, leave, ?SETTLE, State))};
 handle_call({part, Session, Position, Bytes}, _, #state{session = {Session, _}} = State) ->

@@ -11,7 +11,7 @@
 -module(rabbit_hot_backup_delivery_compat).
 
 -export([open/2, type/1, identity/1, is_deleted/1, deliver/3, is_blocked/1, event/2, blocking_alarms/0]).
--export([forms/1, converted/1, kept/3]).
+-export([forms/1, limits/1, converted/1, kept/3]).
 
 -export_type([target/0, message/0, outcome/0]).
 
@@ -107,6 +107,17 @@ type(#target{queue = Queue}) ->
 -spec forms(target()) -> [binary()].
 forms(#target{forms = Forms} = Target) ->
     [atom_to_binary(Form) || Form <- Forms] ++ [<<"chunk">> || type(Target) =:= <<"stream">>].
+
+-spec limits(target()) -> #{frame_max | max_message_size | max_length | max_length_bytes => integer()}.
+%% The sizes that the node accepts from a client, and the length at which a classic queue rejects.
+limits(#target{queue = Queue} = Target) ->
+    Sizes = maps:from_list([{Key, Value} || Key <- [frame_max, max_message_size],
+                                            {ok, Value} <- [application:get_env(rabbit, Key)],
+                                            is_integer(Value)]),
+    case type(Target) of
+        <<"classic">> -> maps:merge(Sizes, rabbit_hot_backup_queue_compat:capacity(Queue));
+        _ -> Sizes
+    end.
 
 -spec converted(target()) -> non_neg_integer().
 %% How many stored forms were refused.

@@ -27,7 +27,8 @@ remove(Session, Definitions) ->
 
 -spec remove_one(Session :: pid(), removable()) -> ok | {refused, binary()}.
 remove_one(Session, Definition) ->
-    Result = try delete(Definition) catch _:Thrown -> {error, Thrown} end,
+    Result = rabbit_hot_backup_declaration:uninterrupted(
+               fun() -> try delete(Definition) catch _:Thrown -> {error, Thrown} end end),
     case {is_gone(Result), Definition} of
         {true, {queue, VHost, Name, _, _, _}} ->
             rabbit_hot_backup_standby_queue:release(Session, {VHost, Name});

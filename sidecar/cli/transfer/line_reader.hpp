@@ -1,7 +1,7 @@
 // Line reader: reads the lines of standard input as they arrive.
 #pragma once
 
-#include "sidecar/cli/transfer/polled_input.hpp"
+#include "sidecar/transfer/messages/polled_input.hpp"
 
 #include <functional>
 #include <optional>

@@ -32,6 +32,7 @@ public:
 
     void add(Message message) override;
     void flush() override;
+    void await_confirms() override { finish(); }
     void finish() override;
     void end() override {}
     std::optional<DeliveryExtent> settle() override;

@@ -24,8 +24,10 @@ public:
     }
 
     std::optional<Message> read(const std::string& queue, std::uint64_t* edited) override {
-        return read_message(object_, queue, bodies_ ? &*bodies_ : nullptr, edited);
+        return read_message(object_, queue, bodies_ ? &*bodies_ : nullptr, edited, frame_max_);
     }
+
+    void limit_properties(std::uint64_t frame_max) override { frame_max_ = frame_max; }
 
     std::string place(std::uint64_t number) const override {
         const auto line = "line " + std::to_string(splitter_.line());
@@ -37,6 +39,7 @@ private:
     JsonSplitter splitter_;
     std::optional<BodyDirectory> bodies_;
     std::string object_;
+    std::uint64_t frame_max_ = 0;
 };
 
 constexpr std::string_view dump_prefix = "msg-";

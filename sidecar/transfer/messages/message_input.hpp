@@ -23,6 +23,8 @@ public:
     // Where the current entry or the error is: "line 4", "message 2 (line 17)" or "msg-0003".
     // `number`: its number among the messages.
     virtual std::string place(std::uint64_t number) const = 0;
+    // Lets read() reject huge headers without parsing all of them.
+    virtual void limit_properties(std::uint64_t /*frame_max*/) {}
 };
 
 // JSON objects, or arrays of them. `bodies`: the directory of {"$file": NAME}.

@@ -23,10 +23,23 @@ namespace {
 constexpr std::size_t longest_body = std::size_t{512} << 20U;
 constexpr std::size_t longest_json_text = 2 * longest_body;
 
-OrderedJson parse_message(const std::string& text) {
+OrderedJson parse_message(const std::string& text, std::uint64_t frame_max = 0) {
     // Reading or printing JSON of unlimited depth could overflow the stack.
     constexpr int deepest_line = 250;
-    const auto check = [](int depth, OrderedJson::parse_event_t, const OrderedJson&) {
+    bool in_properties = false;
+    std::uint64_t weight = 0;  // less than twice the encoded size of the properties
+    const auto check = [&](int depth, OrderedJson::parse_event_t event, const OrderedJson& parsed) {
+        using Event = OrderedJson::parse_event_t;
+        if (event == Event::key) {
+            const auto& key = parsed.get_ref<const std::string&>();
+            in_properties = depth == 1 ? key == "properties" : in_properties;
+            weight += in_properties && !key.starts_with('$') ? key.size() : 0;
+        } else if (in_properties && event != Event::object_end && event != Event::array_end) {
+            ++weight;
+        }
+        if (frame_max > 0 && weight > 2 * frame_max) {
+            throw_properties_too_large(frame_max);
+        }
         if (depth > deepest_line) {
             throw_invalid_message("the message is nested too deeply");
         }
@@ -273,8 +286,9 @@ OrderedJson message_json(std::uint64_t number, const Message& message,
 }
 
 std::optional<Message> read_message(const std::string& text, const std::string& queue,
-                                    const BodyDirectory* bodies, std::uint64_t* edited) {
-    auto json = parse_message(text);
+                                    const BodyDirectory* bodies, std::uint64_t* edited,
+                                    std::uint64_t frame_max) {
+    auto json = parse_message(text, frame_max);
     check_not_an_error(json);
     if (const auto type = json.find("message_type"); type != json.end() && *type != "message") {
         return std::nullopt;
@@ -301,6 +315,13 @@ std::optional<Message> read_message(const std::string& text, const std::string& 
         }
     }
     return message;
+}
+
+void throw_properties_too_large(std::uint64_t frame_max) {
+    throw Error(ErrorCode::failed,
+                "the properties and headers exceed the broker's frame_max of " +
+                    std::to_string(frame_max) + " bytes",
+                "Move the data into the body, or raise frame_max.");
 }
 
 Message read_dumped_message(std::string body, const std::optional<std::string>& metadata,

@@ -19,11 +19,15 @@ OrderedJson message_json(std::uint64_t number, const Message& message, const Bod
 // exchange, `queue` as the routing key, and, without "properties", persistence. Returns nothing for
 // the other lines of `messages --json`. An edited message loses its stored form, and is counted in
 // `edited`. Error failed: the message is invalid or truncated, or the object reports an error.
+// With `frame_max`, parsing stops early at properties that are far larger.
 std::optional<Message> read_message(const std::string& text, const std::string& queue,
-                                    const BodyDirectory* bodies, std::uint64_t* edited = nullptr);
+                                    const BodyDirectory* bodies, std::uint64_t* edited = nullptr,
+                                    std::uint64_t frame_max = 0);
 
 // The same for a message of rabbitmq-dump-queue. `metadata`: the text of its JSON file, if any.
 Message read_dumped_message(std::string body, const std::optional<std::string>& metadata,
                             const std::string& queue);
+
+[[noreturn]] void throw_properties_too_large(std::uint64_t frame_max);
 
 }  // namespace hot_backup

@@ -3,6 +3,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/random_uuid.hpp"
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/storage/file_system.hpp"
 
 #include <fcntl.h>
@@ -24,12 +25,12 @@ constexpr const char* format = "rabbitmq-hot-backup restore journal 1";
 [[noreturn]] void fail(const std::string& what, const std::string& path) {
     const int error = errno;
     throw Error(ErrorCode::failed, "cannot " + what + " " + path + ": " + std::strerror(error),
-                "Name another file with --journal.");
+                "Check the path and its permissions. --scratch sets the directory for journals.");
 }
 
 [[noreturn]] void damaged(const std::string& path) {
     throw Error(ErrorCode::damaged, path + " is not a restore journal",
-                "Name another file with --journal.");
+                "Name another file. `rabbitmq-hot-backup journals` lists the journals.");
 }
 
 std::string read_all(int fd, const std::string& path) {
@@ -112,6 +113,22 @@ Period period_of(const OrderedJson& line) {
             line.at("later").get<std::vector<std::string>>()};
 }
 
+QueueJournal journal_entry_of(const OrderedJson& line) {
+    return {line.at("transfer"),
+            line.at("sent"),
+            line.at("confirmed"),
+            {line.at("sum_high"), line.at("sum_low")},
+            line.at("done"),
+            line.at("doubtful_begin"),
+            line.at("doubtful_end"),
+            line.at("identity"),
+            line.value("from_files", false),
+            {line.value("start_offset", std::uint64_t{0}), line.value("marks", StreamMarks{})},
+            line.value("settled", std::uint64_t{0}),
+            line.value("refused", std::vector<std::uint64_t>()),
+            prefixes_of(line.value("unconfirmed", OrderedJson::array()))};
+}
+
 QueueJournal new_entry() {
     QueueJournal entry;
     entry.transfer = random_uuid();
@@ -125,96 +142,107 @@ void MessageSum::add(const MessageSum& other) noexcept {
     high += other.high + (low < other.low ? 1 : 0);
 }
 
-Journal::Journal(std::string path, const RestoreIdentity& identity) : path_(std::move(path)) {
-    fd_ = ::open(path_.c_str(), O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd_ < 0) {
-        fail("open", path_);
+Journal::Journal(std::string path, const RestoreIdentity& identity)
+    : path_(std::move(path)), identity_(identity), writable_(true) {
+    const auto content = open(O_RDWR | O_CREAT | O_APPEND, true);
+    if (!is_own_) {
+        throw Error(ErrorCode::failed, path_ + " is not a file owned by this user",
+                    "Resume as its owner, or start over after " + discard_command(path_) + ".");
     }
-    try {
-        if (::flock(fd_, LOCK_EX | LOCK_NB) != 0) {
-            throw Error(ErrorCode::locked, "another restore is using the journal " + path_,
-                        "Wait until it has finished.");
-        }
-        struct stat status {};
-        if (::fstat(fd_, &status) != 0) {
-            fail("read", path_);
-        }
-        if (!S_ISREG(status.st_mode) || status.st_uid != ::geteuid()) {
-            throw Error(ErrorCode::failed, path_ + " is not a file owned by this user",
-                        "Name another file with --journal.");
-        }
-        read(identity);
-    } catch (...) {
-        ::close(fd_);
-        throw;
-    }
-}
-
-Journal::~Journal() {
-    if (fd_ >= 0) {
-        ::close(fd_);
-    }
-}
-
-void Journal::read(const RestoreIdentity& identity) {
-    const auto content = read_all(fd_, path_);
-    const auto whole = content.rfind('\n') + 1;  // 0 when there is no whole line
+    const auto header = to_line(to_json(identity));
+    const auto whole = content.rfind('\n') + 1;  // 0 when there is no complete line
     if (whole == 0) {
-        begin(content, to_line(to_json(identity)));
+        begin(content, header);
         return;
     }
-    resumed_ = true;
+    parse(content);
+    if (to_line(to_json(identity_)) != header) {
+        throw Error(ErrorCode::usage,
+                    "the journal " + path_ + " belongs to another restore: " + identity_.backup +
+                        " into " + identity_.target,
+                    "Name another file with --journal, or abandon that restore with " +
+                        discard_command(path_) + ".");
+    }
+    if (whole < content.size() && ::ftruncate(file_.number(), static_cast<off_t>(whole)) != 0) {
+        fail("write", path_);
+    }
+}
+
+Journal Journal::inspect(std::string path) {
+    return open_existing(std::move(path), false);
+}
+
+Journal Journal::claim(std::string path) {
+    return open_existing(std::move(path), true);
+}
+
+Journal Journal::open_existing(std::string path, bool lock) {
+    Journal journal;
+    journal.path_ = std::move(path);
+    // On NFS, an exclusive lock needs write access.
+    journal.parse(journal.open(lock ? O_RDWR : O_RDONLY, lock));
+    if (!lock) {
+        journal.file_ = {};
+    }
+    return journal;
+}
+
+// Returns the file's content.
+std::string Journal::open(int flags, bool lock) {
+    file_ = Descriptor(::open(path_.c_str(), flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600));
+    struct stat status {};
+    if (!file_ || ::fstat(file_.number(), &status) != 0) {
+        fail("open", path_);
+    }
+    if (!S_ISREG(status.st_mode)) {
+        damaged(path_);
+    }
+    if (lock && ::flock(file_.number(), LOCK_EX | LOCK_NB) != 0) {
+        throw Error(ErrorCode::locked, "another restore or import is using the journal " + path_,
+                    "Wait until it has finished.");
+    }
+    is_own_ = status.st_uid == ::geteuid();
+    modified_ = Timestamp(std::chrono::seconds(status.st_mtime));
+    return read_all(file_.number(), path_);
+}
+
+void Journal::parse(std::string_view lines) {
     try {
-        std::string_view rest(content.data(), whole);
-        for (bool first = true; !rest.empty(); first = false) {
-            const auto end = rest.find('\n');
-            const auto line = OrderedJson::parse(rest.substr(0, end));
-            rest.remove_prefix(end + 1);
-            if (first) {
-                if (line.at("format") != format) {
-                    damaged(path_);
-                }
-                if (line != to_json(identity)) {
-                    throw Error(ErrorCode::usage,
-                                "the journal " + path_ + " belongs to another restore: " +
-                                    line.at("backup").get<std::string>() + " into " +
-                                    line.at("target").get<std::string>(),
-                                "Name another file with --journal, or remove this one if you do "
-                                "not want to resume that restore.");
-                }
-                continue;
-            }
-            if (line.contains("backups")) {
-                period_ = period_of(line);
-                continue;
-            }
-            if (line.contains("left_out")) {
-                left_out_ = line.at("left_out").get<std::string>();
-                continue;
-            }
-            const bool is_queue = line.contains("queue");
-            entries_[{is_queue ? Destination::queue : Destination::exchange,
-                      {line.at("vhost"), line.at(is_queue ? "queue" : "exchange")}}] = {
-                line.at("transfer"),
-                line.at("sent"),
-                line.at("confirmed"),
-                {line.at("sum_high"), line.at("sum_low")},
-                line.at("done"),
-                line.at("doubtful_begin"),
-                line.at("doubtful_end"),
-                line.at("identity"),
-                line.value("from_files", false),
-                {line.value("start_offset", std::uint64_t{0}), line.value("marks", StreamMarks{})},
-                line.value("settled", std::uint64_t{0}),
-                line.value("refused", std::vector<std::uint64_t>()),
-                prefixes_of(line.value("unconfirmed", OrderedJson::array()))};
+        for (auto end = lines.find('\n'); end != std::string_view::npos; end = lines.find('\n')) {
+            parse_line(lines.substr(0, end));
+            lines.remove_prefix(end + 1);
         }
     } catch (const OrderedJson::exception&) {
         damaged(path_);
     }
-    // What was being written when the restore was cut off.
-    if (whole < content.size() && ::ftruncate(fd_, static_cast<off_t>(whole)) != 0) {
-        fail("write", path_);
+    if (!resumed_) {
+        damaged(path_);
+    }
+}
+
+void Journal::parse_line(std::string_view text) {
+    const auto line = OrderedJson::parse(text);
+    if (!std::exchange(resumed_, true)) {
+        if (line.at("format") != format) {
+            damaged(path_);
+        }
+        identity_ = {line.at("backup"), line.at("source"), line.at("target"), line.at("as"),
+                     line.value("messages", "")};
+    } else if (line.contains("selector")) {
+        context_ = JournalContext{line.at("selector"), line.at("pin_task"),
+                                  line.at("repositories").get<std::vector<std::string>>(),
+                                  line.at("input_version")};
+    } else if (line.contains("backups")) {
+        period_ = period_of(line);
+    } else if (line.contains("left_out")) {
+        left_out_ = line.at("left_out").get<std::string>();
+    } else if (line.contains("missing")) {
+        used_missing_ = true;
+    } else {
+        const bool is_queue = line.contains("queue");
+        entries_[{is_queue ? Destination::queue : Destination::exchange,
+                  {line.at("vhost"), line.at(is_queue ? "queue" : "exchange")}}] =
+            journal_entry_of(line);
     }
 }
 
@@ -223,7 +251,7 @@ void Journal::begin(const std::string& content, const std::string& header) {
     if (!header.starts_with(content)) {
         damaged(path_);
     }
-    if (::ftruncate(fd_, 0) != 0) {
+    if (::ftruncate(file_.number(), 0) != 0) {
         fail("write", path_);
     }
     append(header);
@@ -232,10 +260,20 @@ void Journal::begin(const std::string& content, const std::string& header) {
 
 QueueJournal Journal::find(const QueueName& queue, Destination kind) const {
     const auto found = entries_.find({kind, queue});
-    if (found != entries_.end()) {
+    if (found != entries_.end() && !ignores_positions_) {
         return found->second;
     }
     return new_entry();
+}
+
+std::map<QueueName, std::uint64_t> Journal::progress() const {
+    std::map<QueueName, std::uint64_t> confirmed;
+    for (const auto& [key, entry] : entries_) {
+        if (key.first == Destination::queue) {
+            confirmed[key.second] = std::max(entry.confirmed, entry.settled);
+        }
+    }
+    return confirmed;
 }
 
 void Journal::forget(const QueueName& queue, Destination kind) {
@@ -243,8 +281,21 @@ void Journal::forget(const QueueName& queue, Destination kind) {
 }
 
 void Journal::write(const QueueName& queue, const QueueJournal& entry, Destination kind) {
-    append(to_line(to_json(queue, entry, kind)));
-    entries_[{kind, queue}] = entry;
+    if (!ignores_positions_) {
+        append(to_line(to_json(queue, entry, kind)));
+        entries_[{kind, queue}] = entry;
+    } else if (entry.sent > 0 && !used_missing_) {
+        append(to_line(OrderedJson{{"missing", true}}));
+        used_missing_ = true;
+    }
+}
+
+void Journal::write_context(const JournalContext& context) {
+    append(to_line(OrderedJson{{"selector", context.selector},
+                               {"pin_task", context.pin_task},
+                               {"repositories", context.repositories},
+                               {"input_version", context.input_version}}));
+    context_ = context;
 }
 
 void Journal::write_period(const Period& period) {
@@ -258,27 +309,31 @@ void Journal::write_left_out(const std::string& reason) {
 }
 
 void Journal::append(const std::string& line) {
-    if (path_.empty()) {
+    if (!writable_) {
         return;
     }
     const auto text = line + "\n";
     std::string_view rest = text;
     while (!rest.empty()) {
-        const auto written = ::write(fd_, rest.data(), rest.size());
+        const auto written = ::write(file_.number(), rest.data(), rest.size());
         if (written < 0 && errno != EINTR) {
             fail("write", path_);
         }
         rest.remove_prefix(written > 0 ? static_cast<std::size_t>(written) : 0);
     }
-    if (::fdatasync(fd_) != 0) {
+    if (::fdatasync(file_.number()) != 0) {
         fail("sync", path_);
     }
 }
 
 void Journal::remove() {
-    if (!path_.empty() && ::unlink(path_.c_str()) != 0) {
+    if (file_ && ::unlink(path_.c_str()) != 0) {
         fail("remove", path_);
     }
+}
+
+std::string discard_command(const std::string& path) {
+    return "`rabbitmq-hot-backup journals --discard " + shell_word(path) + "`";
 }
 
 }  // namespace hot_backup

@@ -1,13 +1,12 @@
-// What a restore into a live broker has delivered, in a file, so that it can go on when it was cut
-// off.
+// Journal: records what a restore or an import has delivered, so that it can resume.
 //
-// JSON lines. The first names the restore; each further one is the state of a queue, the last one
-// of a queue counts. An exchange that gets delayed messages has such lines, too. The restore of a
-// period has a line with its backups, and one if it could not read all of them. A line is on stable
-// storage before the batch that it announces is sent. A line that was cut off by a crash is the
-// last one, and ignored.
+// JSON lines. The first is the identity. Most others are the state of a queue, or of an exchange
+// that gets delayed messages; the last line for each counts. The context, the backups of a period,
+// what a period left out, and the use of --missing have a line each. A line is on stable storage
+// before the batch that it announces is sent. An incomplete last line is ignored.
 #pragma once
 
+#include "sidecar/base/descriptor.hpp"
 #include "sidecar/contents/period.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/transfer/target/destination.hpp"
@@ -63,16 +62,29 @@ struct QueueJournal {
     std::vector<std::uint64_t> refused = {};  // by the target; their numbers in the backup
     // The ends of the batches after `confirmed`. The queue may confirm them after an interruption.
     std::deque<MessagePrefix> unconfirmed = {};
+
+    // Whether the queue was recreated since.
+    bool is_of_other_queue(const std::string& live_identity) const {
+        return !live_identity.empty() && !identity.empty() && live_identity != identity;
+    }
 };
 
 // Of what the journal is. Another restore needs another journal.
 struct RestoreIdentity {
-    std::string backup;
-    std::string source;         // the backup's node
+    std::string backup;         // empty for an import
+    std::string source;         // the backup's node, or the imported file
     std::string target;         // the broker's cluster
     std::string as;             // the new name of the one queue, if it has one
     std::string messages = {};  // which ones of it; empty: all
     bool operator==(const RestoreIdentity&) const = default;
+};
+
+// Describes the last attempt. Journals of version 1.0.0 have none.
+struct JournalContext {
+    std::string selector = {};  // see RestoreRequest
+    std::string pin_task = {};
+    std::vector<std::string> repositories = {};  // that hold its pins
+    std::string input_version = {};              // changes when an imported file does
 };
 
 class Journal {
@@ -81,17 +93,24 @@ public:
     // another restore writes it. Error damaged: that is no journal. Error failed: it cannot be
     // written.
     Journal(std::string path, const RestoreIdentity& identity);
-    // One without a file, for a restore that does not resume by position.
+    // Keeps its entries only in memory.
     Journal() = default;
-    ~Journal();
-    Journal(const Journal&) = delete;
-    Journal& operator=(const Journal&) = delete;
+    // Reads an existing journal of any user, without a lock. Changes stay in memory.
+    static Journal inspect(std::string path);
+    // The same with the lock, for remove().
+    static Journal claim(std::string path);
 
+    const RestoreIdentity& identity() const noexcept { return identity_; }
+    // When an earlier attempt last wrote it.
+    Timestamp modified() const noexcept { return modified_; }
+    bool is_own() const noexcept { return is_own_; }
     const std::string& path() const noexcept { return path_; }
     // Whether an earlier restore has written it.
     bool resumed() const noexcept { return resumed_; }
     // Whether anything was sent to a queue.
-    bool has_entries() const noexcept { return !entries_.empty(); }
+    bool has_entries() const noexcept { return !entries_.empty() || used_missing_; }
+    // The number of confirmed messages for each queue.
+    std::map<QueueName, std::uint64_t> progress() const;
     // What an earlier restore wrote of the queue; a new entry with a new transfer otherwise.
     QueueJournal find(const QueueName& queue, Destination kind = Destination::queue) const;
     // What an earlier restore delivered to the queue went with it: begins anew. As durable.
@@ -104,20 +123,40 @@ public:
     void write_period(const Period& period);
     const std::string& left_out() const noexcept { return left_out_; }
     void write_left_out(const std::string& reason);
+    const std::optional<JournalContext>& context() const noexcept { return context_; }
+    void write_context(const JournalContext& context);
+    // For --missing, whose positions are valid for only one attempt: hides the earlier entries, and
+    // stores no new ones. The earlier ones become invalid when the first message is sent.
+    void ignore_positions() noexcept { ignores_positions_ = true; }
+    // Whether such an attempt has sent a message.
+    bool used_missing() const noexcept { return used_missing_; }
     // Everything is delivered: the file goes.
     void remove();
 
 private:
-    void read(const RestoreIdentity& identity);
+    static Journal open_existing(std::string path, bool lock);
+    std::string open(int flags, bool lock);
+    void parse(std::string_view lines);
+    void parse_line(std::string_view text);
     void begin(const std::string& content, const std::string& header);
     void append(const std::string& line);
 
     std::string path_;
-    int fd_ = -1;
+    Descriptor file_;  // holds the lock
+    RestoreIdentity identity_;
+    Timestamp modified_;
+    bool is_own_ = true;
+    bool writable_ = false;
+    bool ignores_positions_ = false;
+    bool used_missing_ = false;
+    std::optional<JournalContext> context_;
     bool resumed_ = false;
     std::optional<Period> period_;
     std::string left_out_;
     std::map<std::pair<Destination, QueueName>, QueueJournal> entries_;
 };
+
+// The command that discards a journal, in backticks, for hints.
+std::string discard_command(const std::string& path);
 
 }  // namespace hot_backup

@@ -14,8 +14,7 @@ JournaledDelivery::JournaledDelivery(TransferTarget& target, Journal& journal, Q
       kind_(kind),
       listener_(listener) {
     begin();
-    if (transport_->deleted() || (!transport_->identity().empty() && !entry_.identity.empty() &&
-                                  transport_->identity() != entry_.identity)) {
+    if (transport_->deleted() || entry_.is_of_other_queue(transport_->identity())) {
         journal_.forget(queue_, kind_);
         transport_->end();
         begin();
@@ -60,7 +59,11 @@ void JournaledDelivery::run(MessageSource& messages, const std::string& source_n
         while (auto message = messages.next()) {
             listener_.adding(*message);
             advance(*message);
-            audit.add(*message);
+            // The audit's first count includes the messages that the queue accepted out of order.
+            if (const auto nth = current_.position - transport_->position();
+                nth == 1 || nth > 1 + transport_->ahead()) {
+                audit.add(*message);
+            }
             if (stream == nullptr) {
                 transport_->add(std::move(*message));
             } else if (stream->add(message->in_stream.value())) {
@@ -93,17 +96,29 @@ void JournaledDelivery::skip_delivered(MessageSource& messages, const std::strin
             advance(*message);
         }
         if (!message || (current_.position == entry_.confirmed && current_.sum != entry_.sum)) {
-            throw Error(ErrorCode::failed,
-                        source_name +
-                            " has different messages than in the first attempt, so the "
-                            "restore cannot resume",
-                        "Empty the target's queue, remove the journal " + journal_.path() +
-                            ", and start again.");
+            throw_source_changed(source_name);
         }
         if (current_.position % messages_between_polls == 0) {
             listener_.poll();
         }
     }
+}
+
+void JournaledDelivery::throw_source_changed(const std::string& source_name) const {
+    throw Error(
+        ErrorCode::failed,
+        source_name +
+            " has different messages than in the first attempt, so the delivery cannot resume",
+        "To start over, run " + discard_command(journal_.path()) +
+            ". The queue keeps what it has received: to avoid duplicates, restore with --missing, "
+            "or import with --from.");
+}
+
+bool JournaledDelivery::can_verify_source() const {
+    const auto position = transport_->position();
+    return transport_->ahead() == 0 &&
+           (position == entry_.confirmed ||
+            std::ranges::count(entry_.unconfirmed, position, &MessagePrefix::position) > 0);
 }
 
 void JournaledDelivery::advance(const Message& message) {
@@ -137,14 +152,15 @@ void JournaledDelivery::confirm(std::uint64_t position) {
     listener_.confirmed(position);
 }
 
-// If the target does not track deliveries, the journal records exactly where this attempt ended.
+// Records where this attempt ended, because the target may not remember it.
 void JournaledDelivery::record_failure() {
-    const auto extent = entry_.sent == 0 ? std::nullopt : transport_->settle();
-    if (!extent) {
+    if (entry_.sent == 0) {
         return;
     }
-    entry_.settled = extent->confirmed;
-    entry_.sent = extent->sent;
+    if (const auto extent = transport_->settle()) {
+        entry_.settled = extent->confirmed;
+        entry_.sent = extent->sent;
+    }
     if (transport_->deleted()) {
         journal_.forget(queue_, kind_);
     } else {

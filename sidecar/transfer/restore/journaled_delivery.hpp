@@ -42,6 +42,9 @@ public:
     const QueueJournal& entry() const { return entry_; }
     QueueDelivery& transport() const { return *transport_; }
 
+    // Whether run() would notice any change in the messages that it skips.
+    bool can_verify_source() const;
+
     // Delivers the messages and waits for their confirms. Every attempt must pass the same
     // messages, from the first one; errors call them `source_name`. With `stream`, they are sent as
     // chunks.
@@ -52,6 +55,7 @@ private:
     void begin();
     void record_doubt();
     void skip_delivered(MessageSource& messages, const std::string& source_name);
+    [[noreturn]] void throw_source_changed(const std::string& source_name) const;
     void advance(const Message& message);
     void record_batch(std::uint64_t end);
     void confirm(std::uint64_t position);

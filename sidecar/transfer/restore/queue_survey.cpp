@@ -17,8 +17,7 @@ void require_none_from_files(const TransferPlan& plan, const Journal& journal) {
             throw Error(ErrorCode::usage,
                         "the restore of " + describe(queue.move.to) +
                             " was started without --boot, which may change the message order",
-                        "Resume it without --boot. Or empty the queue, remove the journal " +
-                            journal.path() + ", and start again.");
+                        "Resume it without --boot, or add --missing.");
         }
     }
 }

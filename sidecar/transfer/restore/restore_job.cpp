@@ -5,6 +5,7 @@
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
 #include "sidecar/transfer/restore/audit_log.hpp"
+#include "sidecar/transfer/restore/earlier_delivery.hpp"
 #include "sidecar/transfer/restore/eviction.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
@@ -71,16 +72,18 @@ public:
           target_(environment.connect()),
           files_(backup_, [this](std::uint64_t) { poll_(); }),
           source_(make_source()),
-          gaps_(backup_, [this](const auto& text) { listener_.warning(text); }) {}
+          gaps_(backup_, warn_) {}
 
     RestoreResult run() {
         listener_.started(result_.origin, backup_, period_, target_->identity());
+        inspect_journal();
         make_plan();
         validate_request();
         listener_.planned(plan_);
         fail(plan_.uninterpretable);
         if (request_.dry_run) {
             survey();
+            check_earlier_attempts();
             listener_.predicted(plan_, predict());
             assess(estimate_from_statistics(backup_));
             restore_retained();
@@ -102,17 +105,15 @@ public:
 private:
     bool only_missing() const { return request_.non_empty == NonEmptyPolicy::only_missing; }
 
+    std::string target_cluster() const { return environment_.connect()->identity().cluster; }
+
     // A resumed restore reads the same backups, even if the period has gained new ones.
     std::optional<Period> choose_period() {
         if (!request_.period) {
             return std::nullopt;
         }
-        std::optional<Period> period;
-        const auto location = locate_journal(request_, repositories_.front(), {},
-                                             environment_.connect()->identity().cluster);
-        if (!request_.dry_run && !only_missing() && std::filesystem::exists(location.path)) {
-            period = Journal(location.path, location.identity).period();
-        }
+        auto period =
+            find_interrupted_period(request_, repositories_.front(), target_cluster(), warn_);
         if (!period) {
             period = environment_.choose_period();
         }
@@ -128,7 +129,10 @@ private:
                 repositories_.front(),
                 find_definitions(repositories_, *period_, scope_.selection, scope_.exclusion));
         }
-        auto origin = environment_.choose_backup();
+        const auto begun = find_interrupted_backup(
+            request_, repositories_.front(), [this] { return target_cluster(); }, warn_);
+        auto origin =
+            begun ? read_origin(repositories_.front(), *begun) : environment_.choose_backup();
         if (!request_.dry_run) {
             pins_.add_one(repositories_, origin.id);
         }
@@ -228,6 +232,13 @@ private:
                     "which messages " + describe(queue.move.to) +
                     " lacks is known only after a boot: the count includes all messages");
             }
+            if (const auto earlier = earlier_.find(queue.move.to);
+                earlier != earlier_.end() && expected.contains(queue.move.from)) {
+                auto& count = expected.at(queue.move.from);
+                count.messages -=
+                    std::min(count.messages, earlier->second.position + earlier->second.ahead);
+                count.estimated = count.estimated || !earlier->second.exact;
+            }
         }
         return expected;
     }
@@ -311,7 +322,7 @@ private:
             (queue.type == QueueType::stream && entry.sent > 0 && entry.stream.start_offset == 0)) {
             return {0};
         }
-        const auto delivered = entry.sent;
+        const auto delivered = queue.to_declare ? 0 : earlier_[queue.move.to].position;
         if (survey_.readable.contains(from)) {
             return {period_ ? std::nullopt : std::optional(survey_.readable.at(from).messages),
                     [this, &queue, delivered] { return measure(queue, delivered); }};
@@ -341,6 +352,69 @@ private:
                               target_->identity().cluster);
     }
 
+    // A dry run keeps this copy of the journal.
+    void inspect_journal() {
+        const auto location = journal_location();
+        auto journal = try_inspect_journal(location.path);
+        if (!journal || journal->identity() != location.identity || request_.definitions_only) {
+            return;
+        }
+        listener_.resuming(location.path);
+        if (journal->used_missing() && !only_missing()) {
+            request_.non_empty = NonEmptyPolicy::only_missing;
+            warn_(
+                "the interrupted restore used --missing, so this one does too. To append all "
+                "messages, first run " +
+                discard_command(location.path));
+        }
+        if (request_.dry_run && !only_missing()) {
+            journal_ = std::make_unique<Journal>(std::move(*journal));
+        }
+    }
+
+    void check_earlier_attempts() {
+        for (const auto& queue : plan_.queues) {
+            const auto& to = queue.move.to;
+            if (!journal_ || queue.to_declare) {
+                continue;
+            }
+            const auto earlier = earlier_[to] = find_earlier_delivery(*target_, *journal_, to);
+            if (earlier.messages() == 0 || queue.type == QueueType::stream) {
+                continue;
+            }
+            const auto finding =
+                check_earlier_delivery(to, earlier, target_->look_at_queues({to}).at(0),
+                                       count_absent(queue, earlier), warn_);
+            if (finding && request_.dry_run) {
+                warn_(*finding);
+            } else if (finding) {
+                fail({Error(ErrorCode::failed, *finding, absence_hint(*target_, *journal_))});
+            }
+        }
+    }
+
+    // New messages can hide a purge from the queue's length. Nothing: no comparison is possible.
+    std::optional<std::uint64_t> count_absent(const PlannedQueue& queue,
+                                              const EarlierDelivery& earlier) {
+        if (target_->plugin() == nullptr || !survey_.readable.contains(queue.move.from) ||
+            !journal_->find(queue.move.to).from_files) {
+            return std::nullopt;
+        }
+        try {
+            const auto reader = source_->open(queue.move.from, poll_);
+            ChosenMessages chosen(*reader, request_.messages, poll_);
+            FirstMessages delivered(chosen, earlier.position, poll_);
+            MissingMessages absent(delivered, live_messages(queue), poll_);
+            return count_remaining(absent);
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted || error.code() == ErrorCode::unreachable) {
+                throw;
+            }
+            warn_(std::string(error.what()) + "; only its length is checked for a purge");
+            return std::nullopt;
+        }
+    }
+
     // The journal of an interrupted restore must learn which queues are recreated.
     void restore_definitions() {
         if (const auto location = journal_location(); std::filesystem::exists(location.path)) {
@@ -353,21 +427,20 @@ private:
 
     void restore_with_journal() {
         remove_abandoned_scratch(request_.scratch);
-        if (only_missing()) {
-            // The live queue shows the progress of earlier attempts, so no file is needed.
-            journal_ = std::make_unique<Journal>();
-            restore_messages();
-            return;
-        }
         const auto location = journal_location();
-        journal_ = std::make_unique<Journal>(location.path, location.identity);
-        if (journal_->resumed()) {
-            listener_.resuming(location.path);
+        if (only_missing()) {
+            journal_ = std::make_unique<Journal>(
+                open_optional_journal(location.path, location.identity, warn_));
+            journal_->ignore_positions();
+        } else {
+            journal_ = std::make_unique<Journal>(location.path, location.identity);
         }
+        record_context(*journal_, request_, repositories_, location);
         try {
             restore_messages();
         } catch (...) {
-            if (!journal_->has_entries()) {
+            // A later backup may have the declared queues, but without their messages.
+            if (!journal_->resumed() && !changed_target_) {
                 journal_->remove();
             }
             throw;
@@ -385,6 +458,7 @@ private:
         if (request_.messages.regex) {
             try_regex();
         }
+        check_earlier_attempts();
         if (period_) {
             record_period();
         }
@@ -438,8 +512,7 @@ private:
         };
         if (!journal_->left_out().empty() && std::ranges::any_of(plan_.queues, is_done)) {
             fail({Error(ErrorCode::failed, "in an earlier run, " + journal_->left_out(),
-                        "When it can be read again, remove the journal " + journal_->path() +
-                            " and add --missing.")});
+                        "When it can be read again, add --missing.")});
         }
     }
 
@@ -474,6 +547,7 @@ private:
 
     void declare() {
         log_restore(*target_, backup_.id, plan_, request_);
+        changed_target_ = true;
         fail(declare_missing(plan_, *target_, journal_.get()));
         for (const auto& text : plan_.unverified_bindings) {
             listener_.warning(text);
@@ -540,24 +614,6 @@ private:
         }
         listener_.delivered(outcome);
         warn_of_caveats(outcome.move.from, outcome.caveats);
-        if (target_->plugin() == nullptr && outcome.earlier > 0 &&
-            outcome.type != QueueType::stream) {
-            warn_if_emptied(outcome);
-        }
-    }
-
-    // Over AMQP, only its length shows that a queue was purged or redeclared between two runs.
-    void warn_if_emptied(const QueueOutcome& outcome) {
-        for (const auto& queue : plan_.queues) {
-            if (queue.move.to == outcome.move.to && queue.there &&
-                queue.there->messages < outcome.earlier) {
-                listener_.warning(describe(queue.move.to) + " had only " +
-                                  std::to_string(queue.there->messages) + " of the " +
-                                  std::to_string(outcome.earlier) +
-                                  " messages of an earlier run left. If no consumer took the "
-                                  "others, restore them with --message");
-            }
-        }
     }
 
     void fail(const Failures& failures) {
@@ -565,10 +621,11 @@ private:
         result_.failures.insert(result_.failures.end(), failures.begin(), failures.end());
     }
 
-    const RestoreRequest& request_;
+    RestoreRequest request_;
     const RestoreEnvironment& environment_;
     const std::vector<Repository>& repositories_;
     RestoreListener& listener_;
+    WarningSink warn_ = [this](const std::string& text) { listener_.warning(text); };
     TransferRequest scope_;
     PinSet pins_;
     std::optional<Period> period_;
@@ -583,6 +640,8 @@ private:
     TransferPlan plan_;
     std::chrono::steady_clock::time_point planned_at_;
     std::unique_ptr<Journal> journal_;
+    std::map<QueueName, EarlierDelivery> earlier_;  // by target queue
+    bool changed_target_ = false;
     std::set<std::string> period_errors_;  // already reported
     std::string boot_failure_;
 };

@@ -15,8 +15,8 @@ namespace hot_backup {
 struct RestoreEnvironment {
     std::vector<Repository> repositories;  // the first has the backups, the others cluster parts
     std::function<std::unique_ptr<TransferTarget>()> connect;
-    std::function<BackupOrigin()> choose_backup;
-    std::function<Period()> choose_period;  // not called if a journal has the period
+    std::function<BackupOrigin()> choose_backup;  // not called if a journal has the backup
+    std::function<Period()> choose_period;        // not called if a journal has the period
     std::function<std::unique_ptr<BootedBackup>(const BackupSet&, const Poll&)> boot;
 };
 
@@ -32,8 +32,8 @@ public:
     // For a period, the backup provides the definitions.
     virtual void started(const BackupOrigin&, const BackupSet&, const std::optional<Period>&,
                          const NodeIdentity& /*target*/) {}
-    virtual void planned(const TransferPlan&) {}
     virtual void resuming(const std::string& /*journal*/) {}
+    virtual void planned(const TransferPlan&) {}
     virtual void appending_to(const PlannedQueue& /*non_empty*/) {}
     virtual bool confirm_append(const Poll&) { return false; }
     virtual void surveyed(const QueueSurvey&) {}

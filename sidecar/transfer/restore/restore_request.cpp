@@ -1,11 +1,49 @@
 #include "sidecar/transfer/restore/restore_request.hpp"
 
-#include "sidecar/base/checksum.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/pins.hpp"
 
 #include <filesystem>
 
 namespace hot_backup {
+namespace {
+
+std::string canonical_location(const Repository& repository) {
+    const Path& directory = repository.directory();
+    return is_in_store(directory) ? directory : std::filesystem::canonical(directory);
+}
+
+// The journals of this request, for any backup and target.
+std::vector<Journal> journals_of_request(const RestoreRequest& request,
+                                         const Repository& repository) {
+    std::vector<Journal> journals;
+    if (!request.journal) {
+        journals = list_journals(request.scratch);
+    } else if (auto named = try_inspect_journal(*request.journal)) {
+        journals.push_back(std::move(*named));
+    }
+    std::erase_if(journals, [&](const Journal& journal) {
+        BackupSet backup;
+        backup.id = journal.identity().backup;
+        return locate_journal(request, repository, backup, journal.identity().target).path !=
+               journal.path();
+    });
+    return journals;
+}
+
+// Why the request does not resume a journal; empty if it does.
+std::string resume_obstacle(const RestoreRequest& request, const Journal& journal) {
+    if (!journal.is_own()) {
+        return "belongs to another user";
+    }
+    // Version 1.0.0 did not record the selector.
+    if ((journal.context() ? journal.context()->selector : "latest") != request.selector) {
+        return "selected its backup differently";
+    }
+    return now() - journal.modified() > persistent_pin_lifetime ? "is more than 7 days old" : "";
+}
+
+}  // namespace
 
 TransferRequest RestoreRequest::full_scope() const {
     auto full = scope;
@@ -21,10 +59,7 @@ JournalLocation locate_journal(const RestoreRequest& request, const Repository& 
     const auto& scope = request.scope;
     const auto& period = request.period;
     const auto& [queues, vhosts, all] = scope.selection;
-    const Path& directory = repository.directory();
-    const auto location =
-        is_in_store(directory) ? directory : std::filesystem::canonical(directory);
-    Json key{cluster, scope.as.value_or(""), queues, vhosts, all, location.string()};
+    Json key{cluster, scope.as.value_or(""), queues, vhosts, all, canonical_location(repository)};
     if (scope.to_vhost) {
         key.push_back(*scope.to_vhost);
     }
@@ -40,12 +75,77 @@ JournalLocation locate_journal(const RestoreRequest& request, const Repository& 
     if (period) {
         key.push_back({{"period", period->text}, {"source", period->source}});
     }
-    const auto name = "rabbitmq-hot-backup-restore-" + (period ? "period" : backup.id) + "-" +
-                      checksum(to_line(key)).hex().substr(0, 16) + ".journal";
+    const auto name = journal_name("restore-" + (period ? "period" : backup.id), key);
     return {name,
             request.journal.value_or((request.scratch / name).string()),
             {period ? period->text : backup.id, period ? period->source : backup.name, cluster,
              scope.as.value_or(""), to_text(request.messages)}};
+}
+
+void record_context(Journal& journal, const RestoreRequest& request,
+                    const std::vector<Repository>& repositories, const JournalLocation& location) {
+    JournalContext context{request.selector, location.name};
+    for (const auto& repository : repositories) {
+        context.repositories.push_back(canonical_location(repository));
+    }
+    // An attempt by ID does not keep the original command from resuming.
+    if (context.selector.empty() && journal.context()) {
+        context.selector = journal.context()->selector;
+    }
+    journal.write_context(context);
+}
+
+std::optional<std::string> find_interrupted_backup(const RestoreRequest& request,
+                                                   const Repository& repository,
+                                                   const std::function<std::string()>& cluster,
+                                                   const WarningSink& warn) {
+    if (request.selector.empty() || request.definitions_only) {
+        return std::nullopt;
+    }
+    for (const auto& journal : journals_of_request(request, repository)) {
+        if (journal.identity().target != cluster()) {
+            continue;
+        }
+        const auto& id = journal.identity().backup;
+        const auto discard = discard_command(journal.path());
+        if (const auto obstacle = resume_obstacle(request, journal); !obstacle.empty()) {
+            warn("an interrupted restore of these queues from backup " + id + " " + obstacle +
+                 ", so it does not determine the backup. To abandon it, run " + discard);
+            continue;
+        }
+        if (!repository.has_backup(id)) {
+            throw Error(ErrorCode::not_found,
+                        "the interrupted restore cannot resume: its backup " + id + " was deleted",
+                        "Run " + discard + ", then restore another backup with --missing.");
+        }
+        warn("resuming from backup " + id +
+             ", which the interrupted restore began with. To use another backup, name its ID or "
+             "run " +
+             discard);
+        return id;
+    }
+    return std::nullopt;
+}
+
+std::optional<Period> find_interrupted_period(const RestoreRequest& request,
+                                              const Repository& repository,
+                                              const std::string& cluster, const WarningSink& warn) {
+    const auto journal = try_inspect_journal(locate_journal(request, repository, {}, cluster).path);
+    auto period = journal && journal->is_own() ? journal->period() : std::nullopt;
+    if (!period || request.non_empty != NonEmptyPolicy::only_missing) {
+        return period;
+    }
+    // --missing is the way to finish a restore that has lost a backup.
+    for (auto* ids : {&period->backups, &period->later}) {
+        std::erase_if(*ids, [&](const std::string& id) {
+            const bool deleted = !repository.has_backup(id);
+            if (deleted) {
+                warn("backup " + id + " of the interrupted restore was deleted, and is skipped");
+            }
+            return deleted;
+        });
+    }
+    return period->all_backups().empty() ? std::nullopt : period;
 }
 
 }  // namespace hot_backup

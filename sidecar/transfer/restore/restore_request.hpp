@@ -1,6 +1,7 @@
 // Restore request: describes a queue restore, and identifies the journal that resumes it.
 #pragma once
 
+#include "sidecar/transfer/restore/journal_directory.hpp"
 #include "sidecar/transfer/restore/transfer.hpp"
 
 namespace hot_backup {
@@ -32,6 +33,9 @@ struct RestoreRequest {
     Path scratch = {};             // the parent of sandboxes and journals
     std::optional<std::string> journal = {};  // overrides the journal's path
     bool allow_eviction = false;              // restore even if live messages would be dropped
+    // How the backup was chosen, as typed, if that may select another one later: "latest" or
+    // "--at 2 hours ago". Such a request resumes from the backup that it began with.
+    std::string selector = {};
 
     // `scope` with everything that it implies.
     TransferRequest full_scope() const;
@@ -47,5 +51,22 @@ struct JournalLocation {
 // `backup` is ignored for a period, whose journal must be found before a backup is chosen.
 JournalLocation locate_journal(const RestoreRequest& request, const Repository& repository,
                                const BackupSet& backup, const std::string& cluster);
+
+// Records the selector and the pins.
+void record_context(Journal& journal, const RestoreRequest& request,
+                    const std::vector<Repository>& repositories, const JournalLocation& location);
+
+// The backup of the interrupted restore that a request with a selector resumes, if there is one.
+// It warns of that, and of similar restores that are not resumed. `cluster` names the target, and
+// is called only if there is a candidate. Error not_found: that backup was deleted.
+std::optional<std::string> find_interrupted_backup(const RestoreRequest& request,
+                                                   const Repository& repository,
+                                                   const std::function<std::string()>& cluster,
+                                                   const WarningSink& warn);
+
+// The period of the interrupted restore that the request resumes, if there is one.
+std::optional<Period> find_interrupted_period(const RestoreRequest& request,
+                                              const Repository& repository,
+                                              const std::string& cluster, const WarningSink& warn);
 
 }  // namespace hot_backup

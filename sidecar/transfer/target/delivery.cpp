@@ -3,6 +3,7 @@
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
+#include "sidecar/transfer/target/live_definitions.hpp"
 #include "sidecar/transfer/target/live_stream.hpp"
 
 #include <algorithm>
@@ -29,6 +30,8 @@ constexpr auto answer_time = 60s;
 constexpr auto stall = 5min;
 // How often the target is asked whether it takes messages again.
 constexpr auto alarm_poll = 500ms;
+// RabbitMQ's default, for an older plugin that does not report the setting.
+constexpr std::uint64_t default_frame_max = 131072;
 
 }  // namespace
 
@@ -52,6 +55,14 @@ Delivery::Delivery(Broker& target, std::string transfer, QueueName queue, std::u
         forms_ = fields.texts("forms");
     }
     takes_received_ = fields.find("takes_received") != nullptr;
+    ahead_ = fields.optional_count("ahead").value_or(0);
+    size_limits_ = {fields.optional_count("frame_max").value_or(default_frame_max),
+                    fields.optional_count("max_message_size").value_or(0)};
+    const auto max_length = fields.optional_count("max_length");
+    const auto max_bytes = fields.optional_count("max_length_bytes");
+    if (max_length || max_bytes) {
+        capacity_ = Capacity{max_length.value_or(UINT64_MAX), max_bytes.value_or(UINT64_MAX)};
+    }
     note_marks(result);
 }
 
@@ -104,7 +115,29 @@ Term Delivery::choose_form(Message& message) {
     return layout;
 }
 
+// False: the queue may reject the message.
+bool Delivery::reserve(const Message& message) {
+    if (!capacity_) {
+        return true;
+    }
+    if (!free_) {
+        const auto used = look_at_queues(target_, {queue_}).at(0).value_or(Occupancy{});
+        free_ = Capacity{capacity_->messages - std::min(capacity_->messages, used.messages),
+                         capacity_->bytes - std::min(capacity_->bytes, used.bytes)};
+    }
+    const auto size =
+        std::max(message.body.size(), message.stored ? message.stored->bytes.size() : 0);
+    if (free_->messages == 0 || free_->bytes < size) {
+        free_.reset();
+        return false;
+    }
+    --free_->messages;
+    free_->bytes -= size;
+    return true;
+}
+
 void Delivery::add(Message message) {
+    const bool fits = reserve(message);
     auto form = choose_form(message);
     if (message.received && takes_received_) {
         // An initializer list would copy the properties.
@@ -113,6 +146,10 @@ void Delivery::add(Message message) {
         form = erlang::tuple(std::move(stamped));
     }
     append(std::move(message), std::move(form), overhead, 1);
+    if (!fits) {
+        // A later, smaller message must not overtake a rejected one.
+        await_confirms();
+    }
 }
 
 void Delivery::add(OutgoingChunk chunk) {
@@ -263,6 +300,26 @@ void Delivery::finish() {
 
 void Delivery::end() {
     target_.call("deliver_end", make_map(arguments()), answer_time);
+}
+
+std::optional<DeliveryStatus> read_delivery_status(Broker& target, const std::string& transfer,
+                                                   const QueueName& queue) {
+    try {
+        const auto result = target.call("deliver_status",
+                                        make_map({{"transfer", erlang::binary(transfer)},
+                                                  {"vhost", erlang::binary(queue.vhost)},
+                                                  {"queue", erlang::binary(queue.name)}}),
+                                        answer_time);
+        const MapFields fields("answer to deliver_status", result);
+        return DeliveryStatus{fields.text("identity"), fields.atom("deleted") == "true",
+                              fields.optional_count("position"),
+                              fields.optional_count("ahead").value_or(0)};
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::interrupted || error.code() == ErrorCode::unreachable) {
+            throw;
+        }
+        return std::nullopt;
+    }
 }
 
 void deliver_once(Broker& target, const QueueName& queue,

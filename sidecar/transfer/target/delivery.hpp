@@ -28,6 +28,7 @@ public:
 
     void add(Message message) override;
     void flush() override;
+    void await_confirms() override;
     void finish() override;
     void end() override;
 
@@ -35,8 +36,6 @@ public:
     bool accepts(std::string_view form) const;
     // Adds the next messages of a stream.
     void add(OutgoingChunk chunk);
-    // Sends what is left, and waits until everything is confirmed.
-    void await_confirms();
 
 private:
     using Clock = std::chrono::steady_clock;
@@ -47,6 +46,13 @@ private:
         std::vector<std::string> alarms;
     };
 
+    // Messages and bytes that a queue with overflow reject-publish accepts.
+    struct Capacity {
+        std::uint64_t messages = 0;
+        std::uint64_t bytes = 0;
+    };
+
+    bool reserve(const Message& message);
     std::vector<std::pair<std::string_view, erlang::Term>> arguments() const;
     erlang::Term choose_form(Message& message);
     void append(Message message, erlang::Term form, std::size_t form_size, std::uint64_t count);
@@ -72,7 +78,20 @@ private:
     std::uint64_t batch_messages_ = 0;  // a chunk has several
     std::size_t batch_bytes_ = 0;
     bool blocked_ = false;
+    std::optional<Capacity> capacity_;  // none: the queue has no such limit
+    std::optional<Capacity> free_;      // none: the queue must be counted
 };
+
+struct DeliveryStatus {
+    std::string identity;  // these are as in QueueDelivery
+    bool deleted = false;
+    std::optional<std::uint64_t> position = {};  // none: the target does not remember the delivery
+    std::uint64_t ahead = 0;
+};
+
+// Changes nothing. Returns nothing if the plugin is too old, or the delivery is still running.
+std::optional<DeliveryStatus> read_delivery_status(Broker& target, const std::string& transfer,
+                                                   const QueueName& queue);
 
 // Runs a delivery that is never resumed, and waits for its confirms. It ends the delivery after a
 // failure too, so that the session can lock the queue again.

@@ -35,6 +35,12 @@ struct DeliveryExtent {
     std::uint64_t sent = 0;
 };
 
+// What the broker accepts from a publisher, in bytes. 0: unlimited or unknown.
+struct MessageSizeLimits {
+    std::uint64_t frame_max = 0;
+    std::uint64_t max_message_size = 0;
+};
+
 class QueueDelivery {
 public:
     virtual ~QueueDelivery() = default;
@@ -51,6 +57,10 @@ public:
     bool remembered() const noexcept { return remembered_; }
     // So many messages from the position on the queue was given and has not confirmed.
     std::uint64_t uncertain() const noexcept { return uncertain_; }
+    // Messages after the position that the queue has already. The target skips them.
+    std::uint64_t ahead() const noexcept { return ahead_; }
+    // The limits that this delivery bypasses.
+    const MessageSizeLimits& size_limits() const noexcept { return size_limits_; }
     // Messages whose stored form the target did not take: it got their AMQP 0-9-1 view.
     std::uint64_t converted() const noexcept { return converted_; }
     // Messages of which a header or the user_id had to get another name.
@@ -62,6 +72,8 @@ public:
     virtual void add(Message message) = 0;
     // Sends what waits for its batch to be full.
     virtual void flush() = 0;
+    // The same, and waits until everything is confirmed.
+    virtual void await_confirms() = 0;
     // Sends what is left, waits until everything is confirmed and ends the delivery.
     virtual void finish() = 0;
     // Ends the delivery: the target forgets it.
@@ -77,6 +89,8 @@ protected:
     std::uint64_t first_ = 0;
     bool remembered_ = false;
     std::uint64_t uncertain_ = 0;
+    std::uint64_t ahead_ = 0;
+    MessageSizeLimits size_limits_;
     std::uint64_t converted_ = 0;
     std::uint64_t renamed_ = 0;
 };

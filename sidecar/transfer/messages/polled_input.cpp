@@ -1,4 +1,4 @@
-#include "sidecar/cli/transfer/polled_input.hpp"
+#include "sidecar/transfer/messages/polled_input.hpp"
 
 #include "sidecar/base/error.hpp"
 
