@@ -6,10 +6,23 @@
 -export([usage/0, usage_additional/0, description/0, help_section/0, scopes/0, switches/0,
          merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
+-spec extra_options() -> [{Key :: atom(), boolean | string, Usage :: binary(), Help :: binary()}].
+%% Keys of rabbit_hot_backup_restore_options that version 1.0.0 of the plugin would ignore.
+extra_options() ->
+    [{allow_eviction, boolean, <<"--allow-eviction">>,
+      <<"restore even if the queue's limits would drop live messages">>},
+     {keep_dead_lettering, boolean, <<"--keep-dead-lettering">>,
+      <<"with --as: keep the dead lettering, TTL and length limits">>},
+     {messages_only, boolean, <<"--messages-only">>, <<"declare nothing">>},
+     {exclude_queues, string, <<"--exclude-queues <pattern>">>,
+      <<"skip the queues that match this one pattern">>}].
+
 -spec usage() -> binary().
 usage() ->
-    <<"restore_queue [--vhost <vhost>] <queue> [--backup <id> | --at <time>] [--missing | --append] "
-      "[--as <name>] [--source <node>] [--no-wait]">>.
+    iolist_to_binary(
+      ["restore_queue [--vhost <vhost>] <queue> [--backup <id> | --at <time>] [--missing | --append] "
+       "[--as <name>] [--source <node>] [--no-wait]"
+       | [[" [", Usage, "]"] || {_, _, Usage, _} <- extra_options()]]).
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
@@ -20,7 +33,8 @@ usage_additional() ->
      {<<"--append">>, <<"restore all messages even if the queue is not empty">>},
      {<<"--as <name>">>, <<"restore into a queue with another name, without bindings">>},
      {<<"--source <node>">>, <<"use a backup of another broker">>},
-     {<<"--no-wait">>, <<"return as soon as the restore has started">>}].
+     {<<"--no-wait">>, <<"return as soon as the restore has started">>}
+     | [{Usage, Help} || {_, _, Usage, Help} <- extra_options()]].
 
 -spec description() -> binary().
 description() ->
@@ -37,7 +51,7 @@ scopes() ->
 -spec switches() -> [{atom(), atom()}].
 switches() ->
     [{wait, boolean}, {backup, string}, {at, string}, {missing, boolean}, {append, boolean},
-     {as, string}, {source, string}].
+     {as, string}, {source, string} | [{Key, Type} || {Key, Type, _, _} <- extra_options()]].
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 merge_defaults(Arguments, Options) ->
@@ -58,11 +72,20 @@ banner([Queue], #{vhost := VHost}) ->
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
 %% Nobody can be asked about a queue that has messages, so that takes an option.
 run([Queue], #{vhost := VHost, backup := Backup, missing := Missing, append := Append} = Options) ->
-    Selection = (maps:with([at, as, source, missing], Options))#{
+    Extra = [Key || {Key, _, _, _} <- extra_options(), is_map_key(Key, Options)],
+    Selection = (maps:with([at, as, source, missing | Extra], Options))#{
                   queues => [queue_argument(VHost, Queue)],
                   if_empty => not (Missing orelse Append)},
-    rabbit_hot_backup_cli:start(Options, start_restore,
-                                [Backup, Selection, rabbit_hot_backup_cli:actor()]).
+    case Extra =/= [] andalso rabbit_hot_backup_cli:call(Options, code, which,
+                                                         [rabbit_hot_backup_restore_options]) of
+        {answer, non_existing} ->
+            rabbit_hot_backup_cli:failure(rabbit_hot_backup_protocol:error(
+                unsupported, "the node does not support the option ~ts", [hd(Extra)],
+                "Enable or upgrade the plugin rabbitmq_hot_backup there."));
+        _ ->
+            rabbit_hot_backup_cli:start(Options, start_restore,
+                                        [Backup, Selection, rabbit_hot_backup_cli:actor()])
+    end.
 
 -spec queue_argument(VHost :: binary(), Pattern :: binary()) -> binary().
 %% See sidecar/transfer/source/queue_argument.hpp. The backup may lack the queue, and then even a

@@ -186,7 +186,7 @@ var actions = {
         return plan_ticked(page);
     },
     plan_found: function() {
-        return plan_messages(page, {grep: page.question.grep});
+        return plan_messages(page, Object.assign({}, page.filter));
     },
     sort: function(heading) {
         sort_listing(page.listings[heading.getAttribute('data-listing')],

@@ -13,6 +13,7 @@ var page_words = [
     [/exceeded max_pause\b/g, 'exceeded the maximum pause'],
     [/ \((?:--)?rate[-_]limit\)/g, ' ("Rate limit" under Settings)'],
     [/use --transient(?: or set hot_backup\.transient_messages = true)?/, 'set "Transient messages" to "include" under Settings'],
+    [/--allow-eviction accepts/, '"Allow eviction" in the dry run accepts'],
     [/ with --new-repository: .*$/, '.'],
     [/, or pass --allow-missing \S+ to /g, ', or '],
     [/`show ID --all` lists the queues\. .*$/, 'The page of the backup lists its queues.'],

@@ -35,6 +35,7 @@ function finding_text(finding) {
     case 'left_out':
         return queue_text(finding) + ' is skipped: ' + finding.reason;
     case 'changed':
+    case 'eviction':
     case 'short_lived':
         return queue_text(finding) + ': ' + finding.reason;
     case 'definition':
@@ -135,6 +136,15 @@ function presence_text(queue) {
         fmt_plural(queue.present_consumers, 'consumer', 'consumers');
 }
 
+// The warnings of a dry run or a job, without those that repeat a listed finding.
+function other_warnings(report) {
+    var plan = plan_of(report.findings || []);
+    var listed = plan.left_out.concat(plan.changed, plan.short_lived);
+    return ((report.result || {}).warnings || []).filter(function(warning) {
+        return !listed.some(function(finding) { return warning.endsWith(': ' + finding.reason); });
+    });
+}
+
 // What a dry run says, sorted by what it means.
 function plan_of(lines) {
     function of_state(state) {
@@ -148,7 +158,8 @@ function plan_of(lines) {
     return {queues: of_type('queue'), left_out: of_type('left_out'), changed: of_type('changed'),
             short_lived: of_type('short_lived'), delayed: of_type('delayed'),
             missing: of_state('missing'), differing: of_state('differs'),
-            withheld: of_state('withheld')};
+            withheld: of_state('withheld'),
+            evicts: of_type('eviction').some(function(queue) { return queue.present_messages > 0; })};
 }
 
 // Why a backup outlives a pruning.

@@ -69,7 +69,7 @@ function queue_section_view(section) {
             plan: section.plan, selection: section.selection,
             // Its total is from the statistics, and may contradict the queue's exact count.
             source: Object.assign({}, section.source, {messages: undefined}),
-            duplicates: section.duplicates, job: job,
+            duplicates: section.duplicates, evict: section.evict, job: job,
             busy: job !== undefined && job.ok && !is_over(job.body)};
 }
 

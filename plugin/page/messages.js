@@ -1,8 +1,12 @@
 // The page that looks into a queue of a backup, and restores some of its messages.
 
 function open_messages(id, vhost, queue) {
-    open_page('messages', {id: id, vhost: vhost, queue: queue, ticked: []}, load_messages);
-    if (user_administrator) ask_for_messages(page, {queue: queue_argument(vhost, queue), from: 1, grep: ''});
+    open_page('messages', {id: id, vhost: vhost, queue: queue, filter: {}, ticked: []}, load_messages);
+    if (user_administrator) ask_for_messages(page, question_from(page, 1));
+}
+
+function question_from(look, from) {
+    return Object.assign({queue: queue_argument(look.vhost, look.queue), from: from}, look.filter);
 }
 
 function load_messages(look) {
@@ -13,7 +17,7 @@ function load_messages(look) {
             id: look.id, vhost: look.vhost, queue: look.queue, question: look.question,
             answer: look.answer, ticked: look.ticked,
             plan: look.plan, selection: look.selection, target: look.target, job: answers.job,
-            source: look.source
+            source: look.source, duplicates: look.duplicates, evict: look.evict
         });
     });
 }
@@ -40,10 +44,8 @@ function look_from(look, from) {
         show_error({message: 'invalid message number "' + first + '"', hint: 'Messages are numbered from 1.'});
         return;
     }
-    ask_for_messages(look, {
-        queue: look.question.queue, from: Number(first),
-        grep: from ? look.question.grep : document.getElementById('hb-grep').value
-    });
+    if (!from) look.filter = read_filter();
+    ask_for_messages(look, question_from(look, Number(first)));
 }
 
 function plan_ticked(look) {
@@ -116,7 +118,7 @@ function listen_to_messages() {
         forget_plan(page);
         refresh();
     });
-    $(document).on('keydown', '#hb-grep, #hb-from', function(event) {
+    $(document).on('keydown', 'input[data-filter], #hb-from', function(event) {
         if (event.key === 'Enter') document.getElementById('hb-look').click();
     });
 }

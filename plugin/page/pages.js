@@ -30,8 +30,10 @@ function load_page(loaded, draw) {
         loaded.answered = Math.max(loaded.answered || 0, number);
         loaded.loaded_at = Date.now();
         if (is_shown(loaded) && loaded.answered === number) {
+            // A refresh may overtake the first load. It must not keep the previous page's form.
+            var is_new = loaded.view === undefined && !loaded.redraw;
             loaded.view = view;
-            draw(loaded);
+            (is_new ? draw_page : draw)(loaded);
         }
     });
 }

@@ -35,7 +35,7 @@ function load_restore(restore) {
             vhost: restore.vhost, which: restore.which, chosen: restore.chosen,
             backup: answers[1], queues: answers[2], listings: restore.listings,
             plan: restore.plan, selection: restore.selection, target: restore.target,
-            source: restore.source, duplicates: restore.duplicates,
+            source: restore.source, duplicates: restore.duplicates, evict: restore.evict,
             job: answers[0].job
         });
     });
@@ -128,12 +128,38 @@ function plan_selection(restore, selection) {
     restore.plan = undefined;
     restore.job = undefined;
     restore.duplicates = false;
-    return send('POST', source_path(restore, '/restore/plan'), selection).then(function(answer) {
-        if (!answer.ok) return;
-        restore.plan = answer.body.findings;
-        restore.selection = selection;
-        restore.source = answer.body.result.source;
+    restore.evict = false;
+    return dry_run(restore, selection).then(function(all) {
+        if (!all) return undefined;
+        // The missing messages alone may fit into a queue that all of them would overflow.
+        var compare = all.evicts && present_messages(all.queues, selection) > 0;
+        return Promise.resolve(compare && dry_run(restore, selection, {missing: true})).then(function(missing) {
+            restore.plan = {all: all, missing: missing || all};
+            restore.selection = selection;
+            restore.source = all.source;
+        });
     });
+}
+
+// Undefined after a complaint. A dry run that refuses an eviction is repeated, to get its plan.
+function dry_run(restore, selection, options) {
+    var body = Object.assign({}, selection, options);
+    return request('POST', source_path(restore, '/restore/plan'), body).then(function(answer) {
+        if (!answer.ok && !body.allow_eviction && /--allow-eviction/.test(answer.error.message)) {
+            return dry_run(restore, body, {allow_eviction: true});
+        }
+        if (!answer.ok) {
+            show_error(answer.error);
+            return undefined;
+        }
+        hide_popup_warn();
+        return Object.assign(plan_of(answer.body.findings),
+                             {source: answer.body.result.source, warnings: other_warnings(answer.body)});
+    });
+}
+
+function shown_plan(restore) {
+    return restore.duplicates ? restore.plan.all : restore.plan.missing;
 }
 
 // Which messages a queue of the plan is to get.
@@ -141,7 +167,7 @@ function planned_text(queue, selection) {
     if (selection.messages) {
         return fmt_plural(selection.messages.split(',').length, 'message', 'messages');
     }
-    if (selection.grep) return 'all messages containing "' + selection.grep + '"';
+    if (filter_criteria(selection).length > 0) return 'all matching messages';
     return is_number(queue.expected_messages) ?
         (queue.estimated ? 'about ' : '') + fmt_plural(queue.expected_messages, 'message', 'messages') :
         'an unknown number of messages';
@@ -157,7 +183,8 @@ function present_messages(queues, selection) {
 // Exactly what was planned, whatever is in the form by now.
 function start_restore(restore) {
     var selection = Object.assign({}, restore.selection);
-    var present = present_messages(plan_of(restore.plan).queues, selection);
+    if (restore.evict) selection.allow_eviction = true;
+    var present = present_messages(shown_plan(restore).queues, selection);
     if (present > 0 && !restore.duplicates) {
         selection.missing = true;
     } else if (present > 0 && !confirm(fmt_plural(present, 'message is', 'messages are') +
@@ -175,7 +202,7 @@ function start_restore(restore) {
 
 // The queue that all goes into, where it is one.
 function only_target(restore) {
-    var queues = plan_of(restore.plan).queues;
+    var queues = shown_plan(restore).queues;
     return queues.length === 1 ? queues[0] : undefined;
 }
 
@@ -195,6 +222,12 @@ function listen_to_restore() {
     });
     $(document).on('change', '#hb-missing', function() {
         page.duplicates = !this.checked;
+        page.evict = false;
+        this.blur();
+        refresh();
+    });
+    $(document).on('change', '#hb-evict', function() {
+        page.evict = this.checked;
     });
     // Who names a virtual host wants that one.
     $(document).on('input', '#hb-vhost, #hb-pattern', function() {

@@ -166,9 +166,10 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
 }
 
 std::optional<std::string> quote_reusable_options(const CLI::App& restore) {
+    // An eviction that was accepted for one backup is not accepted for another.
     static const std::set<std::string> replaced{
-        "ID",         "--at",      "--queue",   "--vhost", "--all",       "--missing",
-        "--if-empty", "--journal", "--dry-run", "--json",  "--was-latest"};
+        "ID",         "--at",      "--queue",   "--vhost", "--all",        "--missing",
+        "--if-empty", "--journal", "--dry-run", "--json",  "--was-latest", "--allow-eviction"};
     // Numbers belong to one backup, and the command may contain the password.
     static const std::set<std::string> obstacles{"--message", "--password-command"};
     const auto conflicts = restore.get_option("--missing")->get_excludes();

@@ -83,6 +83,7 @@ TEST_CASE("rabbitmqctl restores only from the vhost that it was given") {
     Tenant outer("mall");
     Tenant inner("mall/eu");
     outer.fill("eu/refunds", {"outer"});
+    outer.fill("eu/skipped", {"occupied"});
     inner.fill("refunds", {"inner"});
     inner.fill("returns", {});
     const auto client = administrator(managed_broker());
@@ -90,14 +91,25 @@ TEST_CASE("rabbitmqctl restores only from the vhost that it was given") {
     outer.purge_queue("eu/refunds");
     inner.purge_queue("refunds");
 
-    CHECK(restore_queue({"--vhost", "mall", "eu/refunds"}).exit_code == 0);
+    CHECK(restore_queue({"--vhost", "mall", "eu/*", "--exclude-queues", "*skipped",
+                         "--messages-only", "--allow-eviction"})
+              .exit_code == 0);
     CHECK(outer.get("eu/refunds") == "outer");
     CHECK_FALSE(inner.get("refunds"));
     CHECK_THAT(settled_log(managed_broker()), Contains("user 'rmq-cli': restore backup " + id +
                                                        ", queue 'eu/refunds' in vhost 'mall'"));
 
     const auto plan = "/backups/" + id + "/restore/plan";
-    CHECK(call(client, "POST", plan, 200, {{"queues", {"mall[/]*"}}})["result"]["queues"] == 1);
+    CHECK(call(client, "POST", plan, 200, {{"queues", {"mall[/]*"}}})["result"]["queues"] == 2);
+    CHECK(call(client, "POST", plan, 200,
+               {{"queues", {"mall[/]eu/refunds"}},
+                {"as", "copy"},
+                {"keep_dead_lettering", true}})["result"]["queues"] == 1);
+    CHECK(call(client, "POST", plan, 200,
+               {{"queues", {"mall/*"}},
+                {"exclude_vhosts", {"mall/eu"}},
+                {"exclude_queues", {"mall/eu[/]refunds"}},
+                {"hold_links", true}})["result"]["queues"] == 2);
     call(client, "POST", plan, 400, {{"queues", {"mall[/]eu/returns"}}});
 }
 
@@ -113,7 +125,8 @@ TEST_CASE("a restore from after the accident prints the command for the last bac
 
     for (const std::string queue : {"it's/purged", "deleted"}) {
         const auto result = shell(
-            "rabbitmq-hot-backup restore latest --grep wanted --if-empty --permissions --vhost "
+            "rabbitmq-hot-backup restore latest --grep wanted --if-empty --allow-eviction "
+            "--permissions --vhost "
             "late --queue \"" +
             queue + '"');
         const auto& text = result.error_output;
@@ -122,6 +135,7 @@ TEST_CASE("a restore from after the accident prints the command for the last bac
         const auto start = text.find("rabbitmq-hot-backup restore " + before);
         REQUIRE(start != std::string::npos);
         const auto command = text.substr(start, text.find('\n', start) - start);
+        CHECK_THAT(command, !Contains("--allow-eviction"));
         CHECK(shell(command + " && " + command).exit_code == 0);
         CHECK(tenant.get(queue) == "wanted");
         CHECK_FALSE(tenant.get(queue));
@@ -150,6 +164,42 @@ TEST_CASE("a failed restore of latest resumes from its backup, by the API and ra
     CHECK(tenant.get("q") == "one");
     CHECK(tenant.get("q") == "two");
     tenant.delete_queue("q");
+}
+
+TEST_CASE("browsing and restoring over HTTP share the message filter") {
+    Tenant tenant("sieve");
+    tenant.declare_queue("q");
+    for (const std::string id : {"a", "-b", "[c,d]"}) {
+        tenant.send("", "q", "body " + id, {.headers = {{"order", {"o" + id}}}, .message_id = id});
+        REQUIRE(tenant.next_event(std::chrono::seconds(30)));
+    }
+    const auto client = administrator(managed_broker());
+    const auto path = "/backups/" + make_backup(client);
+    const auto with = [](Json filter, const Json& fields) {
+        filter.update(fields);
+        return filter;
+    };
+    const Json browse{{"queue", "sieve/q"}};
+    const Json restore{{"queues", {"sieve/q"}}, {"as", "found"}};
+    for (const auto& filter : Json::parse(R"([
+             {"grep": "^BODY -", "regex": true, "ignore_case": true, "routing_key": "#"},
+             {"header": ["order=o-b"], "property": ["message_id=-b"]},
+             {"skip_ids": ["a", "[c,d]"]},
+             {"only_ids": ["o-b"], "match_by": "header:order"}])")) {
+        INFO(filter);
+        CHECK(call(client, "POST", path + "/messages", 200, with(filter, browse))["messages"]
+                  .size() == 1);
+        REQUIRE(run_job(client, path + "/restore", with(filter, restore))["result"]["messages"] ==
+                1);
+        CHECK(tenant.get("found") == "body -b");
+    }
+    CHECK(run_job(client, path + "/restore",
+                  with({{"routing_key", ""}}, restore))["result"]["messages"] == 0);
+    for (const auto& ids :
+         {Json::array(), Json("ids.txt"), Json::array({std::string(200'000, 'x')})}) {
+        call(client, "POST", path + "/messages", 400, with({{"only_ids", ids}}, browse));
+        call(client, "POST", path + "/restore", 400, with({{"only_ids", ids}}, restore));
+    }
 }
 
 TEST_CASE("the filter of the list finds tags and times") {

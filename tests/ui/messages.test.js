@@ -20,6 +20,7 @@ before(async () => {
             properties: {headers: {[markup]: 'x', attempt: 7, route: {hops: [1, 'two']}}, timestamp: 1795332761}, routing_key: 'odd', payload, payload_encoding
         });
     }
+    await broker.addQueue('/', 'short/line', 3);
     await add_queue_that_needs_boot();
     backup = await broker.backUp();
     await broker.api('DELETE', '/queues/%2F/orders/contents');
@@ -49,6 +50,11 @@ async function add_queue_that_needs_boot() {
                       "ra_directory:uid_of(quorum_queues, '%2F_twice'))), " +
                       'ok = file:make_dir(Own ++ "X"), ' +
                       '{ok, _} = file:copy(Own ++ "/config", Own ++ "X/config").');
+}
+
+async function screenshot(name) {
+    const directory = process.env.HOT_BACKUP_SCREENSHOTS;
+    if (directory) await admin.page.screenshot({path: `${directory}/${name}.png`});
 }
 
 function readers() {
@@ -86,12 +92,11 @@ test('whatever a message holds is shown as text', async () => {
     assert_no_complaints(admin);
 });
 
-test('typed values are readable, and the search says that it is case-sensitive', async () => {
+test('typed values are readable, and the search is case-sensitive by default', async () => {
     const properties = await admin.text('.hb-messages pre');
     assert.match(properties, /^ {2}attempt: 7 \(int64\)$/m);
     assert.match(properties, /^ {2}route: \{hops: \[1 \(int64\), "two"\]\}$/m);
     assert.match(properties, /^timestamp: 1795332761 \(2026-11-22 07:32:41 UTC\)$/m);
-    await admin.see('The search is case-sensitive.');
     await admin.page.fill('#hb-grep', 'ONERROR');
     await admin.button('look').first().click();
     await admin.see('... no matching messages ...');
@@ -125,9 +130,7 @@ test('messages that are ticked on several pages come back, and those that a text
 
     await admin.button('plan_ticked').click();
     await admin.see(/2 messages\s+into classic queue/);
-    if (process.env.HOT_BACKUP_SCREENSHOTS) {
-        await admin.page.screenshot({path: `${process.env.HOT_BACKUP_SCREENSHOTS}/ui-messages.png`});
-    }
+    await screenshot('ui-messages');
     await admin.button('restore').click();
     await admin.outcome('restore', 'done').getByText(/2 messages delivered/).waitFor();
     assert.deepEqual(await take('orders'), ['message 2', 'message 21']);
@@ -139,6 +142,65 @@ test('messages that are ticked on several pages come back, and those that a text
     await admin.outcome('restore', 'done').getByText(/6 messages delivered/).waitFor();
     assert.deepEqual(await take('found'), [4, 40, 41, 42, 43, 44].map(n => `message ${n}`));
     assert_no_complaints(admin);
+});
+
+test('filter: what it finds is what is restored', async () => {
+    await admin.visit(`#/hot-backup/backups/${backup}/messages/%2F/odd`);
+    await admin.see('base64: AP8B');
+    await admin.page.getByText('More filters').click();
+    await admin.page.fill('#hb-grep', 'ONERROR=.*>$');
+    await admin.page.check('[data-filter=regex]');
+    await admin.page.check('[data-filter=ignore_case]');
+    await admin.page.fill('[data-filter=header]', 'attempt=8\n');
+    await admin.page.click('#hb-look');
+    await admin.see('... no matching messages ...');
+    await admin.page.fill('#hb-grep', '');
+    await admin.page.uncheck('[data-filter=regex]');
+    await admin.page.fill('[data-filter=header]', 'attempt=7');
+    await admin.page.fill('[data-filter=routing_key]', 'ODD.#');
+    await admin.page.click('#hb-look');
+    await admin.see('base64: AP8B');
+    await admin.page.fill('#hb-messages-as', 'filtered');
+    await admin.button('plan_found').click();
+    await admin.see(/all matching messages\s+into quorum queue/);
+    const starting = admin.page.waitForRequest(/\/restore$/);
+    await admin.button('restore').click();
+    assert.deepEqual((await starting).postDataJSON(), {
+        queues: ['//odd'], as: 'filtered', header: ['attempt=7'], routing_key: 'ODD.#', ignore_case: true
+    });
+    await admin.outcome('restore', 'done').getByText(/2 messages delivered/).waitFor();
+    assert_no_complaints(admin);
+});
+
+test('the plan warns of an eviction, which the user can allow', async () => {
+    await broker.api('DELETE', '/queues/%2F/short%2Fline');
+    await broker.api('PUT', '/queues/%2F/short%2Fline', {durable: true, arguments: {'x-max-length': 3}});
+    await broker.api('POST', '/exchanges/%2F/amq.default/publish', {
+        properties: {delivery_mode: 2}, routing_key: 'short/line', payload: 'live', payload_encoding: 'string'
+    });
+    await admin.visit(`#/hot-backup/backups/${backup}/messages/%2F/short%2Fline`);
+    await admin.see('message 2');
+    for (const number of [1, 2, 3]) await admin.page.check(`[data-message="${number}"]`);
+    await admin.button('plan_ticked').click();
+    await admin.see(/Warning: .*drop live messages/);
+    await admin.page.check('#hb-evict');
+    await screenshot('ui-eviction');
+    await admin.button('restore').click();
+    await admin.outcome('restore', 'done').waitFor();
+    assert.deepEqual(await take('short%2Fline'), ['message 0', 'message 1', 'message 2']);
+    assert_no_complaints(admin, /500/);
+});
+
+test('filter: the list finds a backup by its displayed time', async () => {
+    const abroad = await Session.open(browser, broker, 'administrator', undefined, {timezoneId: 'Asia/Kolkata'});
+    await abroad.visit('#/hot-backup');
+    const time = await abroad.text(`tr[data-backup="${backup}"] a`);
+    const filter = abroad.page.locator('[data-control=filter][data-listing=backups]');
+    const answer = abroad.page.waitForResponse(/utc_offset=330/);
+    await filter.fill(time);
+    await filter.press('Enter');
+    assert.ok((await (await answer).json()).items.some(item => item.backup === backup));
+    await abroad.context.close();
 });
 
 test('the page says why a broker was booted, and what that does not give', async () => {

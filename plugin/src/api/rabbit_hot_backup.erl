@@ -173,7 +173,7 @@ start_restore(Backup, Selection, Actor) ->
           {ok, [rabbit_hot_backup_program:object()]} | {error, error()}.
 %% What start_restore/3 would do: the objects that a dry run prints.
 plan_restore(Backup, Selection) ->
-    case rabbit_hot_backup_program:check_id(Backup) of
+    case check_request(Backup, Selection) of
         ok -> rabbit_hot_backup_program:run(
                 restore_arguments(Backup, Selection)
                 ++ ["--repository", repository(Selection), "--dry-run"], ?PLAN);
@@ -185,13 +185,20 @@ plan_restore(Backup, Selection) ->
 start_task(Kind, Selection, Backup, Actor, Arguments) ->
     Repository = repository(Selection),
     Order = #{kind => Kind, backup => Backup, actor => Actor, repository => Repository},
-    Started = case rabbit_hot_backup_program:check_id(Backup) of
+    Started = case check_request(Backup, Selection) of
                   ok -> rabbit_hot_backup_task:start(Order, Arguments ++ ["--repository", Repository]);
                   {error, Error} -> {error, Error}
               end,
     Details = [{backup, Backup} | [{repository, Repository} || Repository =/= repository(#{})]]
         ++ [{options, rabbit_hot_backup_restore_options:describe(Selection)} || Kind =:= restore],
     rabbit_hot_backup_audit:record(Kind, Actor, maps:from_list(Details), Started).
+
+-spec check_request(Backup :: binary(), selection()) -> ok | {error, error()}.
+check_request(Backup, Selection) ->
+    case rabbit_hot_backup_program:check_id(Backup) of
+        ok -> rabbit_hot_backup_restore_options:check_filter(Selection);
+        {error, Error} -> {error, Error}
+    end.
 
 -spec restore_arguments(binary(), selection()) -> [iodata()].
 restore_arguments(Backup, Selection) ->
@@ -275,7 +282,7 @@ download(Backup, Actor) ->
                rabbit_hot_backup_jobs:actor()) -> rabbit_hot_backup_message_browser:answer().
 %% A page of the messages that a queue has in a backup.
 messages(Backup, #{queue := Queue} = Question, Actor) ->
-    Answer = case rabbit_hot_backup_program:check_id(Backup) of
+    Answer = case check_request(Backup, Question) of
                  ok -> rabbit_hot_backup_message_browser:look(Backup, Question);
                  {error, Error} -> {error, Error}
              end,

@@ -2,7 +2,7 @@
 %% program its arguments. No option names a file.
 -module(rabbit_hot_backup_restore_options).
 
--export([types/0, filter_types/0, arguments/1, describe/1]).
+-export([types/0, filter_types/0, check_filter/1, arguments/1, describe/1]).
 
 -export_type([selection/0]).
 
@@ -11,6 +11,9 @@
 -type selection() :: #{atom() => value()}.
 
 -type row() :: {Key :: atom(), Type :: atom(), Option :: string()}.
+
+%% A filter for browsing is one argument of the program, which Linux limits to 128 KiB.
+-define(LARGEST_FILTER, 100000).
 
 -spec scope() -> [row()].
 %% The target comes first and the lists last, because the audit log truncates the options.
@@ -28,15 +31,29 @@ scope() ->
      {if_empty, boolean, "--if-empty"},
      {missing, boolean, "--missing"},
      {definitions_only, boolean, "--definitions-only"},
+     {messages_only, boolean, "--messages-only"},
+     {allow_eviction, boolean, "--allow-eviction"},
+     {keep_dead_lettering, boolean, "--keep-dead-lettering"},
+     {hold_links, boolean, "--hold-links"},
      {rate_limit, size, "--rate-limit"},
      {vhosts, texts, "--vhost"},
      {queues, texts, "--queue"},
+     {exclude_vhosts, texts, "--exclude-vhost"},
+     {exclude_queues, texts, "--exclude-queue"},
      {messages, text, "--message"}].
 
 -spec filter() -> [row()].
 %% The message filter, which browsing shares.
 filter() ->
-    [{grep, text, "--grep"}].
+    [{grep, text, "--grep"},
+     {regex, boolean, "--regex"},
+     {ignore_case, boolean, "--ignore-case"},
+     {header, texts, "--header"},
+     {property, texts, "--property"},
+     {routing_key, text, "--routing-key"},
+     {only_ids, texts, "--only-id"},
+     {skip_ids, texts, "--skip-id"},
+     {match_by, text, "--match-by"}].
 
 -spec types() -> #{atom() => atom()}.
 %% For rabbit_hot_backup_mgmt_body:fields/2.
@@ -50,6 +67,22 @@ filter_types() ->
 -spec types([row()]) -> #{atom() => atom()}.
 types(Rows) ->
     maps:from_list([{Key, Type} || {Key, Type, _} <- Rows]).
+
+-spec check_filter(selection()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% Rejects what arguments cannot express: without any --only-id, all messages are selected.
+check_filter(#{only_ids := []}) ->
+    {error, rabbit_hot_backup_protocol:error(usage, "\"only_ids\" is empty", [],
+                                             "List at least one ID, or omit the field.")};
+check_filter(Selection) ->
+    Filter = maps:with(maps:keys(filter_types()), Selection),
+    case map_size(Filter) > 0 andalso iolist_size(rabbit_hot_backup_compat:encode_json(Filter)) of
+        Size when is_integer(Size), Size > ?LARGEST_FILTER ->
+            {error, rabbit_hot_backup_protocol:error(
+                      usage, "the message filter has ~b bytes; the limit is ~b", [Size, ?LARGEST_FILTER],
+                      "For long lists of IDs, run rabbitmq-hot-backup with --only-ids or --skip-ids.")};
+        _ ->
+            ok
+    end.
 
 -spec arguments(selection()) -> [iodata()].
 %% `was_latest`: the caller resolved `latest`, so an interrupted restore keeps its own backup.

@@ -14,8 +14,8 @@
 -export_type([question/0, answer/0]).
 
 -type question() :: #{queue := binary(), from => pos_integer(), count => pos_integer(),
-                      grep => binary()}.
-%% `queue` is `VHOST/NAME`.
+                      atom() => term()}.
+%% `queue` is `VHOST/NAME`. The other keys are those of the message filter.
 
 -type answer() :: {ok, Page :: rabbit_hot_backup_program:object()} | later
                 | {error, rabbit_hot_backup_protocol:error()}.

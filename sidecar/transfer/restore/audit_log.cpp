@@ -53,6 +53,7 @@ std::string logged_scope(const RestoreRequest& request) {
     add(definitions.permissions, "permissions");
     add(definitions.parameters, "parameters");
     add(request.definitions_only, "definitions only");
+    add(request.allow_eviction, "eviction allowed");
     add(request.period.has_value(), "all backups of a period");
     add(!request.messages.is_all(), "selected messages");
     add(request.non_empty == NonEmptyPolicy::only_missing, "missing messages");

@@ -3,6 +3,7 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/storage/http/http_url.hpp"
+#include "sidecar/transfer/source/queue_argument.hpp"
 
 #include <fnmatch.h>
 
@@ -27,7 +28,10 @@ bool Exclusion::covers_vhost(const std::string& vhost) const {
 // Only a pattern with a slash sees the vhost: `shop*` must not exclude all of vhost `shop`.
 bool Exclusion::covers(const QueueName& queue) const {
     auto qualified = queues;
-    std::erase_if(qualified, [](const auto& one) { return one.find('/') == std::string::npos; });
+    std::erase_if(qualified, [&](const auto& one) {
+        const auto marked = split_at_marked_slash(one);
+        return marked ? marked->vhost != queue.vhost : one.find('/') == std::string::npos;
+    });
     return covers_vhost(queue.vhost) || is_excluded_name(queues, queue.name) ||
            is_excluded_name(qualified, queue.vhost + "/" + queue.name);
 }
