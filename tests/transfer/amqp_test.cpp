@@ -240,8 +240,9 @@ TEST_CASE("queues of every type come back over AMQP, and the plan says what does
     }
     scene.restore(scene.url("all"), {"--queue", "shop.orders", "--if-empty"}, 1);
 
-    scene.restore(scene.url("all", "guest:guest"), {"--queue", "shop.orders", "--as", "one",
-                                                    "--grep", "signed", "--queue-type", "quorum"});
+    scene.restore(scene.url("all", "guest:guest"),
+                  {"--queue", "shop.orders", "--as", "one", "--keep-dead-lettering", "--grep",
+                   "signed", "--queue-type", "quorum"});
     CHECK_NOTHROW(client.declare_queue(
         "one", {.arguments = {{"x-queue-type", {std::string("quorum")}},
                               {"x-dead-letter-exchange", {std::string("dead")}}}}));

@@ -120,6 +120,26 @@ TEST_CASE("harm: a restore stops before it evicts live messages") {
     scene.restore("log", {"--message", "1"});
 }
 
+TEST_CASE("harm: a resumed restore needs room only for the remaining messages") {
+    const Scene scene;
+    scene.declare("orders", "classic");
+    scene.publish("orders", 10);
+    scene.back_up();
+    scene.client().purge_queue("orders");
+    const auto limit = [&](const std::string& definition) {
+        harness::set_policy(scene.broker, {scene.vhost, "cap", "^orders", definition});
+    };
+    limit(R"({"max-length":4,"overflow":"reject-publish"})");
+    scene.restore("orders", {}, 1);
+    limit(R"({"max-length":9})");
+    scene.check_refused("orders", {"--dry-run"});
+    scene.check_refused("orders");
+    limit(R"({"max-length":10})");
+    scene.restore("orders", {"--dry-run"});
+    scene.restore("orders");
+    CHECK(scene.length("orders") == 10);
+}
+
 TEST_CASE("harm: over AMQP, a known limit stops a restore and a hidden one fails it") {
     Scene scene;
     for (const auto* queue : {"argument", "hidden"}) {
@@ -162,6 +182,9 @@ TEST_CASE("harm: a copy keeps its messages, and a retry queue may pass them on")
     CHECK_THAT(scene.restore("delay", {"--as", "copy.live", "--keep-dead-lettering"}).output,
                Contains("dead-lettered to queue work") && !Contains("--missing"));
     harness::wait_for("the dead letters", 30s, [&] { return scene.length("work") == 3; });
+    scene.client().delete_queue("work");
+    CHECK_THAT(scene.restore("delay", {"--as", "copy.live"}, 1).output,
+               Contains("is missing or has no bindings") && Contains("dropped 3 messages"));
 }
 
 TEST_CASE("harm: the recipe for lost definitions keeps messages and passwords") {

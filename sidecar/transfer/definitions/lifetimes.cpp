@@ -11,6 +11,17 @@ std::string seconds(std::chrono::milliseconds time) {
                                           : std::to_string(time.count() / 1000) + " s";
 }
 
+std::string fate_of_expired(const QueueSettings& settings) {
+    const auto& next = settings.dead_letter_target;
+    if (!next) {
+        return "dropped";
+    }
+    const auto name = next->name.empty() ? "the default exchange" : describe(*next);
+    return settings.limits.dead_letters ? "dead-lettered to " + name
+                                        : "dropped, because their dead letter target, " + name +
+                                              ", is missing or has no bindings";
+}
+
 }  // namespace
 
 std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues) {
@@ -22,10 +33,8 @@ std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues
                 .push_back(name);
         }
         if (const auto ttl = settings.limits.message_ttl; ttl && gets_messages) {
-            const auto& next = settings.dead_letter_target;
             by_notice["its messages expire in " + seconds(std::chrono::milliseconds(*ttl)) +
-                      " and are then " + (next.empty() ? "dropped" : "dead-lettered to " + next) +
-                      "."]
+                      " and are then " + fate_of_expired(settings) + "."]
                 .push_back(name);
         }
     }

@@ -7,6 +7,7 @@
 #include "sidecar/transfer/definitions/adaptation.hpp"
 #include "sidecar/transfer/definitions/isolated_copy.hpp"
 #include "sidecar/transfer/definitions/links.hpp"
+#include "sidecar/transfer/definitions/type_conflicts.hpp"
 
 #include <algorithm>
 #include <array>
@@ -76,7 +77,7 @@ public:
     }
 
     DefinitionDifference compare(const std::vector<QueueMove>& queues) {
-        check_types(queues);
+        require_same_types(queues, queues_, target_, wishes_);
         for (const auto& move : queues) {
             vhost(move.to.vhost);
             queue(move);
@@ -119,36 +120,6 @@ private:
     }
     static Key destination_of(const Entry& binding) {
         return as_exported(binding_destination(binding.second.declaration));
-    }
-
-    void check_types(const std::vector<QueueMove>& queues) const {
-        std::string wrong;
-        bool convertible = false;
-        for (const auto& move : queues) {
-            const auto found = target_.find(queue_key(move.to));
-            if (found == target_.end()) {
-                continue;
-            }
-            const auto& ours = queues_.at(move.from);
-            const auto theirs = queue_type_of(found->second);
-            if (ours.type != theirs &&
-                !(theirs == QueueType::quorum && may_be_quorum(ours, wishes_))) {
-                convertible |= theirs == QueueType::quorum && ours.type == QueueType::classic;
-                wrong += (wrong.empty() ? "" : "; ") + describe(move.to) + " is a " +
-                         theirs.name() + " queue, but in the backup it is a " + ours.type.name() +
-                         " queue";
-            }
-        }
-        if (!wrong.empty()) {
-            throw Error(
-                ErrorCode::usage, wrong,
-                std::string("Nothing was changed. ") +
-                    (convertible
-                         ? "--queue-type quorum restores classic queues into quorum queues. Or skip"
-                         : "Skip") +
-                    " these queues with --exclude-queue, or restore one under another name with "
-                    "--as.");
-        }
     }
 
     // What applies to a queue comes before it, what is bound to it after it.

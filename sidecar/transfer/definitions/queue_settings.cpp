@@ -125,9 +125,9 @@ QueueSettings QueuePolicies::settings_of(const QueueName& name, const Definition
     if (const auto exchange = layers.first("dead-letter-exchange")) {
         const auto key = layers.first("dead-letter-routing-key");
         limits.dead_letters = true;
-        settings.dead_letter_target = !exchange->empty() ? "exchange " + *exchange
-                                      : key              ? "queue " + *key
-                                                         : "the default exchange";
+        settings.dead_letter_target = exchange->empty() && key
+                                          ? queue_key({name.vhost, *key})
+                                          : exchange_key({name.vhost, *exchange});
     }
     return settings;
 }

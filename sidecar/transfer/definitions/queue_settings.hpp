@@ -11,7 +11,8 @@ namespace hot_backup {
 struct QueueSettings {
     DropLimits limits = {};
     std::optional<std::chrono::milliseconds> expires = {};  // when nobody uses the queue
-    std::string dead_letter_target = {};                    // "queue work", "exchange dlx" or empty
+    // An exchange, or the queue that the default exchange routes to, if a routing key names it.
+    std::optional<DefinitionKey> dead_letter_target = {};
 };
 
 class QueuePolicies {

@@ -62,6 +62,41 @@ void adopt_reported_limits(DropLimits& limits, const DropLimits& reported) {
     }
 }
 
+// The queues, and the exchanges that route somewhere, after the declarations.
+std::set<DefinitionKey> find_receivers(const DefinitionSet& live,
+                                       const DefinitionDifference& difference) {
+    std::set<DefinitionKey> receivers;
+    const auto add = [&](const DefinitionKey& key, const Json& text) {
+        if (key.category == Category::bindings) {
+            receivers.insert(exchange_key({key.vhost, text_of(text, "source")}));
+        } else if (key.category == Category::queues ||
+                   (key.category == Category::exchanges &&
+                    part_of(text, "arguments").contains("alternate-exchange"))) {
+            receivers.insert(key);
+        }
+    };
+    for (const auto& [key, definition] : live) {
+        add(key, definition.text);
+    }
+    for (const auto& missing : difference.missing) {
+        add(missing.key, missing.text);
+    }
+    return receivers;
+}
+
+// Dead letters without a receiver are lost. AMQP shows that only for an exchange that is new.
+void check_dead_letter_targets(TransferPlan& plan, const DefinitionSet& live, bool over_amqp) {
+    const auto receivers = find_receivers(live, plan.difference);
+    for (auto& queue : plan.queues) {
+        const auto& next = queue.settings.dead_letter_target;
+        if (next && !next->name.empty() && !receivers.contains(*next) &&
+            (!over_amqp ||
+             std::ranges::count(plan.difference.missing, *next, &MissingDefinition::key) > 0)) {
+            queue.settings.limits.dead_letters = false;
+        }
+    }
+}
+
 bool may_overflow(const PlannedQueue& queue, std::optional<std::uint64_t> most) {
     const auto& limits = queue.settings.limits;
     const auto live = queue.there ? queue.there->messages : 0;
@@ -99,7 +134,11 @@ void plan_limits(TransferPlan& plan, const DefinitionSet& backup, const Definiti
     }
     for (auto& queue : plan.queues) {
         const auto& name = queue.move.to;
-        const auto& definition = (queue.to_declare ? declared : live).at(queue_key(name));
+        auto definition = (queue.to_declare ? declared : live).at(queue_key(name));
+        // The original's arguments say nothing about a different queue with another name.
+        if (definition.verdict && !definition.verdict->same && name.name != queue.move.from.name) {
+            definition.text.erase("arguments");
+        }
         const auto current = before.settings_of(name, definition);
         queue.limits_assumed = over_amqp && !queue.to_declare;
         queue.settings = queue.limits_assumed ? current : after.settings_of(name, definition);
@@ -110,6 +149,7 @@ void plan_limits(TransferPlan& plan, const DefinitionSet& backup, const Definiti
             limits.max_length.reset();
         }
     }
+    check_dead_letter_targets(plan, live, over_amqp);
     if (!over_amqp) {
         plan.policy_evictions = find_policy_evictions(live, before, after, target);
     }

@@ -166,8 +166,9 @@ std::optional<Occupancy> QueueAudit::with_planned_limits(std::optional<Occupancy
     if (queue && target_.plugin() == nullptr) {
         queue->limits = planned_;
         queue->limits_assumed = true;
-    } else if (queue) {
-        queue->limits.dead_letters |= planned_.dead_letters;
+    } else if (queue && on_eviction_ != OnEviction::report) {
+        // The plan also knows whether dead letters have a receiver.
+        queue->limits.dead_letters = planned_.dead_letters;
     }
     return queue;
 }
