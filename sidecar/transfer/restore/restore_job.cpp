@@ -2,11 +2,9 @@
 
 #include "sidecar/base/plural.hpp"
 #include "sidecar/repository/pin_set.hpp"
-#include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
 #include "sidecar/transfer/restore/audit_log.hpp"
-#include "sidecar/transfer/restore/earlier_delivery.hpp"
-#include "sidecar/transfer/restore/eviction.hpp"
+#include "sidecar/transfer/restore/restore_forecast.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 #include "sidecar/transfer/source/queue_gaps.hpp"
@@ -21,39 +19,6 @@ namespace {
 
 // The target may change during a prompt, a long survey or a boot.
 constexpr std::chrono::seconds plan_lifetime{1};
-
-std::map<QueueName, ExpectedCount> estimate_from_statistics(const BackupSet& backup) {
-    std::map<QueueName, ExpectedCount> messages;
-    for (const auto& node : backup.nodes) {
-        read_statistics(*node.repository, node.backup, [&](const QueueStatistics& queue) {
-            auto& count = messages[{queue.vhost, queue.name}].messages;
-            // Each replica of a stream has its own count.
-            count =
-                std::max(count, queue.last_offset
-                                    ? *queue.last_offset - queue.first_offset.value_or(0) + 1
-                                    : queue.ready.value_or(0) + queue.unacknowledged.value_or(0));
-        });
-    }
-    return messages;
-}
-
-std::map<QueueName, ExpectedCount> counts_in_sandbox(const SandboxSource& sandbox) {
-    std::map<QueueName, ExpectedCount> counts;
-    for (const auto& [queue, contents] : sandbox.contents()) {
-        if (contents.messages) {
-            counts[queue] = {*contents.messages, false};
-        }
-    }
-    return counts;
-}
-
-std::uint64_t count_remaining(MessageSource& messages) {
-    std::uint64_t count = 0;
-    while (messages.next()) {
-        ++count;
-    }
-    return count;
-}
 
 class RestoreJob {
 public:
@@ -82,11 +47,7 @@ public:
         listener_.planned(plan_);
         fail(plan_.uninterpretable);
         if (request_.dry_run) {
-            survey();
-            check_earlier_attempts();
-            listener_.predicted(plan_, predict());
-            assess(estimate_from_statistics(backup_));
-            restore_retained();
+            rehearse();
         } else if (request_.definitions_only) {
             restore_definitions();
         } else {
@@ -221,130 +182,19 @@ private:
         }
     }
 
-    // A dry run never boots, so it only estimates the queues that need a sandbox.
-    std::map<QueueName, ExpectedCount> predict() {
-        auto expected = estimate_from_statistics(backup_);
-        for (const auto& queue : plan_.queues) {
-            if (survey_.readable.contains(queue.move.from)) {
-                expected[queue.move.from] = {count_to_deliver(queue), false};
-            } else if (only_missing()) {
-                listener_.warning(
-                    "which messages " + describe(queue.move.to) +
-                    " lacks is known only after a boot: the count includes all messages");
-            }
-            if (const auto earlier = earlier_.find(queue.move.to);
-                earlier != earlier_.end() && expected.contains(queue.move.from)) {
-                auto& count = expected.at(queue.move.from);
-                count.messages -=
-                    std::min(count.messages, earlier->second.position + earlier->second.ahead);
-                count.estimated = count.estimated || !earlier->second.exact;
-            }
-        }
-        return expected;
+    RestoreForecast make_forecast() {
+        return {request_,          backup_,  plan_,          survey_,  *source_,
+                request_.messages, *target_, journal_.get(), listener_};
     }
 
-    std::uint64_t count_to_deliver(const PlannedQueue& queue) {
-        const auto& name = queue.move.from;
-        if (!period_) {
-            const auto total = survey_.readable.at(name).messages;
-            if (const auto error = find_absent_number(request_.messages, name, total)) {
-                throw Error(*error);
-            }
-            if (!only_missing() && request_.messages.is_all()) {
-                return total;
-            }
-        }
-        const auto reader = source_->open(name, poll_);
-        ChosenMessages chosen(*reader, request_.messages, poll_);
-        const auto count = only_missing() ? count_missing(queue, chosen) : count_remaining(chosen);
-        if (request_.dry_run) {
-            warn_of_caveats(name, chosen.caveats());
-        }
-        return count;
-    }
-
-    void warn_of_caveats(const QueueName& queue, const FilterCaveats& caveats) {
-        for (const auto& text :
-             caveats.warnings(queue, period_ ? CaveatNumbers::omitted : CaveatNumbers::shown)) {
-            listener_.warning(text);
-        }
-    }
-
-    // An expression that exceeds its limit must do so before the first delivery: the corrected
-    // command would not resume this one.
-    void try_regex() {
-        for (const auto& [queue, counts] : survey_.readable) {
-            const auto reader = source_->open(queue, poll_);
-            ChosenMessages chosen(*reader, request_.messages, poll_);
-            try {
-                count_remaining(chosen);
-            } catch (const Error& error) {
-                // The delivery reports corruption, and continues with the other queues.
-                if (error.code() != ErrorCode::damaged) {
-                    throw;
-                }
-            }
-        }
-    }
-
-    LiveMessages live_messages(const PlannedQueue& queue) {
-        return read_live_messages(*target_->plugin(), queue.move, queue.type,
-                                  backup_.rabbitmq_version, request_.messages.match_by,
-                                  !survey_.readable.contains(queue.move.from));
-    }
-
-    std::uint64_t count_missing(const PlannedQueue& queue, MessageSource& chosen) {
-        MissingMessages missing(chosen, live_messages(queue), poll_);
-        const auto count = count_remaining(missing);
-        result_.present += missing.present().messages;
-        listener_.already_present(queue.move.to, missing.present());
-        return count;
-    }
-
-    // `booted` has the lengths of the queues that only a sandbox can read.
-    void assess(const std::map<QueueName, ExpectedCount>& booted) {
-        const auto evictions =
-            assess_plan(plan_, [&](const PlannedQueue& queue) { return pending(queue, booted); });
-        listener_.assessed(plan_, evictions);
-        if (!request_.allow_eviction) {
-            refuse_evictions(evictions);
-        }
-    }
-
-    PendingMessages pending(const PlannedQueue& queue,
-                            const std::map<QueueName, ExpectedCount>& booted) {
-        const auto& from = queue.move.from;
-        const auto entry =
-            journal_ && !queue.to_declare ? journal_->find(queue.move.to) : QueueJournal();
-        // A stream that an earlier run began has only restored messages, and its original may have
-        // exceeded the limit by a segment.
-        if (request_.definitions_only ||
-            (queue.type == QueueType::stream && entry.sent > 0 && entry.stream.start_offset == 0)) {
-            return {0};
-        }
-        const auto delivered = queue.to_declare ? 0 : earlier_[queue.move.to].position;
-        if (survey_.readable.contains(from)) {
-            return {period_ ? std::nullopt : std::optional(survey_.readable.at(from).messages),
-                    [this, &queue, delivered] { return measure(queue, delivered); }};
-        }
-        if (!booted.contains(from) || only_missing() || !request_.messages.is_all()) {
-            return {};
-        }
-        return {std::max(booted.at(from).messages, delivered) - delivered};
-    }
-
-    QueueLoad measure(const PlannedQueue& queue, std::uint64_t delivered) {
-        const auto reader = source_->open(queue.move.from, poll_);
-        ChosenMessages chosen(*reader, request_.messages, poll_);
-        const auto rule = size_rule(queue.type, target_->identity().rabbitmq_version);
-        if (!only_missing()) {
-            while (delivered > 0 && chosen.next()) {
-                --delivered;
-            }
-            return measure_load(chosen, rule);
-        }
-        MissingMessages missing(chosen, live_messages(queue), poll_);
-        return measure_load(missing, rule);
+    void rehearse() {
+        survey();
+        auto forecast = make_forecast();
+        forecast.check_earlier_attempts();
+        listener_.predicted(plan_, forecast.predict());
+        result_.present = forecast.present();
+        forecast.assess(nullptr);
+        restore_retained();
     }
 
     JournalLocation journal_location() const {
@@ -372,55 +222,12 @@ private:
         }
     }
 
-    void check_earlier_attempts() {
-        for (const auto& queue : plan_.queues) {
-            const auto& to = queue.move.to;
-            if (!journal_ || queue.to_declare) {
-                continue;
-            }
-            const auto earlier = earlier_[to] = find_earlier_delivery(*target_, *journal_, to);
-            if (earlier.messages() == 0 || queue.type == QueueType::stream) {
-                continue;
-            }
-            const auto finding =
-                check_earlier_delivery(to, earlier, target_->look_at_queues({to}).at(0),
-                                       count_absent(queue, earlier), warn_);
-            if (finding && request_.dry_run) {
-                warn_(*finding);
-            } else if (finding) {
-                fail({Error(ErrorCode::failed, *finding, absence_hint(*target_, *journal_))});
-            }
-        }
-    }
-
-    // New messages can hide a purge from the queue's length. Nothing: no comparison is possible.
-    std::optional<std::uint64_t> count_absent(const PlannedQueue& queue,
-                                              const EarlierDelivery& earlier) {
-        if (target_->plugin() == nullptr || !survey_.readable.contains(queue.move.from) ||
-            !journal_->find(queue.move.to).from_files) {
-            return std::nullopt;
-        }
-        try {
-            const auto reader = source_->open(queue.move.from, poll_);
-            ChosenMessages chosen(*reader, request_.messages, poll_);
-            FirstMessages delivered(chosen, earlier.position, poll_);
-            MissingMessages absent(delivered, live_messages(queue), poll_);
-            return count_remaining(absent);
-        } catch (const Error& error) {
-            if (error.code() == ErrorCode::interrupted || error.code() == ErrorCode::unreachable) {
-                throw;
-            }
-            warn_(std::string(error.what()) + "; only its length is checked for a purge");
-            return std::nullopt;
-        }
-    }
-
     // The journal of an interrupted restore must learn which queues are recreated.
     void restore_definitions() {
         if (const auto location = journal_location(); std::filesystem::exists(location.path)) {
             journal_ = std::make_unique<Journal>(location.path, location.identity);
         }
-        assess({});
+        make_forecast().assess(nullptr);
         declare();
         restore_retained();
     }
@@ -455,21 +262,22 @@ private:
         apply_non_empty_policy();
         pins_.persist(journal_location().name);
         survey();
+        auto forecast = make_forecast();
         if (request_.messages.regex) {
-            try_regex();
+            forecast.try_regex();
         }
-        check_earlier_attempts();
+        fail(forecast.check_earlier_attempts());
         if (period_) {
             record_period();
         }
         if (const auto booted = survey_.needs_boot(plan_) ? try_boot() : nullptr) {
-            with_sandbox_source(*booted, poll_, [this](SandboxSource& sandbox) {
+            with_sandbox_source(*booted, poll_, [&](SandboxSource& sandbox) {
                 survey_sandbox(sandbox);
-                deliver(sandbox);
+                deliver(sandbox, forecast);
             });
         } else {
             SandboxSource no_sandbox;
-            deliver(no_sandbox);
+            deliver(no_sandbox, forecast);
         }
         restore_retained();
     }
@@ -559,14 +367,14 @@ private:
         listener_.plugin_state(restore_hash_rings(plan_.rings, *target_));
     }
 
-    void deliver(SandboxSource& sandbox) {
+    void deliver(SandboxSource& sandbox, RestoreForecast& forecast) {
         if (std::chrono::steady_clock::now() - planned_at_ > plan_lifetime) {
             make_plan();
         }
         if (request_.non_empty == NonEmptyPolicy::refuse) {
             apply_non_empty_policy();
         }
-        assess(counts_in_sandbox(sandbox));
+        forecast.assess(&sandbox);
         declare();
         copy_delayed_messages(plan_, sandbox);
         for (auto& delayed : plan_.delayed) {
@@ -613,7 +421,7 @@ private:
             }
         }
         listener_.delivered(outcome);
-        warn_of_caveats(outcome.move.from, outcome.caveats);
+        warn_of_caveats(outcome.move.from, outcome.caveats, request_, listener_);
     }
 
     void fail(const Failures& failures) {
@@ -640,7 +448,6 @@ private:
     TransferPlan plan_;
     std::chrono::steady_clock::time_point planned_at_;
     std::unique_ptr<Journal> journal_;
-    std::map<QueueName, EarlierDelivery> earlier_;  // by target queue
     bool changed_target_ = false;
     std::set<std::string> period_errors_;  // already reported
     std::string boot_failure_;
