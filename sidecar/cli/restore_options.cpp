@@ -83,6 +83,27 @@ void add_safeguards(CLI::App& restore, RestoreRequest& request) {
     }
 }
 
+void add_rerouting(CLI::App& restore, std::optional<Rerouting>& rerouting) {
+    auto* exchange = restore.add_option_function<std::string>(
+        "--via-exchange",
+        [&rerouting](const std::string& name) {
+            rerouting = Rerouting{.exchange = name.empty() ? std::nullopt : std::optional(name)};
+        },
+        "Republish one queue's messages through this exchange. Without a name: through the one "
+        "that each was published to.");
+    exchange->type_name("[NAME]")->expected(0, 1);
+    auto* origin = restore.add_flag_callback(
+        "--to-origin", [&rerouting] { rerouting = Rerouting{.to_origin = true}; },
+        "Return one queue's dead letters to the queues that they died in.");
+    origin->excludes(exchange);
+    for (auto* option : {exchange, origin}) {
+        option->needs("--into")->excludes("--as", "--all", "--everything", "--definitions-only",
+                                          "--delayed", "--delayed-only", "--boot", "--users",
+                                          "--permissions", "--parameters", "--queue-type",
+                                          "--exclude-queue", "--exclude-vhost");
+    }
+}
+
 void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     auto& request = arguments.request;
     auto& scope = request.scope;
@@ -160,6 +181,7 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
                   "Read messages through a temporary broker instead of from the queue files.")
         ->needs("--into");
     add_safeguards(restore, request);
+    add_rerouting(restore, request.rerouting);
     add_connection(restore, arguments.target.credentials);
     add_amqp_options(restore);
     add_sandbox(restore, arguments.sandbox);

@@ -42,6 +42,10 @@ add_hot_backup_test(transfer.command
     TIMEOUT 600
     SOURCES command_test.cpp filter_test.cpp harm_test.cpp identity_test.cpp missing_test.cpp period_test.cpp
     LIBRARIES transfer_support)
+add_hot_backup_test(transfer.model
+    LABEL integration
+    SOURCES rerouting_test.cpp restore_model_test.cpp
+    LIBRARIES transfer_support)
 add_hot_backup_test(transfer.unfinished
     LABEL integration
     SOURCES unfinished_test.cpp

@@ -78,6 +78,27 @@ hot_backup::Broker attach(const harness::Broker& broker, std::function<void()> i
     return hot_backup::Broker(channel_to(broker), std::move(interrupt));
 }
 
+std::unique_ptr<hot_backup::TransferTarget> connect_to(const harness::Broker& broker) {
+    return std::make_unique<hot_backup::PluginTarget>(channel_to(broker), nullptr);
+}
+
+void await_settled(const harness::Broker& broker, const std::string& queue) {
+    const auto target = connect_to(broker);
+    harness::wait_for("the consumers to leave", 1min, [&] {
+        const auto found = target->look_at_queues({{"/", queue}}).at(0);
+        return found && found->consumers == 0;
+    });
+}
+
+void await_deliveries(const harness::Broker& broker, const std::string& queue) {
+    harness::wait_for("the deliveries to settle", 1min, [&] {
+        return broker
+            .call("rabbit_hot_backup_delivery", "settle",
+                  {erlang::tuple({erlang::binary("/"), erlang::binary(queue)})})
+            .is_atom("ok");
+    });
+}
+
 std::string back_up_source(bool with_transient) {
     const auto created = harness::create_backup(
         source_broker(), source_repository(),
@@ -101,9 +122,7 @@ Transferred transfer(const std::vector<std::string>& queues, const Wishes& wishe
     Recorder recorder(wishes);
     RestoreEnvironment environment;
     environment.repositories.push_back(open_repository(source_repository()));
-    environment.connect = [] {
-        return std::make_unique<PluginTarget>(channel_to(target_broker()), nullptr);
-    };
+    environment.connect = [] { return connect_to(target_broker()); };
     environment.choose_backup = [&] {
         const auto& repository = environment.repositories.front();
         return read_origin(repository, repository.resolve("latest"));

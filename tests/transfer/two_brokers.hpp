@@ -19,6 +19,13 @@ harness::Broker& target_broker();
 // A session with the plugin.
 hot_backup::Broker attach(const harness::Broker& broker, std::function<void()> interrupt = {});
 
+std::unique_ptr<hot_backup::TransferTarget> connect_to(const harness::Broker& broker);
+
+// These wait for a queue of the default vhost: until its consumers have left, and
+// until it has confirmed what interrupted restores sent.
+void await_settled(const harness::Broker& broker, const std::string& queue);
+void await_deliveries(const harness::Broker& broker, const std::string& queue);
+
 struct Callbacks {
     std::function<void(std::uint64_t messages)> progress = [](std::uint64_t) {};
     std::function<void(const std::vector<std::string>& alarms)> blocked =

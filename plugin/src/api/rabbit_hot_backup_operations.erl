@@ -199,6 +199,11 @@ plan(withdraw_queue, #{vhost := VHost, queue := Queue}, _)
     {later, fun() ->
                     {ok, #{withdrawn => rabbit_hot_backup_declaration:withdraw(VHost, Queue)}, #{}}
             end};
+plan(route, #{vhost := VHost, messages := Messages}, _) when is_binary(VHost), is_list(Messages) ->
+    case [Message || {<<_/binary>>, <<_/binary>>, <<_/binary>>} = Message <- Messages] of
+        Messages -> {later, fun() -> delivered(rabbit_hot_backup_routing:route(VHost, Messages)) end};
+        _ -> bad_arguments(route)
+    end;
 plan(lock_queue, #{vhost := VHost, queue := Queue}, #{session := Session})
   when is_binary(VHost), is_binary(Queue) ->
     {later, fun() -> delivered(rabbit_hot_backup_queue_lock:acquire({VHost, Queue}, Session)) end};
@@ -279,7 +284,7 @@ plan(Operation, _, _)
        Operation =:= checkpoint_stream; Operation =:= statistics_stream;
        Operation =:= inventory_stream; Operation =:= remember_repository;
        Operation =:= census_stream; Operation =:= transient_stream; Operation =:= stamp;
-       Operation =:= declare; Operation =:= withdraw_queue;
+       Operation =:= declare; Operation =:= withdraw_queue; Operation =:= route;
        Operation =:= lock_queue; Operation =:= fingerprint_stream;
        Operation =:= hash_ring; Operation =:= retain_messages;
        Operation =:= stream_info; Operation =:= store_tracking;

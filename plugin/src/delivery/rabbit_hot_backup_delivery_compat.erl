@@ -11,9 +11,9 @@
 -module(rabbit_hot_backup_delivery_compat).
 
 -export([open/2, type/1, identity/1, is_deleted/1, deliver/3, is_blocked/1, event/2, blocking_alarms/0]).
--export([forms/1, limits/1, converted/1, kept/3]).
+-export([forms/1, limits/1, converted/1, kept/3, release/0, routable/3]).
 
--export_type([target/0, message/0, outcome/0]).
+-export_type([target/0, message/0, outcome/0, release/0]).
 
 -record(target, {name :: {resource, VHost :: binary(), queue, Name :: binary()},
                  queue :: term(),  % delayed: the exchanges of the vhost that delay messages
@@ -208,8 +208,8 @@ deliver(Kept, _, Sequence, #target{queue = delayed} = Target) ->
         ok -> {ok, Target, [{settled, [Sequence]}]};
         {error, Reason} -> {error, Reason}
     end;
-deliver(Published, Received, Sequence, Target) ->
-    case message(Published, Target) of
+deliver(Published, Received, Sequence, #target{name = {resource, VHost, _, _}} = Target) ->
+    case message(Published, VHost, Target#target.release) of
         {ok, Message} ->
             enqueue(received_at(Received, Message), Sequence, Target);
         {error, Reason} ->
@@ -223,15 +223,24 @@ received_at(Received, Message) when is_integer(Received), element(1, Message) =:
 received_at(_, Message) ->
     Message.
 
--spec message(message(), target()) -> {ok, term()} | {error, term()}.
-message({Exchange, RoutingKey, Properties, Body},
-        #target{name = {resource, VHost, queue, _}, release = Release}) ->
+-spec message(message(), VHost :: binary(), release()) -> {ok, term()} | {error, term()}.
+message({Exchange, RoutingKey, Properties, Body}, VHost, Release) ->
     Content = rabbit_binary_parser:ensure_content_decoded(
                 {content, ?BASIC, none, Properties, rabbit_framing_amqp_0_9_1, [Body]}),
     XName = rabbit_misc:r(VHost, exchange, Exchange),
     case Release of
         #{containers := true} -> mc_amqpl:message(XName, RoutingKey, Content);
         #{containers := false} -> rabbit_basic:message(XName, RoutingKey, Content)
+    end.
+
+-spec routable(message(), VHost :: binary(), release()) -> {ok, term()} | {error, term()}.
+%% The message in the form that an exchange accepts.
+routable(Published, VHost, Release) ->
+    case message(Published, VHost, Release) of
+        {ok, Message} when element(1, Message) =:= basic_message ->
+            {ok, rabbit_basic:delivery(false, false, Message, undefined)};
+        Result ->
+            Result
     end.
 
 -spec enqueue(term(), Sequence :: non_neg_integer(), target()) ->
@@ -381,9 +390,9 @@ delay({Exchange, RoutingKey, _, Kept}, #target{name = {resource, VHost, queue, _
     Left = max(?SHORTEST_DELAY, min(?LONGEST_DELAY, Due - erlang:system_time(millisecond))),
     case rabbit_exchange:lookup(rabbit_misc:r(VHost, exchange, Exchange)) of
         {ok, Found} ->
-            {ok, Message} = message({Published, RoutingKey, Properties, Body}, Target),
-            try gen_server:call(?DELAYING, {delay_message, Found, to_delay(Message), Left},
-                                infinity) of
+            {ok, Message} = routable({Published, RoutingKey, Properties, Body}, VHost,
+                                     Target#target.release),
+            try gen_server:call(?DELAYING, {delay_message, Found, Message, Left}, infinity) of
                 {ok, _} -> ok
             catch
                 exit:_ -> {error, <<"the plugin rabbitmq_delayed_message_exchange has stopped">>}
@@ -391,9 +400,3 @@ delay({Exchange, RoutingKey, _, Kept}, #target{name = {resource, VHost, queue, _
         {error, not_found} ->
             {error, <<"there is no exchange ", Exchange/binary, " in vhost ", VHost/binary>>}
     end.
-
--spec to_delay(tuple()) -> tuple().
-to_delay(Message) when element(1, Message) =:= basic_message ->
-    rabbit_basic:delivery(false, false, Message, undefined);
-to_delay(Container) ->
-    Container.

@@ -161,6 +161,7 @@ public:
                          {"already_present", result.present},
                          {"doubtful", result.doubtful},
                          {"delayed", result.delayed},
+                         {"unroutable", result.unroutable},
                          {"not_restored", result.failures.size()},
                          {"warnings", output_.warnings()}});
     }

@@ -86,11 +86,13 @@ void send_audit_entry(TransferTarget& target, const char* action,
 }  // namespace
 
 void log_restore(TransferTarget& target, const std::string& backup_id, const TransferPlan& plan,
-                 const RestoreRequest& request) {
-    send_audit_entry(target, "restore",
-                     {{"backup", backup_id},
-                      {"queue", logged_moves(plan.queues)},
-                      {"scope", logged_scope(request)}});
+                 const RestoreRequest& request, const QueueName* rerouted) {
+    send_audit_entry(
+        target, "restore",
+        {{"backup", backup_id},
+         {"queue", (rerouted != nullptr ? logged_queue(*rerouted) + " rerouted to " : "") +
+                       logged_moves(plan.queues)},
+         {"scope", logged_scope(request)}});
 }
 
 void log_import(TransferTarget& target, const std::string& file, const QueueName& queue) {

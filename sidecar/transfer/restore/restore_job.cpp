@@ -6,6 +6,7 @@
 #include "sidecar/transfer/restore/audit_log.hpp"
 #include "sidecar/transfer/restore/restore_forecast.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
+#include "sidecar/transfer/restore/routed_plan.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 #include "sidecar/transfer/source/queue_gaps.hpp"
 #include "sidecar/transfer/source/sandbox_source.hpp"
@@ -42,6 +43,9 @@ public:
     RestoreResult run() {
         listener_.started(result_.origin, backup_, period_, target_->identity());
         inspect_journal();
+        if (request_.rerouting) {
+            route();
+        }
         make_plan();
         validate_request();
         listener_.planned(plan_);
@@ -122,9 +126,35 @@ private:
             PeriodSource::Options{*period_, scope_.selection, request_.messages, left_out, warn});
     }
 
+    // Replaces the selected queue with the destinations of its messages.
+    void route() {
+        auto snapshot = files_.metadata();
+        const auto queue = choose_queue_to_route(snapshot, scope_);
+        gaps_.warn_of_omissions(queue.from);
+        if (!period_) {
+            const auto counts = files_.open(queue.from)->counts();
+            gaps_.check_files(queue.from, counts);
+            listener_.surveyed({{{queue.from, counts}}, {}, {}});
+            if (const auto error = find_absent_number(choice_, queue.from, counts.messages)) {
+                throw Error(*error);
+            }
+        }
+        routed_.emplace(*source_, queue, choice_, *request_.rerouting, *target_);
+        choice_ = {.match_by = choice_.match_by};
+        for (const auto& [name, share] : routed_->destinations()) {
+            survey_.readable[name].messages = share.count;
+        }
+        warn_of_caveats(queue.from, routed_->caveats(), request_, listener_);
+        result_.unroutable = routed_->unroutable();
+        fail(routed_->failures());
+    }
+
+    QueueSource& readable_source() { return routed_ ? *routed_ : *source_; }
+
     void make_plan() {
         auto snapshot = files_.metadata();
-        plan_ = plan_transfer(snapshot, backup_.rabbitmq_version, *target_, scope_);
+        plan_ = routed_ ? plan_destinations(*routed_, snapshot, backup_.rabbitmq_version, *target_)
+                        : plan_transfer(snapshot, backup_.rabbitmq_version, *target_, scope_);
         if (target_->plugin() == nullptr) {
             limit_to_amqp(plan_);
         }
@@ -140,8 +170,7 @@ private:
         if (only_missing()) {
             require_live_messages(*target_);
         }
-        if (!request_.messages.numbers.empty() &&
-            (plan_.queues.size() != 1 || !plan_.whole_vhosts.empty())) {
+        if (!choice_.numbers.empty() && (plan_.queues.size() != 1 || !plan_.whole_vhosts.empty())) {
             throw Error(ErrorCode::usage,
                         "--message applies to one queue, but " +
                             std::to_string(plan_.queues.size()) + " were selected",
@@ -150,6 +179,9 @@ private:
     }
 
     void survey() {
+        if (routed_) {
+            return;
+        }
         for (const auto& queue : plan_.queues) {
             gaps_.warn_of_omissions(queue.move.from);
         }
@@ -183,8 +215,8 @@ private:
     }
 
     RestoreForecast make_forecast() {
-        return {request_,          backup_,  plan_,          survey_,  *source_,
-                request_.messages, *target_, journal_.get(), listener_};
+        return {request_, backup_,  plan_,          survey_,  readable_source(),
+                choice_,  *target_, journal_.get(), listener_};
     }
 
     void rehearse() {
@@ -263,7 +295,7 @@ private:
         pins_.persist(journal_location().name);
         survey();
         auto forecast = make_forecast();
-        if (request_.messages.regex) {
+        if (choice_.regex) {
             forecast.try_regex();
         }
         fail(forecast.check_earlier_attempts());
@@ -354,7 +386,8 @@ private:
     }
 
     void declare() {
-        log_restore(*target_, backup_.id, plan_, request_);
+        log_restore(*target_, backup_.id, plan_, request_,
+                    routed_ ? &routed_->source_queue().from : nullptr);
         changed_target_ = true;
         fail(declare_missing(plan_, *target_, journal_.get()));
         for (const auto& text : plan_.unverified_bindings) {
@@ -384,14 +417,14 @@ private:
         }
         sandbox.await(survey_.sandbox_queues(plan_));
         const auto select = [&](const QueueName& queue) -> QueueSource& {
-            return survey_.readable.contains(queue) ? *source_ : sandbox;
+            return survey_.readable.contains(queue) ? readable_source() : sandbox;
         };
         const TransferSources sources{select, files_, backup_.rabbitmq_version,
                                       [&] { sandbox.keep_alive(); }};
         fail(transfer_messages(
             plan_, sources, *target_, *journal_,
-            {request_.rate_limit, request_.messages, only_missing(), request_.allow_eviction},
-            listener_, [this](const QueueOutcome& outcome) { record(outcome); }));
+            {request_.rate_limit, choice_, only_missing(), request_.allow_eviction}, listener_,
+            [this](const QueueOutcome& outcome) { record(outcome); }));
     }
 
     void restore_retained() {
@@ -421,6 +454,13 @@ private:
             }
         }
         listener_.delivered(outcome);
+        if (routed_ && !request_.rerouting->to_origin && !only_missing() &&
+            outcome.messages != routed_->count(outcome.move.to)) {
+            fail({Error(ErrorCode::failed,
+                        describe(outcome.move.to) +
+                            " was completed by an earlier run, but its bindings have changed since",
+                        "Select the messages that it lacks with --message or a filter.")});
+        }
         warn_of_caveats(outcome.move.from, outcome.caveats, request_, listener_);
     }
 
@@ -443,6 +483,8 @@ private:
     Poll poll_ = [this] { target_->poll(); };
     BackupQueues files_;
     std::unique_ptr<QueueSource> source_;  // for the readable queues of the survey
+    std::optional<RoutedSource> routed_;
+    MessageChoice choice_ = request_.messages;  // what is left to filter after routing
     QueueGaps gaps_;
     QueueSurvey survey_;
     TransferPlan plan_;

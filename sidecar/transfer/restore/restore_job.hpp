@@ -67,6 +67,7 @@ struct RestoreResult {
     std::uint64_t earlier = 0;
     std::uint64_t present = 0;
     std::uint64_t doubtful = 0;
+    std::uint64_t unroutable = 0;
 };
 
 // Failures of single queues and definitions are in the result; any other Error is thrown. Call it

@@ -63,8 +63,10 @@ JournalLocation locate_journal(const RestoreRequest& request, const Repository& 
     if (scope.to_vhost) {
         key.push_back(*scope.to_vhost);
     }
-    if (!to_text(request.messages).empty()) {
-        key.push_back({{"messages", to_text(request.messages)}});
+    const auto messages =
+        (request.rerouting ? request.rerouting->option() + " " : "") + to_text(request.messages);
+    if (!messages.empty()) {
+        key.push_back({{"messages", messages}});
     }
     if (!scope.exclusion.empty()) {
         key.push_back(scope.exclusion.options());
@@ -79,7 +81,7 @@ JournalLocation locate_journal(const RestoreRequest& request, const Repository& 
     return {name,
             request.journal.value_or((request.scratch / name).string()),
             {period ? period->text : backup.id, period ? period->source : backup.name, cluster,
-             scope.as.value_or(""), to_text(request.messages)}};
+             scope.as.value_or(""), messages}};
 }
 
 void record_context(Journal& journal, const RestoreRequest& request,

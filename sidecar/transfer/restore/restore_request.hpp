@@ -3,6 +3,7 @@
 
 #include "sidecar/transfer/restore/journal_directory.hpp"
 #include "sidecar/transfer/restore/transfer.hpp"
+#include "sidecar/transfer/source/routed_source.hpp"
 
 namespace hot_backup {
 
@@ -36,6 +37,7 @@ struct RestoreRequest {
     // How the backup was chosen, as typed, if that may select another one later: "latest" or
     // "--at 2 hours ago". Such a request resumes from the backup that it began with.
     std::string selector = {};
+    std::optional<Rerouting> rerouting = {};
 
     // `scope` with everything that it implies.
     TransferRequest full_scope() const;

@@ -95,7 +95,8 @@ private:
                                                  JournaledDelivery& delivery) {
         auto& entry = delivery.entry();
         auto* const to_plugin = dynamic_cast<Delivery*>(&delivery.transport());
-        if (queue.type != QueueType::stream || to_plugin == nullptr) {
+        if (queue.type != QueueType::stream || to_plugin == nullptr ||
+            source.kind() == QueueSource::Kind::routed) {
             return nullptr;
         }
         if (source.had_other_type(queue.move.from, [this] { poll(); })) {

@@ -14,7 +14,7 @@ using Poll = std::function<void()>;
 class QueueSource {
 public:
     // Different kinds may number the same messages differently.
-    enum class Kind { files, period, sandbox };
+    enum class Kind { files, period, sandbox, routed };
 
     virtual ~QueueSource() = default;
 
