@@ -66,9 +66,13 @@ std::string input_version_of(const Path& path) {
 Journal open_import_journal(const ImportRequest& request, const std::string& cluster,
                             const QueueName& queue, const WarningSink& warn) {
     std::error_code ignored;
-    const auto input = std::filesystem::canonical(request.file, ignored);
-    if (request.file == "-" || !(is_regular_file(input, ignored) || is_directory(input, ignored))) {
+    const auto status = std::filesystem::status(request.file, ignored);
+    if (request.file == "-" || !(is_regular_file(status) || is_directory(status))) {
         return {};
+    }
+    const auto input = std::filesystem::canonical(request.file, ignored);
+    if (input.empty()) {
+        return {};  // a deleted file, such as /dev/stdin for a here-document
     }
     const auto path = request.scratch /
                       journal_name("import", {cluster, queue.vhost, queue.name, input.string()});
@@ -133,6 +137,9 @@ public:
 private:
     // An edited input can resume only if the delivered part is provably the same.
     void record_input_version() {
+        if (journal_.path().empty()) {
+            return;
+        }
         const auto version = input_version_of(wanted_.file);
         const auto& context = journal_.context();
         if (context && context->input_version != version && !delivery_.can_verify_source()) {
