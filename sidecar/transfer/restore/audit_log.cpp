@@ -96,9 +96,10 @@ void log_restore(TransferTarget& target, const std::string& backup_id, const Tra
 }
 
 void log_import(TransferTarget& target, const std::string& file, const QueueName& queue) {
-    send_audit_entry(target, "import",
-                     {{"file", file == "-" ? file : std::filesystem::absolute(file).string()},
-                      {"queue", logged_queue(queue)}});
+    send_audit_entry(
+        target, "import",
+        {{"file", file.empty() || file == "-" ? "-" : std::filesystem::absolute(file).string()},
+         {"queue", logged_queue(queue)}});
 }
 
 }  // namespace hot_backup
