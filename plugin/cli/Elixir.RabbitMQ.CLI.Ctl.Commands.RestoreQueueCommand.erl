@@ -14,6 +14,9 @@ extra_options() ->
      {keep_dead_lettering, boolean, <<"--keep-dead-lettering">>,
       <<"with --as: keep the dead lettering, TTL and length limits">>},
      {messages_only, boolean, <<"--messages-only">>, <<"declare nothing">>},
+     {via_exchange, string, <<"--via-exchange <name>">>,
+      <<"republish through this exchange; with '', through each message's original one">>},
+     {to_origin, boolean, <<"--to-origin">>, <<"return dead letters to the queues that they died in">>},
      {exclude_queues, string, <<"--exclude-queues <pattern>">>,
       <<"skip the queues that match this one pattern">>}].
 

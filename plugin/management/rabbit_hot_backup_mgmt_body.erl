@@ -4,7 +4,7 @@
 
 -export([decode/1, fields/2]).
 
--type type() :: text | texts | boolean | positive | size.
+-type type() :: text | texts | boolean | positive | size | flag_or_text.
 
 -spec decode(binary()) -> {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
 decode(Body) ->
@@ -49,6 +49,7 @@ field(Key, Value, Names, Types, Fields) ->
 is_of(text, Value) -> is_binary(Value) andalso binary:match(Value, <<0>>) =:= nomatch;
 is_of(texts, Value) -> is_list(Value) andalso lists:all(fun(Text) -> is_of(text, Text) end, Value);
 is_of(size, Value) -> is_of(positive, Value) orelse is_of(text, Value);
+is_of(flag_or_text, Value) -> is_boolean(Value) orelse is_of(text, Value);
 is_of(boolean, Value) -> is_boolean(Value);
 is_of(positive, Value) -> is_integer(Value) andalso Value > 0.
 
@@ -56,5 +57,6 @@ is_of(positive, Value) -> is_integer(Value) andalso Value > 0.
 describe(text) -> "a string without NUL characters";
 describe(texts) -> "an array of strings without NUL characters";
 describe(size) -> "a positive number of bytes, or a size such as \"50MB\"";
+describe(flag_or_text) -> "true, false or " ++ describe(text);
 describe(boolean) -> "true or false";
 describe(positive) -> "a positive integer".

@@ -192,8 +192,10 @@ std::optional<std::string> quote_reusable_options(const CLI::App& restore) {
     static const std::set<std::string> replaced{
         "ID",         "--at",      "--queue",   "--vhost", "--all",        "--missing",
         "--if-empty", "--journal", "--dry-run", "--json",  "--was-latest", "--allow-eviction"};
-    // Numbers belong to one backup, and the command may contain the password.
-    static const std::set<std::string> obstacles{"--message", "--password-command"};
+    // Numbers belong to one backup, the command may contain the password, and an exchange also
+    // feeds queues that lost nothing.
+    static const std::set<std::string> obstacles{"--message", "--password-command",
+                                                 "--via-exchange"};
     const auto conflicts = restore.get_option("--missing")->get_excludes();
     std::string words;
     std::set<const CLI::Option*> seen;

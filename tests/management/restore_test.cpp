@@ -202,6 +202,31 @@ TEST_CASE("browsing and restoring over HTTP share the message filter") {
     }
 }
 
+TEST_CASE("the API and rabbitmqctl republish, and the log names the destination") {
+    Tenant tenant("relay");
+    tenant.fill("source", {"again"});
+    tenant.declare_queue("bound");
+    tenant.bind_queue("bound", "amq.fanout", "");
+    const auto client = administrator(managed_broker());
+    const auto path = "/backups/" + make_backup(client) + "/restore";
+    const auto restore = [&](const char* key, const Json& value) {
+        return run_job(client, path, {{"queues", {"relay/source"}}, {key, value}});
+    };
+    tenant.purge_queue("source");
+
+    restore("via_exchange", "amq.fanout");
+    CHECK(tenant.get("bound") == "again");
+    restore("via_exchange", true);
+    CHECK(tenant.get("source") == "again");
+    CHECK(restore_queue({"--vhost", "relay", "source", "--via-exchange", ""}).exit_code == 0);
+    CHECK(tenant.get("source") == "again");
+    CHECK_THAT(restore("to_origin", true).dump(), Contains("no x-death header"));
+    CHECK_THAT(settled_log(managed_broker()),
+               Contains("'source' in vhost 'relay' rerouted to 'bound' in vhost 'relay', scope "
+                        "--via-exchange=amq.fanout") &&
+                   Contains("scope --via-exchange, job"));
+}
+
 TEST_CASE("the filter of the list finds tags and times") {
     const auto client = administrator(managed_broker());
     const std::string id = run_job(client, "/backups", {{"tags", {"before-filtering"}}})["backup"];

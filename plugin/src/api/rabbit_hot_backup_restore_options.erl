@@ -20,6 +20,8 @@
 scope() ->
     [{as, text, "--as"},
      {to_vhost, text, "--to-vhost"},
+     {via_exchange, flag_or_text, "--via-exchange"},
+     {to_origin, boolean, "--to-origin"},
      {at, text, "--at"},
      {source, text, "--source"},
      {queue_type, text, "--queue-type"},

@@ -28,7 +28,7 @@ std::string logged_queue(const QueueName& queue) {
 
 std::string logged_moves(const std::vector<PlannedQueue>& queues) {
     constexpr std::size_t enough_bytes = 800;
-    std::string text;
+    std::string text = queues.empty() ? "none" : "";
     std::size_t named = 0;
     for (; named < queues.size() && text.size() < enough_bytes; ++named) {
         const auto& move = queues[named].move;
@@ -43,7 +43,7 @@ std::string logged_moves(const std::vector<PlannedQueue>& queues) {
 // What the restore does besides, or instead of, appending all messages to the queues.
 std::string logged_scope(const RestoreRequest& request) {
     const auto definitions = request.full_scope().definitions;
-    std::string text;
+    std::string text = request.rerouting ? request.rerouting->option() : "";
     const auto add = [&](bool applies, const std::string& words) {
         if (applies) {
             text += (text.empty() ? "" : "; ") + words;
