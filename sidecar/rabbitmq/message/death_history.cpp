@@ -68,6 +68,22 @@ DeathEntry first_death_entry(const std::vector<DeathEntry>& deaths, const Messag
 
 }  // namespace
 
+std::optional<DeadLetterOrigin> find_dead_letter_origin(std::string_view properties) {
+    const auto headers = BasicProperties::decode(properties).headers.value_or(MessageHeaders());
+    const auto deaths = read_death_entries(headers);
+    if (deaths.empty()) {
+        return std::nullopt;
+    }
+    // A publisher can write this header, and the broker cannot deliver a longer name.
+    const auto& last = deaths.front();
+    if (std::max({last.queue.size(), last.exchange.size(), last.routing_key.size()}) >
+        longest_short_string) {
+        return std::nullopt;
+    }
+    return DeadLetterOrigin{std::string(last.queue), std::string(last.exchange),
+                            std::string(last.routing_key)};
+}
+
 bool is_death_header(std::string_view name) {
     return name == "x-death" || name.starts_with("x-first-death-") ||
            name.starts_with("x-last-death-");

@@ -1,4 +1,5 @@
-// Death history: uses the header x-death to undo what a retry loop has changed in a message.
+// Death history: reads the header x-death, to find a dead letter's origin and to undo what a retry
+// loop has changed in a message.
 #pragma once
 
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
@@ -17,6 +18,16 @@ struct FirstArrival {
     // publication that reach a shared dead letter queue from different queues.
     std::string path = {};
 };
+
+struct DeadLetterOrigin {
+    std::string queue;
+    // The route by which the message had reached that queue.
+    std::string exchange;
+    std::string routing_key;
+};
+
+// From the most recent entry of the header x-death. None: the header is absent or malformed.
+std::optional<DeadLetterOrigin> find_dead_letter_origin(std::string_view properties);
 
 // x-death, x-first-death-* or x-last-death-*.
 bool is_death_header(std::string_view name);

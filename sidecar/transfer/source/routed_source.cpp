@@ -2,6 +2,7 @@
 
 #include "sidecar/base/plural.hpp"
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/rabbitmq/message/death_history.hpp"
 #include "sidecar/transfer/messages/message_route.hpp"
 
 #include <ranges>
@@ -23,8 +24,9 @@ public:
         message->in_stream.reset();
         if (rerouting_.exchange) {
             set_message_route(*message, *rerouting_.exchange, message->routing_key);
-        } else if (const auto origin =
-                       rerouting_.to_origin ? find_dead_letter_origin(*message) : std::nullopt) {
+        } else if (const auto origin = rerouting_.to_origin
+                                           ? find_dead_letter_origin(message->properties)
+                                           : std::nullopt) {
             set_message_route(*message, origin->exchange, origin->routing_key);
         }
         return message;
@@ -87,7 +89,8 @@ RoutedSource::RoutedSource(QueueSource& source, QueueMove queue, const MessageCh
 // An origin is addressed through the default exchange. No queue has an empty name.
 RoutedSource::Address RoutedSource::address_of(Message message, std::uint64_t number) const {
     if (rerouting_.to_origin) {
-        return {number, "", find_dead_letter_origin(message).value_or(DeadLetterOrigin()).queue};
+        return {number, "",
+                find_dead_letter_origin(message.properties).value_or(DeadLetterOrigin()).queue};
     }
     return {number, rerouting_.exchange.value_or(message.exchange), std::move(message.routing_key),
             std::move(message.properties)};
@@ -174,8 +177,8 @@ std::vector<Error> RoutedSource::failures() const {
                       plural(unroutable_.count, "unroutable message", "unroutable messages") +
                       " (" + list + (ranges.size() > listed_ranges ? ",..." : "") + "); message " +
                       std::to_string(first_unroutable_.number) + ": " + cause,
-                  "Declare the missing queue or binding, then select only these messages with "
-                  "--message or a filter.")};
+                  "Declare the missing queue or binding, then restore only these messages from the "
+                  "same backup ID, with --message or a filter.")};
 }
 
 std::unique_ptr<MessageSource> RoutedSource::open(const QueueName& queue, const Poll& poll) {
