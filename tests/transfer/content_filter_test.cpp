@@ -33,6 +33,14 @@ std::string caveat_for(const Message& message) {
     return ContentFilter({.text = "absent"}).test(message).caveat;
 }
 
+TEST_CASE("filter: a text does not match the queue's name in the default exchange") {
+    auto message = sample("");
+    CHECK(selects({.text = "order"}, message));
+    message.exchange.clear();
+    CHECK_FALSE(selects({.text = "order"}, message));
+    CHECK(selects({.routing_key = "order.eu"}, message));
+}
+
 TEST_CASE("filter: headers of every type are compared as text") {
     const auto message = sample("", R"({"headers":{"a":771234,"b":{"$int8":-8},"c":true,"d":1.5,
         "e":{"$binary":"Ynl0ZXM="},"f":{"$decimal":"12.50"},"g":{"$timestamp":1795332761},

@@ -217,7 +217,8 @@ std::optional<std::string> ContentFilter::find_in_fields(const Message& message)
         found = find_through_escapes(*text_, text);
         return found.has_value();
     };
-    if (contains_text(message.routing_key)) {
+    // In the default exchange the key is the queue's name, which would select every message.
+    if (!message.exchange.empty() && contains_text(message.routing_key)) {
         return "routing key: " + found->body;
     }
     if (text_is_verbatim_ && message.properties.find('\\') == std::string::npos &&
