@@ -166,7 +166,10 @@ TEST_CASE("a comparison by content recognizes a message that was restored over A
     PresentCounts present;
     CHECK(subtract(std::vector(2, plain("a", {}, properties)), {restored}, &present) == Places{2});
     CHECK(present.rerouted == 1);
-    CHECK(subtract({plain("a", 1, properties)}, {restored}) == Places{1});
+    CHECK(subtract({plain("a", 1, properties)}, {restored}).empty());
+    auto direct = restored;
+    direct.received = 1;
+    CHECK(subtract({direct}, {restored}) == Places{1});
 }
 
 TEST_CASE("a node of version 1.0.0 is compared by exact fingerprints") {

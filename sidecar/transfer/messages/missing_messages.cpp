@@ -45,9 +45,12 @@ bool MissingMessages::claim(Message& message) {
             stable_identity_of(message, {.queues = rules_->queues, .keeps_annotations = true})))) {
         return true;
     }
-    // A restore over AMQP replaces the route, and also any time of arrival.
-    identity.route = direct_route_;
-    const bool rerouted = !message.received && claim_closest(Fingerprint::of(identity));
+    // A restore over AMQP replaces the route and the time of arrival. If the route was the same,
+    // its copy cannot be told from a new message.
+    if (std::exchange(identity.route, direct_route_) == direct_route_) {
+        return false;
+    }
+    const bool rerouted = claim_closest(Fingerprint::of(identity).with(0, 0));
     present_.rerouted += rerouted ? 1U : 0U;
     return rerouted;
 }
