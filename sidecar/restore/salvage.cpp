@@ -53,7 +53,8 @@ constexpr std::array rules{
     // start may try that again and again. Without its directory it is not even tried: the queue is
     // there, without messages and out of order until somebody deletes it.
     Rule{Area::raft, "", Loss::server,
-         "this Raft server is lost: delete its queue and declare it again"},
+         "this Raft server is lost: unless other members have its queue, delete the queue and "
+         "declare it again"},
 
     // Osiris finds the segments of a stream by their indexes. A stream may begin at any of them,
     // as it does when its oldest ones have expired, and end at any, but have no gap.

@@ -63,10 +63,10 @@ void print_delayed(const DelayedMessages& delayed, Output& output) {
                           : std::string("any delayed messages")) +
         " in " + printable(describe_exchange(exchange));
     if (!delayed.wanted) {
-        output.warning(
-            text +
-            " will not be restored, because they are routed to all bound queues when due. Use "
-            "--delayed to include them, or --delayed-only to restore only them");
+        output.warning(text +
+                       " will not be restored, because they are routed to all bound queues when "
+                       "due. To add them afterwards, restore the same backup ID with "
+                       "--delayed-only, without --missing or a filter");
     } else if (!delayed.obstacle.empty()) {
         output.warning(text + " cannot be restored: " + printable(delayed.obstacle));
     } else {

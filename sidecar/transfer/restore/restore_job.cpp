@@ -459,7 +459,8 @@ private:
             fail({Error(ErrorCode::failed,
                         describe(outcome.move.to) +
                             " was completed by an earlier run, but its bindings have changed since",
-                        "Select the messages that it lacks with --message or a filter.")});
+                        "Restore the messages that it lacks from the same backup ID, with "
+                        "--message or a filter.")});
         }
         warn_of_caveats(outcome.move.from, outcome.caveats, request_, listener_);
     }

@@ -72,7 +72,7 @@ public:
                 to, outcome_.audit,
                 target_.plugin() != nullptr
                     ? "restore the queue again with --missing, before consumers take the rest"
-                    : "restore the dropped messages with --message");
+                    : "restore the dropped messages from the same backup ID with --message");
         }
         throw_if_refused(to, entry);
         if (choice_.numbers.empty()) {
@@ -166,7 +166,7 @@ private:
                 describe(queue.move.to) + " is a " + delivery.type().name() +
                     " queue, but in the backup it is a " + queue_type_name(queue.type) + " queue",
                 "It was just created by another client, or with its vhost's default queue type. "
-                "Delete it, or restore under another name.");
+                "Restore under another name with --as, or delete it if it is empty and unused.");
         }
     }
 
@@ -203,8 +203,8 @@ private:
                         describe(queue) + " got all but message " + list +
                             " of the backup, which the broker refused" +
                             (refusal_.empty() ? " in an earlier run" : ": " + refusal_),
-                        "Raise the broker's max_message_size or frame_max, and restore with "
-                        "--message " +
+                        "Raise the broker's max_message_size or frame_max, and restore the same "
+                        "backup ID with --message " +
                             list + ". Or save them with `messages`.");
         }
     }
