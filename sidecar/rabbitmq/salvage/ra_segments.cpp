@@ -60,13 +60,14 @@ private:
 
     // The slots end where the first entry begins.
     void read_slots(std::optional<std::uint64_t> count) {
+        auto slots = count.value_or(most_ra_slots);
         const auto first = data_.read(file_, ra_segment_header, slot_size_);
         if (const auto slot = first.size() == slot_size_ ? parse_ra_slot(first) : RaSlot();
-            count && slot.offset != position_of(*count) && is_readable(slot)) {
+            count && slot.offset != position_of(slots) && is_readable(slot)) {
             result_.damage.push_back({file_.path, 6, "wrong number of slots", {}});
-            count.reset();
+            slots = most_ra_slots;
         }
-        auto end = std::min(position_of(count.value_or(most_ra_slots)), file_.size);
+        auto end = std::min(position_of(slots), file_.size);
         const std::string table(data_.read(file_, 0, end));
         for (std::size_t n = 0; position_of(n + 1) <= end; ++n) {
             slots_.push_back(
