@@ -61,7 +61,12 @@ std::vector<QueueName> matching(const std::set<QueueName>& queues, const std::st
     std::ranges::copy_if(queues, std::back_inserter(found),
                          [&](const QueueName& queue) { return name(queue) == pattern; });
     if (found.empty()) {
-        const auto marked = split_at_marked_slash(pattern);
+        auto marked = split_at_marked_slash(pattern);
+        // After a wildcard, [/] is an ordinary bracket expression.
+        if (marked && marked->vhost.find_first_of("*?[") != std::string::npos &&
+            std::ranges::count(queues, marked->vhost, &QueueName::vhost) == 0) {
+            marked.reset();
+        }
         if (marked && queues.contains(*marked)) {
             return {*marked};
         }
