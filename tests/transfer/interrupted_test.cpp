@@ -105,11 +105,14 @@ TEST_CASE("a transfer that was cut off goes on where it was, and nothing comes t
                                      {.journal = journal, .callbacks = cut_off_after(messages)}),
                             CutOff);
         }
+        // How much a stream has by now depends on the sizes of the source's chunks.
+        const auto held = connect_to(target_broker())->look_at_queues({{"/", queue}}).at(0).value();
+        CHECK(held.messages > 0);
         const auto done = transfer({"//" + queue}, {.journal = journal});
         CHECK(done.resumed);
         REQUIRE(done.outcomes.size() == 1);
         CHECK(done.outcomes[0].messages == many);
-        CHECK(done.outcomes[0].earlier > 8000);
+        CHECK(done.outcomes[0].earlier == held.messages);
         CHECK(done.outcomes[0].doubtful_begin == done.outcomes[0].doubtful_end);
         CHECK((bodies(type, queue, many) == all_bodies()));
     }

@@ -46,6 +46,7 @@ std::unique_ptr<erlang::Channel> channel_to(const harness::Broker& broker) {
 struct Recorder final : hot_backup::RestoreListener {
     explicit Recorder(const Wishes& given) : wishes(given) {}
 
+    void planned(const hot_backup::TransferPlan& plan) override { result.plan = plan; }
     void resuming(const std::string&) override { result.resumed = true; }
     bool confirm_append(const hot_backup::Poll&) override { return wishes.confirms_append; }
     void declared(const hot_backup::TransferPlan&, std::uint64_t) override { wishes.declared(); }
@@ -150,7 +151,20 @@ Transferred transfer(const std::vector<std::string>& queues, const Wishes& wishe
         .scratch = wishes.scratch.empty() ? scratch.path() : wishes.scratch,
         .journal = wishes.journal.empty() ? std::nullopt : std::optional(wishes.journal.string()),
         .selector = "latest"};
-    auto result = restore_queues(request, environment, recorder);
+    RestoreResult result;
+    // The plugin notices the end of a session asynchronously.
+    const auto await_session_end = [&] {
+        for (const auto& queue : recorder.result.plan.queues) {
+            await_deliveries(target_broker(), queue.move.to.name);
+        }
+    };
+    try {
+        result = restore_queues(request, environment, recorder);
+    } catch (...) {
+        await_session_end();
+        throw;
+    }
+    await_session_end();
     if (wishes.throws_if_incomplete) {
         throw_if_incomplete(result.failures);
     }
