@@ -27,15 +27,6 @@ constexpr std::size_t total = 1100;
 
 struct Interruption {};
 
-// The plugin notices the end of a session asynchronously.
-void await_idle(const std::string& queue) {
-    harness::wait_for("the end of the delivery", 1min, [&] {
-        return target_broker()
-            .eval(R"(rabbit_hot_backup_delivery:settle({<<"/">>, <<")" + queue + "\">>}).")
-            .is_atom("ok");
-    });
-}
-
 // Stops when `queue` has one batch. Other queues get `before` messages first.
 void interrupt(const std::string& pattern, const std::string& queue, Wishes wishes,
                std::size_t before = 0) {
@@ -47,7 +38,6 @@ void interrupt(const std::string& pattern, const std::string& queue, Wishes wish
         }
     };
     REQUIRE_THROWS_AS(transfer({pattern}, wishes), Interruption);
-    await_idle(queue);
 }
 
 Words drain(const std::string& queue) {
@@ -92,6 +82,22 @@ TEST_CASE("resume: latest keeps its backup, and a dry run predicts the rest") {
     CHECK(bodies.back() == body(total - 1));
     CHECK(is_empty(scratch.path()));
     CHECK_FALSE(is_pinned(first));
+}
+
+TEST_CASE("resume: --match-by keeps the journal, and another filter warns of it") {
+    const harness::TempDir scratch;
+    Wishes wishes{.scratch = scratch.path()};
+    fill(source_broker(), "/", "refiltered", "classic", total);
+    back_up_source();
+    interrupt("refiltered", "refiltered", wishes);
+    const auto other =
+        transfer({"refiltered"},
+                 {.messages = {.text = "message"}, .dry_run = true, .scratch = scratch.path()});
+    CHECK_THAT(other.warnings.at(0), Contains("This command does not resume it"));
+    wishes.non_empty = NonEmptyPolicy::only_missing;
+    wishes.messages.match_by = hot_backup::MessageKey();
+    CHECK(transfer({"refiltered"}, wishes).resumed);
+    CHECK(drain("refiltered").size() == total);
 }
 
 TEST_CASE("resume: a purge fails the restore until --missing repairs it") {
@@ -159,7 +165,7 @@ struct Destination {
         auto result = harness::run_cli(arguments(words), {target_broker().client_environment()});
         INFO(result.output);
         REQUIRE(result.exit_code == exit_code);
-        await_idle(queue);
+        await_deliveries(target_broker(), queue);
         return result;
     }
 

@@ -49,6 +49,7 @@ public:
         make_plan();
         validate_request();
         listener_.planned(plan_);
+        warn_of_other_restores(request_, journal_location(), plan_, warn_);
         fail(plan_.uninterpretable);
         if (request_.dry_run) {
             rehearse();

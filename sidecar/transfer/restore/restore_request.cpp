@@ -63,13 +63,16 @@ JournalLocation locate_journal(const RestoreRequest& request, const Repository& 
     if (scope.to_vhost) {
         key.push_back(*scope.to_vhost);
     }
+    // Exclusions do not change the positions in a queue, and neither does --match-by for --missing.
+    // So they may be added when resuming.
+    auto choice = request.messages;
+    if (!period && !choice.only_ids && !choice.skip_ids) {
+        choice.match_by.reset();
+    }
     const auto messages =
-        (request.rerouting ? request.rerouting->option() + " " : "") + to_text(request.messages);
+        (request.rerouting ? request.rerouting->option() + " " : "") + to_text(choice);
     if (!messages.empty()) {
         key.push_back({{"messages", messages}});
-    }
-    if (!scope.exclusion.empty()) {
-        key.push_back(scope.exclusion.options());
     }
     if (scope.delayed_only) {
         key.push_back("delayed");
@@ -127,6 +130,27 @@ std::optional<std::string> find_interrupted_backup(const RestoreRequest& request
         return id;
     }
     return std::nullopt;
+}
+
+void warn_of_other_restores(const RestoreRequest& request, const JournalLocation& own,
+                            const TransferPlan& plan, const WarningSink& warn) {
+    for (const auto& journal : list_journals(request.scratch)) {
+        const auto& other = journal.identity();
+        if (journal.path() == own.path || other.target != own.identity.target ||
+            other.backup.empty()) {
+            continue;
+        }
+        const auto shared = std::ranges::find_if(plan.queues, [&](const PlannedQueue& queue) {
+            return !queue.to_declare && journal.find(queue.move.to).sent > 0;
+        });
+        if (shared != plan.queues.end()) {
+            warn("an unfinished restore of " + other.backup + " has delivered messages to " +
+                 describe(shared->move.to) +
+                 ". This command does not resume it, because its backup or options differ. To "
+                 "abandon it, run " +
+                 discard_command(journal.path()));
+        }
+    }
 }
 
 std::optional<Period> find_interrupted_period(const RestoreRequest& request,

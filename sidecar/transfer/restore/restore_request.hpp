@@ -66,6 +66,10 @@ std::optional<std::string> find_interrupted_backup(const RestoreRequest& request
                                                    const std::function<std::string()>& cluster,
                                                    const WarningSink& warn);
 
+// Names the unfinished restores into the plan's queues that the request does not resume.
+void warn_of_other_restores(const RestoreRequest& request, const JournalLocation& own,
+                            const TransferPlan& plan, const WarningSink& warn);
+
 // The period of the interrupted restore that the request resumes, if there is one.
 std::optional<Period> find_interrupted_period(const RestoreRequest& request,
                                               const Repository& repository,
