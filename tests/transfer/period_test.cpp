@@ -242,7 +242,7 @@ TEST_CASE("search and restore --since give what any backup of a period had, each
     CHECK_THAT(scene.run(partial, 3).line("not_restored")["reason"].get<std::string>(),
                Contains(scene.backups[1]));
     // The same command brings nothing twice, and does not claim success either.
-    scene.run(partial, 1);
+    scene.run(partial, 3);
     scene.check_queue("quorum", "partial", {kept.begin() + 60, kept.end()});
 }
 
