@@ -51,11 +51,10 @@ std::vector<const BackupOrigin*> history_up_to(const std::vector<BackupOrigin>& 
 
 std::string earlier_backup_advice(const QueueHistory& history, const QueueDepth& depth,
                                   const RestoreArguments& arguments) {
-    const auto text = std::string("The last backup ") + (history.unread > 0 ? "found " : "") +
-                      "with messages of " + describe(*history.queue) + " is " + depth.backup->id +
-                      " (" + moment_text(depth.backup->instant) + ", " +
-                      (depth.queue->exact ? "" : "about ") +
-                      plural(*messages_of(*depth.queue), "message", "messages") + ").";
+    auto text = std::string("The last backup ") + (history.unread > 0 ? "found " : "") +
+                "with messages of " + describe(*history.queue) + " is " + depth.backup->id + " (" +
+                moment_text(depth.backup->instant) + ", " + (depth.queue->exact ? "" : "about ") +
+                plural(*messages_of(*depth.queue), "message", "messages") + ").";
     if (!arguments.reusable_options) {
         return text;
     }

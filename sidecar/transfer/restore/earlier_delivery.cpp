@@ -51,8 +51,8 @@ std::optional<std::string> check_earlier_delivery(const QueueName& queue,
     if (left == delivered) {
         return std::nullopt;
     }
-    const auto finding = describe(queue) + " had only " + std::to_string(left) + " of the " +
-                         subject + " left; the others are not delivered again";
+    auto finding = describe(queue) + " had only " + std::to_string(left) + " of the " + subject +
+                   " left; the others are not delivered again";
     if (live->consumers == 0) {
         return finding;
     }

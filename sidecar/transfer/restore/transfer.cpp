@@ -140,6 +140,7 @@ private:
         const auto name = queue.destination == Destination::queue ? describe(queue.move.from)
                                                                   : describe_exchange(to);
         delivery.run(*messages, name + " of the backup", audit, stream.get());
+        chosen_ = nullptr;
         if (stream) {
             outcome_.stream = stream->outcome();
         }

@@ -38,6 +38,7 @@ bool Exclusion::covers(const QueueName& queue) const {
 
 std::string Exclusion::options() const {
     std::vector<std::string> words;
+    words.reserve(queues.size() + vhosts.size());
     for (const auto& queue : queues) {
         words.push_back("--exclude-queue " + shell_word(queue));
     }
