@@ -102,6 +102,27 @@ TEST_CASE("--via-exchange follows the live bindings, and names unroutable messag
     }
 }
 
+TEST_CASE("--via-exchange fails if messages expire into a missing dead letter exchange") {
+    Scene scene;
+    fill(scene.broker, "/", "expiry.source", "classic", 2);
+    scene.back_up();
+    scene.client.declare_exchange("expiry", "fanout");
+    scene.client.declare_queue(
+        "expiry.target", {.arguments = {{"x-message-ttl", {0}},
+                                        {"x-dead-letter-exchange", {std::string("absent")}}}});
+    scene.client.bind_queue("expiry.target", "expiry", "");
+    CHECK_THAT(scene.restore(1, "expiry.source", {"--via-exchange=expiry"}).output,
+               Catch::Contains("dropped 2 messages"));
+    scene.client.delete_queue("expiry.target");
+
+    // The definitions do not include this queue.
+    scene.client.declare_queue("expiry.exclusive", {.durable = false, .exclusive = true});
+    scene.client.bind_queue("expiry.exclusive", "expiry", "");
+    scene.restore(0, "expiry.source", {"--via-exchange=expiry"});
+    CHECK(scene.client.get("expiry.exclusive") == body(0));
+    scene.client.delete_queue("expiry.source");
+}
+
 TEST_CASE("--to-origin returns each dead letter to its queue, and to no other") {
     Scene scene;
     auto& client = scene.client;

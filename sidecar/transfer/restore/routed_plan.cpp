@@ -1,5 +1,7 @@
 #include "sidecar/transfer/restore/routed_plan.hpp"
 
+#include "sidecar/transfer/restore/eviction.hpp"
+
 namespace hot_backup {
 
 QueueMove choose_queue_to_route(Snapshot& backup, const TransferRequest& request) {
@@ -16,26 +18,20 @@ QueueMove choose_queue_to_route(Snapshot& backup, const TransferRequest& request
 
 TransferPlan plan_destinations(const RoutedSource& source, Snapshot& backup,
                                const std::string& rabbitmq_version, TransferTarget& target) {
-    // AMQP does not show a queue's limits, so those of the backup are assumed.
-    const bool over_amqp = target.plugin() == nullptr;
     const auto& [from, to] = source.source_queue();
-    const auto known = read_definitions(backup, rabbitmq_version, {{from.vhost}, false, to.vhost});
-    const auto definitions = over_amqp ? known : target.read_definitions({{to.vhost}}, known, {});
-    const QueuePolicies policies(definitions);
+    // AMQP does not list definitions, so those of the backup are assumed.
+    auto live = target.plugin() != nullptr
+                    ? target.read_definitions({{to.vhost}}, {}, {})
+                    : read_definitions(backup, rabbitmq_version, {{from.vhost}, false, to.vhost});
     TransferPlan plan;
     for (const auto& [name, share] : source.destinations()) {
-        PlannedQueue queue{.move = {name, name},
-                           .type = share.type,
-                           .there = target.look_at_queues({name}).at(0),
-                           .limits_assumed = over_amqp};
-        if (const auto found = definitions.find(queue_key(name)); found != definitions.end()) {
-            queue.settings = policies.settings_of(name, found->second);
-        }
-        if (queue.there && !over_amqp) {
-            queue.settings.limits = queue.there->limits;
-        }
-        plan.queues.push_back(std::move(queue));
+        plan.queues.push_back({.move = {name, name},
+                               .type = share.type,
+                               .there = target.look_at_queues({name}).at(0)});
+        // Definitions omit non-durable queues, and the backup omits newer ones.
+        live.try_emplace(queue_key(name), Definition{{{"type", queue_type_name(share.type)}}, {}});
     }
+    plan_limits(plan, live, live, target);
     return plan;
 }
 
