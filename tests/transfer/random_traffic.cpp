@@ -2,6 +2,8 @@
 
 #include "tests/harness/administration.hpp"
 #include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/transfer/two_brokers.hpp"
 
 #include <utility>
 
@@ -99,6 +101,8 @@ RandomTraffic::RandomTraffic(const harness::Broker& broker, std::vector<std::uin
                              std::uint32_t seed)
     : broker_(broker), ports_(std::move(ports)), random_(seed), publisher_(connect()) {
     declare_queues();
+    alternate_consumers();
+    drop_messages();
 }
 
 void RandomTraffic::declare_queues() {
@@ -113,6 +117,54 @@ void RandomTraffic::declare_queues() {
             consumed_from_.push_back(name);
         }
     }
+}
+
+// Two consumers take turns and only one acknowledges, so the remaining messages show the order in
+// which they were served. Random traffic rarely leaves that visible.
+void RandomTraffic::alternate_consumers() {
+    const std::string queue = "q.turns";
+    constexpr std::uint16_t messages = 10;
+    harness::AmqpClient publisher(ports_.front());
+    harness::AmqpClient holding(ports_.front());
+    harness::AmqpClient acknowledging(ports_.front());
+    publisher.declare_queue(queue, of_type("quorum"));
+    holding.consume(queue, messages / 2);
+    acknowledging.consume(queue, messages / 2);
+    for (int n = 0; n < messages; ++n) {
+        publisher.publish("", queue, "turn " + std::to_string(n));
+    }
+    for (int n = 0; n < messages / 2; ++n) {
+        acknowledging.acknowledge(acknowledging.next_delivery(2min).value().tag);
+    }
+    upper_bounds_[queue] = messages;
+}
+
+// Each limit, a policy and a purge act on a separate queue that is then left alone, so that no
+// later consumer or snapshot hides the effect.
+void RandomTraffic::drop_messages() {
+    constexpr int messages = 3;
+    harness::AmqpClient client(ports_.front());
+    const auto create = [&](const std::string& queue, AmqpTable arguments) {
+        arguments.push_back({"x-queue-type", {"quorum"s}});
+        client.declare_queue(queue, {.arguments = arguments});
+        for (int n = 0; n < messages; ++n) {
+            client.publish("", queue, "dropped " + std::to_string(n));
+        }
+        upper_bounds_[queue] = messages;
+    };
+    create("q.expired", {{"x-message-ttl", {1}}});
+    create("q.too_long", {{"x-max-length", {1}}});
+    create("q.too_large", {{"x-max-length-bytes", {15}}});
+    // A quorum queue starts rejecting only after it has exceeded its limit.
+    create("q.overfull", {{"x-max-length", {messages - 1}}, {"x-overflow", {"reject-publish"s}}});
+    create("q.capped", {});
+    harness::set_policy(
+        broker_,
+        {.name = "capped", .pattern = "^q[.]capped$", .definition = R"({"max-length": 1})"});
+    create("q.purged", {});
+    client.purge_queue("q.purged");
+    harness::wait_for("the messages to expire", 2min,
+                      [&] { return count(broker_, "/", "q.expired") == 0; });
 }
 
 void RandomTraffic::step() {

@@ -43,6 +43,8 @@ private:
     };
 
     void declare_queues();
+    void alternate_consumers();
+    void drop_messages();
     void publish(const std::string& queue, std::size_t count);
     void await_confirms();
     Consumer& take_next_message(const std::string& queue);
