@@ -156,7 +156,7 @@ private:
             throw hot_backup::Error(
                 hot_backup::ErrorCode::failed,
                 "cannot encode an Erlang term with an element of length " + std::to_string(value),
-                "This is a bug in rabbitmq-hot-backup. Please report it.");
+                hot_backup::bug_hint);
         }
         return value;
     }

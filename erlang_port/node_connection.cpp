@@ -83,8 +83,7 @@ Term own_pid(ei_cnode& self) {
     std::array<char, 1024> bytes{};
     int length = 0;
     if (ei_encode_pid(bytes.data(), &length, ei_self(&self)) < 0) {
-        throw Error(ErrorCode::failed, "cannot create an Erlang pid",
-                    "This is a bug in rabbitmq-hot-backup. Please report it.");
+        throw Error(ErrorCode::failed, "cannot create an Erlang pid", hot_backup::bug_hint);
     }
     return decode_item({bytes.data(), static_cast<std::size_t>(length)});
 }

@@ -11,6 +11,8 @@
 
 namespace hot_backup {
 
+inline constexpr auto bug_hint = "This is a bug in rabbitmq-hot-backup. Please report it.";
+
 // Kinds of failure that a caller or an exit code tells apart; sidecar/cli/output/exit_code.hpp maps
 // them.
 enum class ErrorCode {

@@ -49,8 +49,7 @@ std::size_t count_entries(const Directory& directory) {
 
 FileEntry file_entry(std::string path, std::string origin, const FileCopy& copy) {
     if (!copy.up_to_date) {
-        throw Error(ErrorCode::failed, "the file " + origin + " was not copied",
-                    "This is a bug in rabbitmq-hot-backup. Please report it.");
+        throw Error(ErrorCode::failed, "the file " + origin + " was not copied", bug_hint);
     }
     return {std::move(path), "data", copy.size, origin_of(std::move(origin), copy.status),
             copy.extents,    {}};

@@ -226,8 +226,7 @@ private:
 
     void expect(State state) const {
         if (state_ != state) {
-            throw Error(ErrorCode::failed, "the steps of the file copy ran out of order",
-                        "This is a bug in rabbitmq-hot-backup. Please report it.");
+            throw Error(ErrorCode::failed, "the steps of the file copy ran out of order", bug_hint);
         }
     }
 

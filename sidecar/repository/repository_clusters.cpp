@@ -11,8 +11,6 @@
 namespace hot_backup {
 namespace {
 
-constexpr auto cluster_bug_hint = "This is a bug in rabbitmq-hot-backup. Please report it.";
-
 Error not_published(std::string_view cluster_id, const std::string& reason,
                     const std::string& hint) {
     return {ErrorCode::failed,
@@ -137,7 +135,7 @@ void Repository::publish_cluster(const Lock& lock, std::string_view cluster_id,
     const Path path = cluster_path(cluster_id);
     const auto manifest = parse_cluster_manifest(std::string(text), cluster_id, path);
     if (!is_backup_id(cluster_id)) {
-        throw not_published(cluster_id, "invalid backup ID", cluster_bug_hint);
+        throw not_published(cluster_id, "invalid backup ID", bug_hint);
     }
     const HeldListing listing(*file_system_);
     lock.exclusively([&] {
@@ -163,7 +161,7 @@ void Repository::write_cluster(const Lock& lock, std::string_view cluster_id,
     if (has_cluster(cluster_id)) {
         if (read_whole(*file_system_, path) != text) {
             throw not_published(cluster_id, "a cluster backup with this ID already exists",
-                                cluster_bug_hint);
+                                bug_hint);
         }
         return;
     }

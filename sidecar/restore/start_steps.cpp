@@ -4,6 +4,7 @@
 #include "sidecar/base/name_services.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/rabbitmq/node_name.hpp"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -23,12 +24,8 @@ namespace {
 constexpr const char* service_user = "rabbitmq";
 constexpr const char* environment_file = "/etc/rabbitmq/rabbitmq-env.conf";
 
-std::string node_host(const std::string& node) {
-    return node.substr(node.find('@') + 1);
-}
-
 bool has_long_name(const RestoredNode& node) {
-    return node_host(node.node).find('.') != std::string::npos;
+    return host_of(node.node).find('.') != std::string::npos;
 }
 
 std::string this_host() {
@@ -211,7 +208,7 @@ std::optional<std::string> service_owner(const Path& target) {
 StartSteps start_steps(const RestoredNode& node) {
     StartSteps steps;
     give_to_service(node, steps.before);
-    const auto host = node_host(node.node);
+    const std::string host(host_of(node.node));
     if (!leads_here(host)) {
         steps.before.push_back(append("127.0.1.1 " + host, "/etc/hosts"));
     }

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/rabbitmq/node_name.hpp"
 
 #include <algorithm>
 #include <fstream>

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/process_identity.hpp"
 #include "sidecar/rabbitmq/erlang_text.hpp"
+#include "sidecar/rabbitmq/node_name.hpp"
 
 #include <algorithm>
 #include <map>
@@ -38,10 +39,6 @@ std::string free_address(const std::vector<SandboxHost>& hosts,
 }
 
 }  // namespace
-
-std::string_view host_of(std::string_view node) {
-    return node.substr(node.find('@') + 1);
-}
 
 std::vector<SandboxHost> hosts_of(const std::vector<std::string>& nodes) {
     std::vector<SandboxHost> hosts;

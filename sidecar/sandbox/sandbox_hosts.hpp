@@ -19,9 +19,6 @@ struct SandboxHost {
     std::uint16_t epmd = 0;  // the port of its epmd on 127.0.0.1
 };
 
-// "broker-1" of "rabbit@broker-1".
-std::string_view host_of(std::string_view node);
-
 // One for each host of the nodes, in their order; `epmd` is yet to be chosen.
 std::vector<SandboxHost> hosts_of(const std::vector<std::string>& nodes);
 // Of a node.

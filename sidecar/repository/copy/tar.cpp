@@ -67,7 +67,7 @@ std::string pax_record(const std::string& key, const std::string& value) {
 std::string tar_header(const TarEntry& entry) {
     if (entry.path.size() >= mode_at) {
         throw Error(ErrorCode::failed, "the name \"" + entry.path + "\" is too long for an archive",
-                    "This is a bug in rabbitmq-hot-backup. Please report it.");
+                    bug_hint);
     }
     const char type = entry.path.ends_with('/') ? '5' : '0';
     if (entry.size <= max_plain_size) {

@@ -356,7 +356,7 @@ std::string to_text(const ClusterManifest& manifest, std::string_view cluster_id
         throw Error(ErrorCode::failed,
                     "cluster backup " + std::string(cluster_id) +
                         " was not published, because it could not be read back: " + error.what(),
-                    "This is a bug in rabbitmq-hot-backup. Please report it.");
+                    bug_hint);
     }
     return text;
 }

@@ -14,15 +14,13 @@
 namespace hot_backup {
 namespace {
 
-constexpr auto mistake_hint = "This is a bug in rabbitmq-hot-backup. Please report it.";
-
 // Of a new backup, after what earlier ones left is gone.
 std::string choose_id(const Repository& repository, const Lock& lock, Timestamp started,
                       const std::string& cluster_backup, GcResult& collected) {
     if (!lock.group().empty() && lock.group() != cluster_backup) {
         throw Error(ErrorCode::failed,
                     "the repository is locked for parts of cluster backup " + lock.group(),
-                    mistake_hint);
+                    bug_hint);
     }
     std::string id;
     lock.exclusively([&] {
@@ -129,7 +127,7 @@ public:
         const State found = writer.state_;
         if (found == State::published || found == State::withdrawn) {
             throw Error(ErrorCode::failed, "backup " + writer.id_ + " is already published",
-                        mistake_hint);
+                        bug_hint);
         }
         writer.state_ = State::failed;
         if (writer.store_error_) {
@@ -193,7 +191,7 @@ Extent BackupWriter::store(std::string_view bytes) {
         if (bytes.empty() || bytes.size() > max_extent_size) {
             throw Error(ErrorCode::failed,
                         "an extent cannot have " + std::to_string(bytes.size()) + " bytes",
-                        mistake_hint);
+                        bug_hint);
         }
         Extent extent = std::move(packed).store(packs_);
         step.done(State::idle);
@@ -210,8 +208,7 @@ void BackupWriter::add_entry(FileEntry entry) {
         if (!is_path_in_backup(entry.path)) {
             throw unusable_path(entry.path);
         }
-        throw Error(ErrorCode::failed, "cannot store \"" + entry.path + "\": " + problem,
-                    mistake_hint);
+        throw Error(ErrorCode::failed, "cannot store \"" + entry.path + "\": " + problem, bug_hint);
     }
     const std::size_t before = files_.size();
     const auto added = files_.insert(after_last_entry_, std::move(entry));
@@ -284,7 +281,7 @@ Summary BackupWriter::publish(Summary summary, Timestamp finished,
 void BackupWriter::withdraw() {
     if (state_ != State::published || options_.cluster_backup.empty()) {
         throw Error(ErrorCode::failed,
-                    "backup " + id_ + " is not an in-doubt part of a cluster backup", mistake_hint);
+                    "backup " + id_ + " is not an in-doubt part of a cluster backup", bug_hint);
     }
     if (repository_.has_cluster(options_.cluster_backup)) {
         throw Error(ErrorCode::failed,
@@ -301,7 +298,7 @@ void BackupWriter::check_kind(const Summary& summary) const {
     if (named != options_.cluster_backup || summary.part.has_value() == named.empty()) {
         throw Error(ErrorCode::failed,
                     "backup " + id_ + " does not belong to the cluster backup in its summary",
-                    mistake_hint);
+                    bug_hint);
     }
 }
 

@@ -31,7 +31,6 @@ public:
                  QueueName queue, std::uint64_t position, DeliveryCallbacks callbacks);
 
     void add(Message message) override;
-    void flush() override;
     void await_confirms() override { finish(); }
     void finish() override;
     void end() override {}
@@ -45,6 +44,7 @@ private:
     bool probe(const std::string& properties, std::size_t size);
     void add_alone(Message message);
     void pass_over(const std::string& reason);
+    void flush();
     void publish_batch();
     void await_confirms(std::uint64_t position);
     void note_confirms();

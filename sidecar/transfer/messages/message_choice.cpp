@@ -89,15 +89,14 @@ std::optional<std::vector<NumberRange>> parse_numbers(const std::string& text) {
     return apart;
 }
 
-std::optional<Error> find_absent_number(const MessageChoice& choice, const QueueName& queue,
-                                        std::uint64_t count) {
+void require_numbers(const MessageChoice& choice, const QueueName& queue, std::uint64_t count) {
     if (choice.numbers.empty() || choice.numbers.back().first <= count) {
-        return std::nullopt;
+        return;
     }
-    return Error(ErrorCode::failed,
-                 describe(queue) + " of the backup has " + std::to_string(count) +
-                     " messages, and no message " + std::to_string(choice.numbers.back().first),
-                 "`rabbitmq-hot-backup messages` shows them with their numbers.");
+    throw Error(ErrorCode::failed,
+                describe(queue) + " of the backup has " + std::to_string(count) +
+                    " messages, and no message " + std::to_string(choice.numbers.back().first),
+                "`rabbitmq-hot-backup messages` shows them with their numbers.");
 }
 
 }  // namespace hot_backup

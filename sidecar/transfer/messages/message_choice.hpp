@@ -47,8 +47,7 @@ std::string to_text(const MessageChoice& choice);
 // Parses "3,7,10-20", in any order. Nothing if it is invalid.
 std::optional<std::vector<NumberRange>> parse_numbers(const std::string& text);
 
-// The error for a range that starts after the last of a queue's `count` messages, if there is one.
-std::optional<Error> find_absent_number(const MessageChoice& choice, const QueueName& queue,
-                                        std::uint64_t count);
+// Error failed: a range starts after the last of the queue's `count` messages.
+void require_numbers(const MessageChoice& choice, const QueueName& queue, std::uint64_t count);
 
 }  // namespace hot_backup

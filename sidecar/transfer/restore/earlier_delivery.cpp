@@ -13,7 +13,7 @@ EarlierDelivery find_earlier_delivery(TransferTarget& target, const Journal& jou
     if (entry.sent == 0) {
         return {};
     }
-    EarlierDelivery earlier{std::max(entry.confirmed, entry.settled)};
+    EarlierDelivery earlier{entry.delivered()};
     if (auto* const plugin = target.plugin()) {
         const auto status = read_delivery_status(*plugin, entry.transfer, queue);
         if (!status) {

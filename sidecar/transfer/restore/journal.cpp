@@ -270,7 +270,7 @@ std::map<QueueName, std::uint64_t> Journal::progress() const {
     std::map<QueueName, std::uint64_t> confirmed;
     for (const auto& [key, entry] : entries_) {
         if (key.first == Destination::queue) {
-            confirmed[key.second] = std::max(entry.confirmed, entry.settled);
+            confirmed[key.second] = entry.delivered();
         }
     }
     return confirmed;

@@ -11,6 +11,7 @@
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/transfer/target/destination.hpp"
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <deque>
@@ -63,6 +64,8 @@ struct QueueJournal {
     // The ends of the batches after `confirmed`. The queue may confirm them after an interruption.
     std::deque<MessagePrefix> unconfirmed = {};
 
+    // The queue is known to have received all messages before this position.
+    std::uint64_t delivered() const { return std::max(confirmed, settled); }
     // Whether the queue was recreated since.
     bool is_of_other_queue(const std::string& live_identity) const {
         return !live_identity.empty() && !identity.empty() && live_identity != identity;

@@ -30,7 +30,7 @@ void JournaledDelivery::begin() {
     // Each delayed message names its own exchange.
     const QueueName queue{queue_.vhost, kind_ == Destination::queue ? queue_.name : std::string()};
     transport_ = target_.begin_delivery(
-        entry_.transfer, queue, std::max(entry_.confirmed, entry_.settled),
+        entry_.transfer, queue, entry_.delivered(),
         {.sending = [this](std::uint64_t end) { record_batch(end); },
          .confirmed = [this](std::uint64_t position) { confirm(position); },
          .blocked = [this](const auto& alarms) { listener_.blocked(alarms); },

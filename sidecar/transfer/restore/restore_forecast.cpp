@@ -69,9 +69,7 @@ std::uint64_t RestoreForecast::count_to_deliver(const PlannedQueue& queue) {
     const auto& name = queue.move.from;
     if (!is_period()) {
         const auto total = survey_.readable.at(name).messages;
-        if (const auto error = find_absent_number(choice_, name, total)) {
-            throw Error(*error);
-        }
+        require_numbers(choice_, name, total);
         if (!only_missing() && choice_.is_all()) {
             return total;
         }

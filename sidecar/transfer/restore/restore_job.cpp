@@ -136,9 +136,7 @@ private:
             const auto counts = files_.open(queue.from)->counts();
             gaps_.check_files(queue.from, counts);
             listener_.surveyed({{{queue.from, counts}}, {}, {}});
-            if (const auto error = find_absent_number(choice_, queue.from, counts.messages)) {
-                throw Error(*error);
-            }
+            require_numbers(choice_, queue.from, counts.messages);
         }
         routed_.emplace(*source_, queue, choice_, *request_.rerouting, *target_);
         choice_ = {.match_by = choice_.match_by};

@@ -35,7 +35,7 @@ public:
         confirmed_ = 0;
         auto& source = sources_.of(queue.move.from);
         if (const auto count = source.count(queue.move.from)) {
-            check_numbers(queue.move.from, *count);
+            require_numbers(choice_, queue.move.from, *count);
         }
         if (options_.missing) {
             lock_live_queue(*target_.plugin(), to);
@@ -149,13 +149,7 @@ private:
         outcome_.present = missing ? std::optional(missing->present()) : std::nullopt;
         outcome_.caveats = chosen.caveats();
         outcome_.audit = audit.finish();
-        check_numbers(queue.move.from, chosen.number());
-    }
-
-    void check_numbers(const QueueName& queue, std::uint64_t count) const {
-        if (const auto error = find_absent_number(choice_, queue, count)) {
-            throw Error(*error);
-        }
+        require_numbers(choice_, queue.move.from, chosen.number());
     }
 
     static void check_type(const PlannedQueue& queue, const QueueDelivery& delivery) {

@@ -278,14 +278,10 @@ void Delivery::throw_if_stalled() const {
     }
 }
 
-void Delivery::flush() {
+void Delivery::await_confirms() {
     if (!batch_.empty()) {
         send_batch();
     }
-}
-
-void Delivery::await_confirms() {
-    flush();
     progressed_ = Clock::now();
     while (confirmed_ < next_) {
         deliver(erlang::list({}));

@@ -27,7 +27,6 @@ public:
              DeliveryCallbacks callbacks);
 
     void add(Message message) override;
-    void flush() override;
     void await_confirms() override;
     void finish() override;
     void end() override;

@@ -70,9 +70,7 @@ public:
     // publishers. Throws Error failed: the queue was deleted, rejects messages, or confirms none
     // for five minutes.
     virtual void add(Message message) = 0;
-    // Sends what waits for its batch to be full.
-    virtual void flush() = 0;
-    // The same, and waits until everything is confirmed.
+    // Sends any partial batch, and waits until everything is confirmed.
     virtual void await_confirms() = 0;
     // Sends what is left, waits until everything is confirmed and ends the delivery.
     virtual void finish() = 0;
