@@ -59,6 +59,18 @@ void declare_queues(const Surroundings& surroundings) {
     client.bind_queue(passing_queue.name, "amq.topic", "passing.#");
 }
 
+// A client sees only INTERNAL_ERROR when its channel crashes.
+std::string logged_crashes(const Surroundings& surroundings) {
+    std::string crashes;
+    for (const harness::Broker* broker : surroundings.brokers) {
+        const std::string log = broker->log();
+        if (const auto report = log.find("crasher:"); report != std::string::npos) {
+            crashes += broker->node() + ": " + log.substr(report, 3000) + "\n";
+        }
+    }
+    return crashes;
+}
+
 }  // namespace
 
 harness::BrokerOptions small_files() {
@@ -175,7 +187,8 @@ void Load::start_queues(const LoadOptions& options) {
 void Load::check_failure() const {
     const std::lock_guard lock(mutex_);
     if (!failure_.empty()) {
-        throw Error(ErrorCode::failed, "a client of the load has failed: " + failure_);
+        throw Error(ErrorCode::failed, "a client of the load has failed: " + failure_ + "\n" +
+                                           logged_crashes(surroundings_));
     }
 }
 
