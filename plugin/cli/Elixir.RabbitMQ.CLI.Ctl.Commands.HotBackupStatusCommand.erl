@@ -211,7 +211,9 @@ success(null) ->
 success(#{backup := Backup, age_seconds := Age} = Success) ->
     ["backup ", Backup, ", ", rabbit_hot_backup_health:age(Age), " ago",
      [[", ", Verdict, ": ", string:replace(lists:join(", ", Problems), "_", " ", all)]
-      || #{verdict := Verdict, problems := [_ | _] = Problems} <- [Success]]].
+      || #{verdict := Verdict, problems := [_ | _] = Problems} <- [Success]],
+     [[" (without ", lists:join(", ", [Node || #{node := Node} <- Missing]), ")"]
+      || #{missing := [_ | _] = Missing} <- [Success]]].
 
 -spec last_failure(map()) -> iodata().
 last_failure(#{unseen_failure := #{kind := Kind, 'when' := Time, message := Message, hint := Hint}}) ->

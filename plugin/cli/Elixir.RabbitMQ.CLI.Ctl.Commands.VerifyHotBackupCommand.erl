@@ -8,13 +8,14 @@
 
 -spec usage() -> binary().
 usage() ->
-    <<"verify_hot_backup [<backup>] [--boot] [--no-wait]">>.
+    <<"verify_hot_backup [<backup>] [--boot | --all-nodes] [--no-wait]">>.
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
     [{<<"<backup>">>, <<"the backup's ID; default: the latest">>},
      {<<"--boot">>, <<"run a test restore: boot a temporary broker from the backup and compare "
                       "its contents">>},
+     {<<"--all-nodes">>, <<"also have the other nodes verify their parts of a cluster backup">>},
      {<<"--no-wait">>, <<"return as soon as the verification has started">>}].
 
 -spec description() -> binary().
@@ -31,7 +32,7 @@ scopes() ->
 
 -spec switches() -> [{atom(), atom()}].
 switches() ->
-    [{wait, boolean}, {boot, boolean}].
+    [{wait, boolean}, {boot, boolean}, {all_nodes, boolean}].
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 merge_defaults([], Options) ->
@@ -40,6 +41,8 @@ merge_defaults(Arguments, Options) ->
     {Arguments, maps:merge(#{wait => true, boot => false}, Options)}.
 
 -spec validate([binary()], map()) -> ok | {validation_failure, term()}.
+validate(_, #{boot := true, all_nodes := true}) ->
+    {validation_failure, {bad_argument, <<"--boot cannot be combined with --all-nodes">>}};
 validate([_], _) -> ok;
 validate(_, _) -> {validation_failure, too_many_args}.
 
@@ -48,10 +51,11 @@ banner([Backup], #{node := Node}) ->
     <<"Verifying backup ", Backup/binary, " of node ", (atom_to_binary(Node))/binary, " ...">>.
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
-run([Backup], #{boot := Boot} = Options) ->
-    Function = case Boot of
-                   true -> start_drill;
-                   false -> start_verification
+run([Backup], Options) ->
+    Function = case Options of
+                   #{boot := true} -> start_drill;
+                   #{all_nodes := true} -> start_cluster_verification;
+                   #{} -> start_verification
                end,
     rabbit_hot_backup_cli:start(Options, Function, [Backup, rabbit_hot_backup_cli:actor()]).
 

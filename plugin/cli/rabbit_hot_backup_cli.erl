@@ -4,7 +4,7 @@
 %% Exit codes are those that rabbitmqctl uses, which are those of sysexits.h.
 -module(rabbit_hot_backup_cli).
 
--export([call/4, actor/0, start/3]).
+-export([call/4, actor/0, start/3, change_backup/3]).
 -export([change_setting/3, setting_output/2]).
 -export([is_json/1, json/1, failure/1, size_text/1, time_text/1]).
 
@@ -61,6 +61,15 @@ not_enabled(Node) ->
 %% Who RabbitMQ takes users of its command line tools for.
 actor() ->
     #{user => 'Elixir.RabbitMQ.CLI.Core.Helpers':cli_acting_user()}.
+
+-spec change_backup(options(), Function :: atom(), [term()]) -> ok | {badrpc, term()} | failure().
+%% Calls a function of rabbit_hot_backup, with the actor as its last argument.
+change_backup(Options, Function, Arguments) ->
+    case call(Options, rabbit_hot_backup, Function, Arguments ++ [actor()]) of
+        {answer, ok} -> ok;
+        {answer, {error, Error}} -> failure(Error);
+        Other -> Other
+    end.
 
 -spec start(options(), Function :: atom(), [term()]) ->
           {ok, job()} | {badrpc, term()} | failure().

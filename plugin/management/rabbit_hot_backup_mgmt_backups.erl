@@ -55,8 +55,12 @@ of_one(get, backup, Backup, _) ->
         {ok, Object} -> {ok, rabbit_hot_backup_json:backup(Object)};
         {error, Error} -> {error, Error}
     end;
-of_one(delete, backup, Backup, #{actor := Actor}) ->
-    done(rabbit_hot_backup:delete(Backup, Actor));
+of_one(delete, backup, Backup, #{actor := Actor, query := Query}) ->
+    case rabbit_hot_backup_mgmt_page:flag(<<"all_nodes">>, Query) of
+        true -> done(rabbit_hot_backup:delete_on_all_nodes(Backup, Actor));
+        false -> done(rabbit_hot_backup:delete(Backup, Actor));
+        {error, Error} -> {error, Error}
+    end;
 of_one(get, queues, Backup, #{query := Query}) ->
     page(fun(Options) -> rabbit_hot_backup_contents:list(Backup, "queues", metadata, Options) end, Query);
 of_one(post, messages, Backup, #{body := Body, actor := Actor}) ->

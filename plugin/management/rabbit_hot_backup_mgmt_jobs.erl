@@ -41,8 +41,12 @@ of_job(delete, #{id := Id}, #{actor := Actor}) ->
     end.
 
 -spec of_backup(name(), Backup :: binary(), rabbit_hot_backup_mgmt_resource:request()) -> reply().
-of_backup(verification, Backup, #{actor := Actor}) ->
-    rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_verification(Backup, Actor));
+of_backup(verification, Backup, #{actor := Actor, query := Query}) ->
+    case rabbit_hot_backup_mgmt_page:flag(<<"all_nodes">>, Query) of
+        true -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_cluster_verification(Backup, Actor));
+        false -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_verification(Backup, Actor));
+        {error, Error} -> {error, Error}
+    end;
 of_backup(drill, Backup, #{actor := Actor}) ->
     rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_drill(Backup, Actor));
 of_backup(Name, Backup, Request) ->

@@ -10,7 +10,7 @@
 -export([select/3]).
 
 %% Of one that the program has.
--export([options/1, text/3, of_part/3]).
+-export([options/1, text/3, flag/2, of_part/3]).
 
 -export_type([range/0]).
 
@@ -63,6 +63,15 @@ options(Query) ->
             end;
         {error, Error} ->
             {error, Error}
+    end.
+
+-spec flag(Key :: binary(), [{binary(), binary() | true}]) ->
+          boolean() | {error, rabbit_hot_backup_protocol:error()}.
+flag(Key, Query) ->
+    case proplists:get_value(Key, Query, <<"false">>) of
+        <<"true">> -> true;
+        <<"false">> -> false;
+        _ -> {error, rabbit_hot_backup_protocol:error(usage, "\"~ts\" must be true or false", [Key])}
     end.
 
 -spec text(Key :: binary(), [{binary(), binary() | true}], Default :: binary()) -> binary().

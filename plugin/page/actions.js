@@ -40,7 +40,7 @@ var actions = {
         forget_copies(page);
     },
     verify: function(button) {
-        return send('POST', path_of(id_of(button), '/verification'));
+        return send('POST', path_of(id_of(button), '/verification' + scope_of(button)));
     },
     drill: function(button) {
         return send('POST', path_of(id_of(button), '/drill'));
@@ -76,8 +76,15 @@ var actions = {
     },
     remove: function(button) {
         var id = id_of(button);
-        if (!confirm('Delete backup ' + id + '? This cannot be undone.')) return undefined;
-        return send('DELETE', path_of(id)).then(function(answer) {
+        var scope = scope_of(button);
+        if (!confirm('Delete backup ' + id + (scope ? ' on all nodes' : '') +
+                     '? This cannot be undone.')) return undefined;
+        return send('DELETE', path_of(id, scope)).then(function(answer) {
+            // A node that is lost for good must not make the backup impossible to delete.
+            var here_only = scope && answer.status === 500 &&
+                confirm(sentence(answer.error.message) + '\n\nDelete the part of this node only?');
+            return here_only ? send('DELETE', path_of(id)) : answer;
+        }).then(function(answer) {
             if (answer.ok && page.id === id) location.hash = '#/hot-backup';
         });
     },
@@ -196,6 +203,11 @@ var actions = {
 
 function id_of(button) {
     return button.getAttribute('data-id');
+}
+
+// The query for a backup that has parts in other repositories.
+function scope_of(button) {
+    return button.getAttribute('data-all-nodes') === 'true' ? '?all_nodes=true' : '';
 }
 
 // A retry after an error keeps the tags of the first attempt.

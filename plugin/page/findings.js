@@ -189,5 +189,10 @@ function keep_text(reasons) {
 // "degraded: missing nodes"; empty for a good backup.
 function verdict_text(backup) {
     var problems = (backup.problems || []).join(', ').replace(/_/g, ' ');
-    return problems && backup.verdict + ': ' + problems;
+    var missing = missing_nodes_text(backup);
+    return problems && backup.verdict + ': ' + problems + (missing && ' (without ' + missing + ')');
+}
+
+function missing_nodes_text(backup) {
+    return (backup.missing || []).map(function(one) { return one.node; }).join(', ');
 }

@@ -55,6 +55,7 @@ function standing_text(status, settings) {
     return [
         last ? 'The newest backup is ' + fmt_age(seconds_since(last.instant)) + ' old.' :
             space.error && !awaits_first_backup(space.error) ? '' : 'There are no backups yet.',
+        last && missing_nodes_text(last) ? 'It lacks ' + missing_nodes_text(last) + '.' : '',
         next ? 'The next backup is scheduled for ' + next_backup_text(next, settings) + '.' :
             status.schedule.suspended ? 'The schedule is suspended until the standby is promoted.' :
             'No backup is scheduled.',

@@ -10,6 +10,7 @@
 #include "sidecar/cli/help_text.hpp"
 #include "sidecar/cli/invocation.hpp"
 #include "sidecar/cli/parser.hpp"
+#include "sidecar/cli/peer_options.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <tuple>
@@ -148,7 +149,8 @@ constexpr std::tuple command_table{
         .bind = bind_verify,
         .validate = validate_backup_choice,
         .traits = [](const auto& arguments) -> CommandTraits {
-            return {.cache = arguments.only_new ? CacheUse::routine : CacheUse::none};
+            return {.cache = arguments.only_new ? CacheUse::routine : CacheUse::none,
+                    .node = arguments.peers.node};
         },
         .prepare = resolve_moment,
         .run = verify_command,
@@ -275,7 +277,8 @@ constexpr std::tuple command_table{
         .description = "Delete backups. Other backups are never affected.",
         .examples = "  sudo rabbitmq-hot-backup delete 20261122T073241.512Z\n",
         .bind = bind_delete,
-        .validate = validate_backup_choice,
+        .validate = validate_backup_change,
+        .traits = peer_traits,
         .run = delete_command,
     },
     CommandEntry<ProtectArguments>{
@@ -283,7 +286,8 @@ constexpr std::tuple command_table{
         .description = "Protect backups from delete and prune.",
         .examples = "  sudo rabbitmq-hot-backup protect latest --reason \"before the upgrade\"\n",
         .bind = bind_protect,
-        .validate = validate_backup_choice,
+        .validate = validate_backup_change,
+        .traits = peer_traits,
         .run = protect_command,
     },
     CommandEntry<UnprotectArguments>{
@@ -291,7 +295,8 @@ constexpr std::tuple command_table{
         .description = "Remove the protection of backups.",
         .examples = "  sudo rabbitmq-hot-backup unprotect 20261122T073241.512Z\n",
         .bind = bind_unprotect,
-        .validate = validate_backup_choice,
+        .validate = validate_backup_change,
+        .traits = peer_traits,
         .run = unprotect_command,
     },
     CommandEntry<NoteArguments>{
@@ -299,7 +304,8 @@ constexpr std::tuple command_table{
         .description = "Add a note to a backup's log.",
         .examples = "  sudo rabbitmq-hot-backup note latest --text \"copied to tape\"\n",
         .bind = bind_note,
-        .validate = validate_backup_choice,
+        .validate = validate_backup_change,
+        .traits = peer_traits,
         .run = note_command,
     },
     CommandEntry<TagArguments>{
@@ -307,7 +313,8 @@ constexpr std::tuple command_table{
         .description = "Add or remove tags of backups.",
         .examples = "  sudo rabbitmq-hot-backup tag latest --add before-upgrade\n",
         .bind = bind_tag,
-        .validate = validate_backup_choice,
+        .validate = validate_backup_change,
+        .traits = peer_traits,
         .run = tag_command,
     },
     CommandEntry<PruneArguments>{

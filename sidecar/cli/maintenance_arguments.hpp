@@ -9,8 +9,20 @@
 
 namespace hot_backup {
 
+// How a command applies to the other repositories of a cluster backup.
+struct PeerArguments {
+    NodeArguments node;  // through which they are reached
+    bool node_given = false;
+    bool all_nodes = false;  // verify, delete
+    bool this_node = false;  // annotations
+    std::vector<std::string> allow_missing;
+    bool is_node_repository = false;  // the node chose the repository, so it is not a copy
+    std::string expected_repository;  // a UUID, if the command runs on behalf of another node
+};
+
 struct VerifyArguments {
     RepositoryArguments repository;
+    PeerArguments peers;
     BackupArguments backup;
     SandboxArguments sandbox;
     bool all = false;
@@ -46,14 +58,17 @@ ExitCode copy_command(const CopyArguments& arguments, Output& output);
 
 struct DeleteArguments {
     RepositoryArguments repository;
+    PeerArguments peers;
     BackupsToChange backup;
     std::chrono::seconds retry_lock{0};
     bool force = false;
+    bool dry_run = false;
 };
 ExitCode delete_command(const DeleteArguments& arguments, Output& output);
 
 struct ProtectArguments {
     RepositoryArguments repository;
+    PeerArguments peers;
     BackupsToChange backup;
     std::string reason;
 };
@@ -61,12 +76,14 @@ ExitCode protect_command(const ProtectArguments& arguments, Output& output);
 
 struct UnprotectArguments {
     RepositoryArguments repository;
+    PeerArguments peers;
     BackupsToChange backup;
 };
 ExitCode unprotect_command(const UnprotectArguments& arguments, Output& output);
 
 struct NoteArguments {
     RepositoryArguments repository;
+    PeerArguments peers;
     BackupsToChange backup;
     std::string text;
     std::optional<Timestamp> when;  // none: now
@@ -75,6 +92,7 @@ ExitCode note_command(const NoteArguments& arguments, Output& output);
 
 struct TagArguments {
     RepositoryArguments repository;
+    PeerArguments peers;
     BackupsToChange backup;
     std::vector<std::string> added;
     std::vector<std::string> removed;

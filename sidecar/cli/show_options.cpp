@@ -1,6 +1,7 @@
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/parser.hpp"
+#include "sidecar/cli/peer_options.hpp"
 
 namespace hot_backup {
 namespace {
@@ -147,6 +148,11 @@ void bind_verify(CLI::App& command, VerifyArguments& arguments) {
     for (auto* option : add_sandbox(command, arguments.sandbox)) {
         option->needs(boot);
     }
+    add_all_nodes(command, arguments.peers,
+                  "Also have the other nodes verify their parts of a cluster backup.")
+        ->excludes(boot)
+        ->excludes(only_new)
+        ->excludes("--with");
 }
 
 void bind_definitions(CLI::App& command, DefinitionsArguments& arguments) {

@@ -3,6 +3,7 @@
 #include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/parser.hpp"
+#include "sidecar/cli/peer_options.hpp"
 
 #include <strings.h>
 
@@ -63,6 +64,11 @@ void bind_delete(CLI::App& command, DeleteArguments& arguments) {
     command.add_flag("--force", arguments.force,
                      "Delete a backup even if a running or unfinished restore has pinned it.");
     add_retry_lock(command, arguments.retry_lock);
+    command.add_flag("--dry-run", arguments.dry_run,
+                     "Check that the backups can be deleted, without deleting anything.");
+    add_all_nodes(command, arguments.peers,
+                  "Delete a cluster backup from the repositories of all its nodes. Nothing is "
+                  "deleted unless every node can delete it.");
 }
 
 void bind_protect(CLI::App& command, ProtectArguments& arguments) {
@@ -71,11 +77,13 @@ void bind_protect(CLI::App& command, ProtectArguments& arguments) {
     command.add_option("--reason", arguments.reason, "The reason to record with the protection.")
         ->type_name("TEXT")
         ->check(text_problem);
+    add_this_node(command, arguments.peers);
 }
 
 void bind_unprotect(CLI::App& command, UnprotectArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backups_to_change(command, arguments.backup);
+    add_this_node(command, arguments.peers);
 }
 
 void bind_tag(CLI::App& command, TagArguments& arguments) {
@@ -83,6 +91,7 @@ void bind_tag(CLI::App& command, TagArguments& arguments) {
     add_backups_to_change(command, arguments.backup);
     add_tags(command, "--add", arguments.added, "Add this tag. Can be repeated.");
     add_tags(command, "--remove", arguments.removed, "Remove this tag. Can be repeated.");
+    add_this_node(command, arguments.peers);
 }
 
 void bind_note(CLI::App& command, NoteArguments& arguments) {
@@ -101,6 +110,7 @@ void bind_note(CLI::App& command, NoteArguments& arguments) {
             [&arguments](const std::string& text) { arguments.when = parse_time(text, now()); },
             "The time of the note, such as 14:05 or 2026-11-22T07:32:41Z. Default: now.")
         ->type_name("TIME");
+    add_this_node(command, arguments.peers);
 }
 
 void bind_prune(CLI::App& command, PruneArguments& arguments) {

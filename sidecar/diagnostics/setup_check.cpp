@@ -7,6 +7,7 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/diagnostics/check_backups.hpp"
+#include "sidecar/diagnostics/check_cluster.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
@@ -66,6 +67,7 @@ public:
         }
         const Broker broker = connect();
         has_plugin_ = true;
+        is_clustered_ = broker.identity().members.size() > 1;
         if (const auto error = node_->background_error()) {
             throw Error(*error);
         }
@@ -259,7 +261,25 @@ public:
                 joined(findings, "; "), joined(fixes, " ")};
     }
 
+    CheckResult cluster() const {
+        if (!exists_ && !is_new_) {
+            return needs("the repository");
+        }
+        auto setup = ask_for_member_setup(access_);
+        setup.has_backups_elsewhere = is_remote_storage(*location_) || is_shared() ||
+                                      (is_configured_ && !settings_.value("copy_to").empty());
+        return check_member_setup(setup);
+    }
+
+    bool is_clustered() const { return is_clustered_; }
+
 private:
+    bool is_shared() const {
+        return newest_ && newest_->origin.of_cluster &&
+               std::ranges::count(repository_->read_cluster(newest_->origin.id).parts,
+                                  repository_->id(), &ClusterPart::repository) > 1;
+    }
+
     static CheckResult needs(const std::string& what) {
         return {CheckResult::skipped, "needs " + what};
     }
@@ -347,6 +367,7 @@ private:
     std::optional<Error> cookie_error_;
     std::optional<NodeInquiry> node_;
     bool has_plugin_ = false;
+    bool is_clustered_ = false;
     EffectiveSettings settings_;
     std::optional<Path> location_;
     bool is_configured_ = false;  // it is the node's own repository
@@ -384,6 +405,9 @@ void check_setup(const CheckRequest& request,
     run("space", [&] { return check.space(); });
     run("backup", [&] { return check.backup(); });
     run("messages", [&] { return check.messages(); });
+    if (check.is_clustered()) {
+        run("cluster", [&] { return check.cluster(); });
+    }
 }
 
 }  // namespace hot_backup

@@ -202,9 +202,9 @@ TEST_CASE("delete removes what is here and says what remains elsewhere") {
         cluster.publish();
         CHECK(cluster.run({"delete", cluster.a.backup}, cluster.shared).exit_code == 1);
         CHECK(cluster.run({"protect", cluster.a.backup}, cluster.shared).exit_code == 2);
-        CHECK(cluster.run({"protect", cid}, cluster.shared).exit_code == 0);
+        CHECK(cluster.run({"protect", cid, "--this-node"}, cluster.shared).exit_code == 0);
         CHECK(cluster.run({"delete", cid}, cluster.shared).exit_code == 13);
-        CHECK(cluster.run({"unprotect", cid}, cluster.shared).exit_code == 0);
+        CHECK(cluster.run({"unprotect", cid, "--this-node"}, cluster.shared).exit_code == 0);
         const auto deleted = cluster.run({"delete", cid}, cluster.shared);
         CHECK(deleted.exit_code == 0);
         REQUIRE(deleted.line("summary")["remaining"].size() == 1);

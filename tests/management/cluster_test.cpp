@@ -12,25 +12,8 @@
 
 namespace cluster_cases {
 
-namespace {
-
 using namespace management_tests;
 using namespace std::chrono_literals;
-
-const harness::Cluster& managed_cluster() {
-    static const harness::Cluster cluster(2, {.plugins = {"rabbitmq_management"}});
-    return cluster;
-}
-
-// Of a node that has just joined.
-harness::HttpClient ready_administrator(const harness::Broker& node) {
-    const auto client = administrator(node);
-    harness::wait_for("the API", 60s,
-                      [&] { return client.request("GET", api + "/status").status == 200; });
-    return client;
-}
-
-}  // namespace
 
 TEST_CASE("a backup asked for by the API is one of all nodes, and known on each of them") {
     const auto& cluster = managed_cluster();

@@ -17,6 +17,18 @@ harness::HttpClient administrator(const harness::Broker& broker) {
     return harness::HttpClient(broker.management_port());
 }
 
+const harness::Cluster& managed_cluster() {
+    static const harness::Cluster cluster(2, {.plugins = {"rabbitmq_management"}});
+    return cluster;
+}
+
+harness::HttpClient ready_administrator(const harness::Broker& node) {
+    const auto client = administrator(node);
+    harness::wait_for("the API", std::chrono::seconds(60),
+                      [&] { return client.request("GET", api + "/status").status == 200; });
+    return client;
+}
+
 harness::HttpClient make_user(const harness::Broker& broker, const std::string& name,
                               const std::vector<std::string>& tags) {
     std::string list;

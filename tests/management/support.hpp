@@ -3,6 +3,7 @@
 #pragma once
 
 #include "tests/harness/broker.hpp"
+#include "tests/harness/cluster.hpp"
 #include "tests/harness/http_client.hpp"
 
 #include <nlohmann/json.hpp>
@@ -18,8 +19,12 @@ inline const std::string api = "/api/hot-backup";
 
 // With rabbitmq_management and rabbitmq_event_exchange.
 harness::Broker& managed_broker();
+// Two nodes with rabbitmq_management, each with its own repository.
+const harness::Cluster& managed_cluster();
 
 harness::HttpClient administrator(const harness::Broker& broker);
+// The same for a node that has just joined: waits for its API.
+harness::HttpClient ready_administrator(const harness::Broker& node);
 
 // A user, whose password is the name, with these tags ("administrator", ...), all permissions.
 harness::HttpClient make_user(const harness::Broker& broker, const std::string& name,

@@ -260,7 +260,8 @@ TEST_CASE(
     CHECK_THAT(health_of(first), Contains("degraded") && Contains(lost.node()));
     CHECK_THAT(run_cli({"list", "-r", shared}).output,
                Contains("degraded: it lacks " + lost.node()));
-    CHECK_THAT(first.rabbitmqctl({"hot_backup_status"}), Contains("degraded: missing nodes"));
+    CHECK_THAT(first.rabbitmqctl({"hot_backup_status"}),
+               Contains("degraded: missing nodes (without " + lost.node()));
     CHECK_THAT(
         run_cli({"restore", "--dry-run", "--target-dir", files / "new", "-r", shared}).error_output,
         Contains("degraded"));

@@ -29,6 +29,7 @@ spec:
     additionalPlugins: [rabbitmq_hot_backup]
     additionalConfig: |
       hot_backup.schedule = 30 2 * * *
+      hot_backup.schedule.allow_missing = true
       hot_backup.retention.keep_daily = 7
   override:
     statefulSet:

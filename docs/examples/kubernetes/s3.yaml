@@ -17,6 +17,7 @@ spec:
     additionalConfig: |
       hot_backup.repository = s3://backups/hot
       hot_backup.schedule = 30 2 * * *
+      hot_backup.schedule.allow_missing = true
       hot_backup.retention.keep_daily = 7
   override:
     statefulSet:

@@ -9,6 +9,7 @@
 
 %% Doing. rabbit_hot_backup_audit notes the user who asked for it.
 -export([start_backup/1, start_cluster_backup/1, start_verification/2, start_drill/2, start_restore/3]).
+-export([start_cluster_verification/2, delete_on_all_nodes/2]).
 -export([cancel/0, cancel/1, cancel/2]).
 -export([protect/3, unprotect/2, delete/2, prune/3, download/2, messages/3]).
 
@@ -154,6 +155,12 @@ start_verification(Backup, Actor) ->
     start_task(verify, #{}, Backup, Actor,
                ["verify", Backup | [Option || Actor =:= rabbit_hot_backup_jobs:scheduler(), Option <- New]]).
 
+-spec start_cluster_verification(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
+          {ok, job_id()} | {error, error()}.
+%% The other nodes verify their parts as well. The job fails if one of them cannot.
+start_cluster_verification(Backup, Actor) ->
+    start_task(verify, #{}, Backup, Actor, ["verify", Backup, "--all-nodes", "--node", atom_to_binary(node())]).
+
 -spec start_drill(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
 %% Boots a backup beside this node and compares what it serves. It gets the room that a look into
@@ -239,7 +246,7 @@ ask_for_end(Id) ->
 
 -spec protect(Backup :: binary(), Reason :: binary(), rabbit_hot_backup_jobs:actor()) ->
           ok | {error, error()}.
-%% Keeps a backup from being deleted. The reason may be empty.
+%% Keeps a backup from being deleted, on all nodes that have a part of it. The reason may be empty.
 protect(Backup, Reason, Actor) ->
     rabbit_hot_backup_audit:record(protect, Actor, #{backup => Backup, reason => Reason},
                                    rabbit_hot_backup_catalogue:protect(Backup, Reason)).
@@ -253,6 +260,11 @@ unprotect(Backup, Actor) ->
 delete(Backup, Actor) ->
     rabbit_hot_backup_audit:record(delete, Actor, #{backup => Backup},
                                    rabbit_hot_backup_catalogue:delete(Backup)).
+
+-spec delete_on_all_nodes(Backup :: binary(), rabbit_hot_backup_jobs:actor()) -> ok | {error, error()}.
+delete_on_all_nodes(Backup, Actor) ->
+    rabbit_hot_backup_audit:record(delete, Actor, #{backup => Backup, scope => <<"all nodes">>},
+                                   rabbit_hot_backup_catalogue:delete(Backup, all_nodes)).
 
 -spec prune(Rules :: [iodata()], rabbit_hot_backup_catalogue:pruning(),
             rabbit_hot_backup_jobs:actor()) ->

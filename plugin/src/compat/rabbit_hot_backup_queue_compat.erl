@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_queue_compat).
 
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
-         member_uid/3, depth/2, local/0, server/1, leader_count/2, capacity/1]).
+         member_uid/3, depth/2, local/0, server/1, leader_count/2, capacity/1, has_local_classic/0]).
 %% Called by Ra in a queue's own process.
 -export([count/1]).
 
@@ -97,6 +97,11 @@ count_at(Server, Least) ->
         {ok, {{_, _}, {_, _}}, _} ->
             receive after 5 -> count_at(Server, Least) end
     end.
+
+-spec has_local_classic() -> boolean().
+%% Whether a durable classic queue is stored on this node. `check` asks for it.
+has_local_classic() ->
+    lists:any(fun(#{server := Server}) -> is_pid(Server) end, local()).
 
 -spec exists(rabbit_hot_backup_compat:queue()) -> boolean().
 exists({VHost, Name}) ->

@@ -54,7 +54,8 @@ last_success(Backups) ->
         {ok, #{<<"backup">> := Id, <<"instant">> := Instant, <<"verdict">> := Verdict,
                <<"problems">> := Problems} = Backup} ->
             #{backup => Id, instant => Instant, age_seconds => max(0, age_of(Backup)),
-              verdict => Verdict, problems => Problems};
+              verdict => Verdict, problems => Problems,
+              missing => [#{node => Node} || #{<<"node">> := Node} <- maps:get(<<"missing">>, Backup, [])]};
         none ->
             null
     end.

@@ -15,7 +15,7 @@
 -export([start_link/0, start_link/1]).
 -export([list/0, view/1, view/2, timeline/1, space/0, is_encrypted/0, assessment/0, assess/2]).
 -export([show/1, show/2, part/3, part/4, definitions/1]).
--export([protect/2, unprotect/1, note/3, delete/1, prune/2, plan_prune/3, own_backups/0]).
+-export([protect/2, unprotect/1, note/3, delete/1, delete/2, prune/2, plan_prune/3, own_backups/0]).
 -export([changed/0, changed_on_all/0, expire/1]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
@@ -45,6 +45,8 @@
 -define(GLANCE, 5000).
 -define(LOOK, 60000).
 -define(REMOVE, 600000).
+%% A change of protection may wait for several nodes that do not respond.
+-define(CHANGE, 300000).
 %% How old the space may be, and for how long what was wrong with a list is believed, in seconds.
 -define(AGE, 30).
 %% With it the program always reads the list.
@@ -243,15 +245,19 @@ note(Backup, Text, When) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
 %% The reason may be empty.
 protect(Backup, Reason) ->
-    change(run("protect", Backup, [["--reason=", Reason] || Reason =/= <<>>], ?LOOK)).
+    change(run("protect", Backup, [["--reason=", Reason] || Reason =/= <<>>], ?CHANGE)).
 
 -spec unprotect(Backup :: binary()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 unprotect(Backup) ->
-    change(run("unprotect", Backup, [], ?LOOK)).
+    change(run("unprotect", Backup, [], ?CHANGE)).
 
 -spec delete(Backup :: binary()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 delete(Backup) ->
-    change(run("delete", Backup, [], ?REMOVE)).
+    delete(Backup, this_node).
+
+-spec delete(Backup :: binary(), this_node | all_nodes) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+delete(Backup, Scope) ->
+    change(run("delete", Backup, ["--all-nodes" || Scope =:= all_nodes], ?REMOVE)).
 
 -spec prune([iodata()], pruning()) ->
           {ok, [rabbit_hot_backup_program:object()]}

@@ -1,4 +1,5 @@
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/maintenance/peer_repositories.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/format/identifier.hpp"
@@ -46,48 +47,145 @@ OrderedJson report_remaining(const std::vector<ClusterPart>& parts, Output& outp
     return remaining;
 }
 
-}  // namespace
+HonoredPins pins_that_block(const DeleteArguments& arguments) {
+    return arguments.force ? HonoredPins::none : HonoredPins::of_restores;
+}
 
-// All IDs are resolved and looked at before the first backup goes: a typing error in the last one
+// All IDs are resolved and checked before the first deletion: a typing error in the last one
 // deletes nothing, and neither does a protected one among them.
-ExitCode delete_command(const DeleteArguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository.path);
-    const auto lock = lock_for_writing(repository, "delete", arguments.retry_lock, output);
-    std::vector<std::string> ids;
+std::set<std::string> deletable_backups(const Repository& repository,
+                                        const DeleteArguments& arguments, Output& output) {
+    std::set<std::string> ids;
     for (const auto& text : arguments.backup.ids) {
-        ids.push_back(resolve_for_deletion(repository, text, arguments.backup, output));
+        // For the node that asks, a backup that is already gone counts as deleted.
+        if (arguments.peers.expected_repository.empty() || repository.has_backup(text) ||
+            !repository.parts_here(text).empty()) {
+            ids.insert(resolve_for_deletion(repository, text, arguments.backup, output));
+        }
     }
-    std::sort(ids.begin(), ids.end());
-    ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
-    const auto honored = arguments.force ? HonoredPins::none : HonoredPins::of_restores;
-    const auto blocking_pins = honored_pins(repository, honored);
-    const auto all_pins = live_pins(repository);
+    const auto pins = honored_pins(repository, pins_that_block(arguments));
     for (const auto& id : ids) {
-        if (const auto reason = reason_to_keep(repository, id, blocking_pins)) {
+        throw_if_cluster_part(repository, id);
+        if (const auto reason = reason_to_keep(repository, id, pins)) {
             throw Error(*reason);
         }
     }
+    return ids;
+}
+
+// Returns the summary.
+OrderedJson delete_locally(const Repository& repository, const Lock& lock, const std::string& id,
+                           const DeleteArguments& arguments, const std::vector<LivePin>& all_pins,
+                           Output& output) {
+    if (arguments.dry_run) {
+        output.line("would delete " + id);
+        return {{"backup", id}, {"deleted", false}, {"bytes_freed", 0}};
+    }
+    const auto removed = delete_backup(repository, lock, id, pins_that_block(arguments));
+    output.line("deleted " + id + ", " + format_bytes(removed.bytes) + " freed");
+    if (const auto warning = removed.housekeeping.warning()) {
+        output.warning(*warning);
+    }
+    if (removed.kept > 0) {
+        output.warning(std::to_string(removed.kept) +
+                       " packs are kept, because an unreadable manifest may refer to them; "
+                       "see rabbitmq-hot-backup verify --all");
+    }
+    OrderedJson json{{"backup", id}, {"deleted", true}, {"bytes_freed", removed.bytes}};
+    if (const LivePin* pin = find_pin(all_pins, id)) {
+        output.warning("backup " + id + " was " + pin->describe());
+        json["overridden_pin"] = {{"holder", pin->holder}, {"until", to_text(pin->expires)}};
+    }
+    return json;
+}
+
+PeerCommand peer_deletion(const std::string& id, const DeleteArguments& arguments,
+                          std::chrono::seconds retry_lock, bool dry_run) {
+    PeerCommand command{{"delete", id, "--retry-lock=" + std::to_string(retry_lock.count())},
+                        retry_lock + std::chrono::minutes(dry_run ? 1 : 10)};
+    if (arguments.force) {
+        command.arguments.emplace_back("--force");
+    }
+    if (dry_run) {
+        command.arguments.emplace_back("--dry-run");
+    }
+    return command;
+}
+
+struct PeerDeletion {
+    PeerParts parts;
+    PeerResult result;  // of the dry run, then of the deletion
+};
+
+// Returns the parts that --allow-missing has skipped.
+std::vector<ClusterPart> report_peer_deletions(const std::vector<PeerDeletion>& deletions,
+                                               OrderedJson& summary, Output& output) {
+    std::vector<ClusterPart> skipped;
+    for (const auto& [parts, result] : deletions) {
+        report_peer(parts, result, summary, output);
+        if (result.error) {
+            skipped.insert(skipped.end(), parts.begin(), parts.end());
+        }
+    }
+    return skipped;
+}
+
+// This repository comes last, so that the command can be repeated after a failure. Its lock is not
+// held while another node works: a cluster backup needs both locks.
+void delete_on_all_nodes(const Repository& repository, const DeleteArguments& arguments,
+                         Output& output) {
+    lock_for_writing(repository, "delete", arguments.retry_lock, output).reset();
+    PeerRepositories peers(repository, arguments.peers, output);
+    std::map<std::string, std::vector<PeerDeletion>> plan;
+    for (const auto& id : deletable_backups(repository, arguments, output)) {
+        auto& deletions = plan[id];
+        for (const auto& parts : peers.of(id)) {
+            deletions.push_back(
+                {parts,
+                 peers.apply(id, parts, peer_deletion(id, arguments, arguments.retry_lock, true))});
+        }
+    }
+    peers.throw_if_failed("nothing was deleted");
+
+    // A scheduled backup that starts now should not leave the deletion half done.
+    const auto retry_lock = std::max(arguments.retry_lock, std::chrono::seconds(60));
+    const auto pins = live_pins(repository);
+    for (auto& [id, deletions] : plan) {
+        for (auto& [parts, result] : deletions) {
+            if (!arguments.dry_run && !result.error) {
+                result = peers.apply(id, parts, peer_deletion(id, arguments, retry_lock, false));
+                peers.throw_if_failed("the deletion is incomplete, and other parts may be gone");
+            }
+        }
+        const auto lock = lock_for_writing(repository, "delete", retry_lock, output);
+        const bool of_cluster = repository.has_cluster(id);
+        auto json = delete_locally(repository, *lock, id, arguments, pins, output);
+        if (of_cluster) {
+            const auto skipped = report_peer_deletions(deletions, json, output);
+            json["remaining"] = report_remaining(skipped, output);
+        }
+        output.summary(std::move(json));
+    }
+}
+
+}  // namespace
+
+ExitCode delete_command(const DeleteArguments& arguments, Output& output) {
+    const auto repository = open_repository(arguments.repository.path);
+    prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
+    if (arguments.peers.all_nodes) {
+        delete_on_all_nodes(repository, arguments, output);
+        return exit_done;
+    }
+    const auto lock = lock_for_writing(repository, "delete", arguments.retry_lock, output);
+    const auto ids = deletable_backups(repository, arguments, output);
+    const auto pins = live_pins(repository);
     for (const auto& id : ids) {
         const auto elsewhere = parts_elsewhere(repository, id);
         const bool of_cluster = repository.has_cluster(id);
-        const auto removed = delete_backup(repository, *lock, id, honored);
-        output.line("deleted " + id + ", " + format_bytes(removed.bytes) + " freed");
-        if (const auto warning = removed.housekeeping.warning()) {
-            output.warning(*warning);
-        }
-        if (removed.kept > 0) {
-            output.warning(std::to_string(removed.kept) +
-                           " packs are kept, because an unreadable manifest may refer to them; "
-                           "see rabbitmq-hot-backup verify --all");
-        }
-        OrderedJson json{{"backup", id}, {"deleted", true}, {"bytes_freed", removed.bytes}};
-        if (const LivePin* pin = find_pin(all_pins, id)) {
-            output.warning("backup " + id + " was " + pin->describe());
-            json["overridden_pin"] = {{"holder", pin->holder}, {"until", to_text(pin->expires)}};
-        }
-        auto remaining = report_remaining(elsewhere, output);
+        auto json = delete_locally(repository, *lock, id, arguments, pins, output);
         if (of_cluster) {
-            json["remaining"] = std::move(remaining);
+            json["remaining"] = report_remaining(elsewhere, output);
         }
         output.summary(std::move(json));
     }

@@ -1,4 +1,5 @@
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/maintenance/peer_repositories.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/repository/open.hpp"
@@ -21,26 +22,40 @@ std::vector<std::string> resolve_all(const Repository& repository, const Backups
 
 ExitCode protect_command(const ProtectArguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository.path);
+    prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
+    PeerRepositories peers(repository, arguments.peers, output);
     for (const auto& id : resolve_all(repository, arguments.backup, output)) {
         const auto when = now();
         protect(repository, id, {when, arguments.reason});
         log_or_warn(repository, id, {when, "protected", arguments.reason}, output);
         output.line("protected " + id);
-        output.summary({{"backup", id}, {"protected", true}, {"reason", arguments.reason}});
+        PeerCommand command{{"protect", id}};
+        if (!arguments.reason.empty()) {
+            command.arguments.push_back("--reason=" + arguments.reason);
+        }
+        OrderedJson summary{{"backup", id}, {"protected", true}, {"reason", arguments.reason}};
+        peers.annotate(id, command, summary);
+        output.summary(std::move(summary));
     }
+    peers.throw_if_failed("protected here, but not on all nodes");
     return exit_done;
 }
 
 ExitCode unprotect_command(const UnprotectArguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository.path);
+    prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
+    PeerRepositories peers(repository, arguments.peers, output);
     for (const auto& id : resolve_all(repository, arguments.backup, output)) {
         const bool was_protected = unprotect(repository, id);
         if (was_protected) {
             log_or_warn(repository, id, {now(), "unprotected", ""}, output);
         }
         output.line((was_protected ? "no longer protected: " : "was not protected: ") + id);
-        output.summary({{"backup", id}, {"protected", false}, {"was_protected", was_protected}});
+        OrderedJson summary{{"backup", id}, {"protected", false}, {"was_protected", was_protected}};
+        peers.annotate(id, {{"unprotect", id}}, summary);
+        output.summary(std::move(summary));
     }
+    peers.throw_if_failed("unprotected here, but not on all nodes");
     return exit_done;
 }
 

@@ -1,6 +1,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/priority.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/maintenance/peer_verification.hpp"
 #include "sidecar/cli/maintenance/verify_stored.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
@@ -45,14 +46,15 @@ OrderedJson report_parts(const std::vector<PartVerdict>& parts, Output& output) 
 
 // Returns whether the backup is whole. The first of the repositories has it.
 bool verify_one(const std::vector<Repository>& repositories, const std::string& id,
-                TrustedExtents trusted, Output& output) {
-    const auto verdict = verify_and_record(repositories, id, trusted, [&](const std::string& node) {
+                TrustedExtents trusted, const ReportsByNode& from_peers, Output& output) {
+    const auto callbacks = [&](const std::string& node) {
         const auto phase = "verify " + id + (node.empty() ? "" : " of " + printable(node));
         return VerifyCallbacks{[phase, &output](std::uint64_t done, std::uint64_t total) {
                                    output.progress(phase, done, total);
                                },
                                throw_if_interrupted};
-    });
+    };
+    const auto verdict = verify_and_record(repositories, id, trusted, callbacks, from_peers);
     const bool whole = verdict.findings.empty();
     output.line(id + (whole ? "  intact: " : "  CORRUPT: ") + std::to_string(verdict.files) +
                 " files, " + format_bytes(verdict.check.bytes) + " read and compared");
@@ -83,15 +85,16 @@ bool verify_one(const std::vector<Repository>& repositories, const std::string& 
 
 // Verifies all of them, whatever is found on the way. One that was deleted meanwhile is none of
 // them. Returns how many are damaged; throws the first error that kept one from being verified,
-// unless damage was found, which is worse.
+// unless damage was found, which is worse. `peers` is null without --all-nodes.
 std::size_t verify_all(const std::vector<Repository>& repositories,
                        const std::vector<std::string>& ids, TrustedExtents trusted,
-                       Output& output) {
+                       PeerVerification* peers, Output& output) {
     std::size_t damaged = 0;
     std::optional<Error> first_error;
     for (const auto& id : ids) {
         try {
-            damaged += verify_one(repositories, id, trusted, output) ? 0U : 1U;
+            const auto from_peers = peers != nullptr ? peers->verify(id) : ReportsByNode();
+            damaged += verify_one(repositories, id, trusted, from_peers, output) ? 0U : 1U;
         } catch (const Error& error) {
             if (error.code() == ErrorCode::interrupted) {
                 throw;
@@ -118,9 +121,14 @@ ExitCode verify_command(const VerifyArguments& arguments, Output& output) {
     try {
         repositories = open_repositories(arguments.repository);
     } catch (const NoKey& error) {
+        if (arguments.peers.all_nodes) {
+            throw;
+        }
         return verify_stored(error, output);
     }
     const auto& repository = repositories.front();
+    prepare_as_peer(repository, arguments.peers,
+                    arguments.all ? std::vector<std::string>() : arguments.backup.ids);
     std::optional<HeldListing> listing;
     if (arguments.only_new && !arguments.all) {
         listing.emplace(repository.file_system());
@@ -136,7 +144,10 @@ ExitCode verify_command(const VerifyArguments& arguments, Output& output) {
     auto trusted =
         arguments.only_new ? trust_for_new(repository, arguments.reread_period) : TrustedExtents();
     trusted.just_read = count > 1 ? &just_read : nullptr;
-    const auto damaged = verify_all(repositories, ids, trusted, output);
+    PeerRepositories peers(repository, arguments.peers, output);
+    PeerVerification on_peers(peers, arguments.all);
+    const auto damaged = verify_all(repositories, ids, trusted,
+                                    arguments.peers.all_nodes ? &on_peers : nullptr, output);
     if (ids.empty()) {
         output.line("no backups in " + repository.directory().string());
     }
@@ -146,9 +157,12 @@ ExitCode verify_command(const VerifyArguments& arguments, Output& output) {
                     std::to_string(damaged) + " of " + std::to_string(count) +
                         (count == 1 ? " backup" : " backups") + " corrupt",
                     "Create a new backup now, then check the storage that holds " +
-                        repository.directory().string() + ".");
+                        (arguments.peers.all_nodes ? "the corrupt parts"
+                                                   : repository.directory().string()) +
+                        ".");
     }
     check_keys(repository);
+    peers.throw_if_failed("not verified on all nodes");
     return exit_done;
 }
 

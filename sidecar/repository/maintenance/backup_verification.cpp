@@ -44,12 +44,14 @@ void read_contents_through(const Repository& repository, VerifyReport& report) {
 class BackupVerification {
 public:
     BackupVerification(const std::vector<Repository>& repositories, const std::string& id,
-                       TrustedExtents trusted, const CallbacksOfNode& callbacks)
+                       TrustedExtents trusted, const CallbacksOfNode& callbacks,
+                       const ReportsByNode& from_peers)
         : repositories_(repositories),
           home_(repositories.front()),
           id_(id),
           trusted_(trusted),
-          callbacks_(callbacks) {}
+          callbacks_(callbacks),
+          from_peers_(from_peers) {}
 
     BackupVerdict run() {
         const auto begin = std::chrono::steady_clock::now();
@@ -77,6 +79,10 @@ private:
             read_contents_through(*repository, report);
         }
         update_damage_records(repository, report);
+        return count(node, report);
+    }
+
+    bool count(const std::string& node, const VerifyReport& report) {
         partial_ = partial_ || report.partial;
         verdict_.files += report.files;
         bytes_ += report.bytes;
@@ -137,6 +143,14 @@ private:
     }
 
     PartVerdict::State check_part(const PlacedPart& placed) {
+        if (const auto peer = from_peers_.find(placed.part.node); peer != from_peers_.end()) {
+            if (!count(peer->first, peer->second)) {
+                return PartVerdict::State::damaged;
+            }
+            if (placed.state == PartState::elsewhere) {
+                return PartVerdict::State::whole;
+            }
+        }
         if (placed.state == PartState::elsewhere) {
             if (repositories_.size() == 1) {
                 return PartVerdict::State::not_checked;
@@ -166,6 +180,7 @@ private:
     const std::string& id_;
     const TrustedExtents trusted_;
     const CallbacksOfNode& callbacks_;
+    const ReportsByNode& from_peers_;
     BackupVerdict verdict_;
     std::uint64_t bytes_ = 0;
     bool partial_ = false;
@@ -174,8 +189,9 @@ private:
 }  // namespace
 
 BackupVerdict verify_and_record(const std::vector<Repository>& repositories, const std::string& id,
-                                TrustedExtents trusted, const CallbacksOfNode& callbacks) {
-    return BackupVerification(repositories, id, trusted, callbacks).run();
+                                TrustedExtents trusted, const CallbacksOfNode& callbacks,
+                                const ReportsByNode& from_peers) {
+    return BackupVerification(repositories, id, trusted, callbacks, from_peers).run();
 }
 
 void locate_damage(const std::vector<Repository>& repositories, const std::string& id) {
@@ -220,6 +236,22 @@ OrderedJson to_json(const std::string& backup_id, const Finding& finding) {
         json["extents"] = finding.extents;
     }
     return json;
+}
+
+Finding finding_from_json(const Json& json) {
+    Finding finding;
+    for (const auto what : {Finding::What::manifest, Finding::What::pack}) {
+        if (json.value("what", "") == name_of(what)) {
+            finding.what = what;
+        }
+    }
+    finding.name = json.value("name", "");
+    finding.reason = json.value("reason", "");
+    finding.node = json.value("node", "");
+    finding.pack = json.value("pack", "");
+    finding.offset = json.value("offset", finding.offset);
+    finding.extents = json.value("extents", finding.extents);
+    return finding;
 }
 
 }  // namespace hot_backup

@@ -26,11 +26,15 @@ struct BackupVerdict {
 // `node`: whose part is verified next; empty for the backup of a single node.
 using CallbacksOfNode = std::function<VerifyCallbacks(const std::string& node)>;
 
+// What other nodes have found in their own parts.
+using ReportsByNode = std::map<std::string, VerifyReport>;
+
 // The first of the repositories has the backup. With several, each part of a cluster backup has to
 // be in one of them; with one, parts that were made elsewhere are not checked. Errors as of
 // verify_backup().
 BackupVerdict verify_and_record(const std::vector<Repository>& repositories, const std::string& id,
-                                TrustedExtents trusted = {}, const CallbacksOfNode& callbacks = {});
+                                TrustedExtents trusted = {}, const CallbacksOfNode& callbacks = {},
+                                const ReportsByNode& from_peers = {});
 
 // For a command that has met corruption in passing: verifies the backup unless it is known to be
 // damaged, so that no later one builds on it. Throws only when it is interrupted.
@@ -40,5 +44,6 @@ void locate_damage(const std::vector<Repository>& repositories, const std::strin
 const char* name_of(Finding::What what);
 // As `--json` prints it and the annotation stores it.
 OrderedJson to_json(const std::string& backup_id, const Finding& finding);
+Finding finding_from_json(const Json& json);
 
 }  // namespace hot_backup

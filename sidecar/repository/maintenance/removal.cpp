@@ -55,18 +55,22 @@ std::vector<LivePin> honored_pins(const Repository& repository, HonoredPins hono
     return pins;
 }
 
+void throw_if_cluster_part(const Repository& repository, const std::string& backup_id) {
+    if (const auto whole = repository.cluster_of(backup_id);
+        whole && repository.file_system().probe(repository.cluster_path(*whole))) {
+        throw Error(ErrorCode::failed,
+                    backup_id + " is a part of cluster backup " + *whole +
+                        " and cannot be deleted separately",
+                    "Delete the cluster backup: `rabbitmq-hot-backup delete " + *whole + "`.");
+    }
+}
+
 Removal::Removal(const Repository& repository, const Lock& lock, HonoredPins honored)
     : repository_(repository), lock_(lock), honored_(honored) {}
 
 std::vector<std::string> Removal::manifests_of(const std::string& backup_id) {
     if (repository_.has_manifest(backup_id)) {
-        if (const auto whole = repository_.cluster_of(backup_id);
-            whole && repository_.file_system().probe(repository_.cluster_path(*whole))) {
-            throw Error(ErrorCode::failed,
-                        backup_id + " is a part of cluster backup " + *whole +
-                            " and cannot be deleted separately",
-                        "Delete the cluster backup: `rabbitmq-hot-backup delete " + *whole + "`.");
-        }
+        throw_if_cluster_part(repository_, backup_id);
         return {backup_id};
     }
     if (!parts_) {

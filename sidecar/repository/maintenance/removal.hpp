@@ -27,6 +27,9 @@ enum class HonoredPins { all, of_restores, none };
 // From a current listing.
 std::vector<LivePin> honored_pins(const Repository& repository, HonoredPins honored);
 
+// Error failed: it is a part of a cluster backup that exists.
+void throw_if_cluster_part(const Repository& repository, const std::string& backup_id);
+
 class Removal {
 public:
     // Both outlive it.

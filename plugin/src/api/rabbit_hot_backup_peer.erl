@@ -1,0 +1,60 @@
+%% Peer commands: runs the program on a member of the cluster, with that member's repository, key and
+%% credentials. docs/internals/protocol.md, "Commands on other nodes".
+-module(rabbit_hot_backup_peer).
+
+-export([run/2]).
+
+%% For the other nodes.
+-export([run_here/1]).
+
+-type request() :: #{caller := pid(), repository := binary(), path := binary(),
+                     arguments := [binary()], timeout := pos_integer()}.
+
+-type answer() :: #{output := Json :: binary(), error => rabbit_hot_backup_protocol:error()}
+                | down | no_plugin.
+
+-spec run(Node :: binary(), request()) -> answer().
+%% The command is ended when the caller disconnects. A name from a backup never becomes an atom.
+run(Name, #{caller := Caller} = Request) ->
+    case [Node || Node <- [node() | nodes()], atom_to_binary(Node) =:= Name] of
+        [Node] ->
+            true = monitor_node(node(Caller), true),
+            {Worker, Monitor} = spawn_monitor(Node, ?MODULE, run_here, [Request]),
+            receive
+                {'DOWN', Monitor, _, _, {shutdown, Answer}} -> Answer;
+                {'DOWN', Monitor, _, _, noconnection} -> down;
+                {'DOWN', Monitor, _, _, _} -> no_plugin;
+                {nodedown, _} -> exit(Worker, kill), down
+            end;
+        [] ->
+            down
+    end.
+
+-spec run_here(request()) -> no_return().
+run_here(Request) ->
+    case whereis(rabbit_hot_backup_catalogue) of
+        undefined -> exit({shutdown, no_plugin});
+        _ -> exit({shutdown, execute(Request)})
+    end.
+
+-spec execute(request()) -> answer().
+execute(#{arguments := Arguments, timeout := Timeout} = Request) ->
+    Result = rabbit_hot_backup_program:run_all(Arguments ++ ["--repository", location(Request)],
+                                               Timeout, Timeout),
+    ok = rabbit_hot_backup_catalogue:changed_on_all(),
+    case Result of
+        {ok, Objects} -> #{output => json(Objects)};
+        {error, Error, Objects} -> #{output => json(Objects), error => Error};
+        {late, _} -> down
+    end.
+
+-spec location(request()) -> binary().
+%% The path comes from a backup, so it is used only if this node has written to it.
+location(#{repository := Id, path := Path}) ->
+    Configured = rabbit_hot_backup_settings:repository(),
+    hd([Known || Known <- [Configured, Path], rabbit_hot_backup_repositories:known(Known) =:= {ok, Id}]
+       ++ [Configured]).
+
+-spec json([rabbit_hot_backup_program:object()]) -> binary().
+json(Objects) ->
+    iolist_to_binary(rabbit_hot_backup_compat:encode_json(Objects)).

@@ -1,0 +1,59 @@
+#include "sidecar/broker/peer_command.hpp"
+
+#include "sidecar/broker/fields.hpp"
+
+#include <map>
+
+namespace hot_backup {
+namespace {
+
+Error peer_error(const MapFields& error) {
+    const std::map<std::string, ErrorCode> codes{{"damaged", ErrorCode::damaged},
+                                                 {"not_found", ErrorCode::not_found},
+                                                 {"locked", ErrorCode::locked},
+                                                 {"protected", ErrorCode::kept}};
+    const auto code = codes.find(error.atom("code"));
+    return {code != codes.end() ? code->second : ErrorCode::failed, error.text("message"),
+            error.text("hint")};
+}
+
+}  // namespace
+
+PeerResult run_on_peer(const erlang::NodeOptions& entry, const ClusterPart& part,
+                       const PeerCommand& command) {
+    // A connection that is kept would time out during a long local verification.
+    erlang::NodeConnection connection(entry);
+    auto arguments = command.arguments;
+    arguments.push_back("--peer-repository=" + part.repository);
+    const std::chrono::milliseconds timeout = command.timeout;
+    const auto request =
+        erlang::map({{"caller", connection.self()},
+                     {"repository", erlang::binary(part.repository)},
+                     {"path", erlang::binary(part.path)},
+                     {"arguments", binaries(arguments)},
+                     {"timeout", erlang::integer(static_cast<std::uint64_t>(timeout.count()))}});
+    const auto answer =
+        connection.rpc("rabbit_hot_backup_peer", "run", {erlang::binary(part.node), request},
+                       timeout + entry.timeout);
+    if (answer.is_atom("down")) {
+        throw Error(ErrorCode::unreachable, "the node is down or does not respond");
+    }
+    const auto* map = answer.as<erlang::Map>();
+    if (map == nullptr) {
+        throw Error(ErrorCode::unreachable,
+                    "the plugin on " + (answer.is_atom("no_plugin") ? part.node : entry.node) +
+                        " is not running, or is an older version");
+    }
+    const MapFields fields("peer command", *map);
+    PeerResult result;
+    result.lines = Json::parse(fields.text("output"), nullptr, false);
+    if (!result.lines.is_array()) {
+        MapFields::throw_unexpected("peer command", "output");
+    }
+    if (fields.find("error") != nullptr) {
+        result.error = peer_error(fields.object("error"));
+    }
+    return result;
+}
+
+}  // namespace hot_backup
