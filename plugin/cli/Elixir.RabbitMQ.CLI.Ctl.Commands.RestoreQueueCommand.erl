@@ -11,6 +11,8 @@
 extra_options() ->
     [{allow_eviction, boolean, <<"--allow-eviction">>,
       <<"restore even if the queue's limits would drop live messages">>},
+     {allow_minority, boolean, <<"--allow-minority">>,
+      <<"read a quorum queue or stream from a minority of its members">>},
      {keep_dead_lettering, boolean, <<"--keep-dead-lettering">>,
       <<"with --as: keep the dead lettering, TTL and length limits">>},
      {messages_only, boolean, <<"--messages-only">>, <<"declare nothing">>},

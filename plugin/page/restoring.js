@@ -113,6 +113,7 @@ function read_selection(restore) {
     var vhost = document.getElementById('hb-to-vhost').value;
     if (vhost !== '') selection.to_vhost = vhost;
     if (document.getElementById('hb-definitions-only').checked) selection.definitions_only = true;
+    if (document.getElementById('hb-minority').checked) selection.allow_minority = true;
     var rate = document.getElementById('hb-rate').value.trim();
     // The broker parses the size. The default unit of this field is MiB.
     if (rate !== '') selection.rate_limit = isNaN(rate) ? rate : rate + 'MiB';

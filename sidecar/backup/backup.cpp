@@ -186,6 +186,10 @@ void write_metadata(const Work& work, const Checkpoint& checkpoint, Summary& sum
         work.compatibility_check.check_records(payload);
         snapshot.append(chunk_header(payload));
         snapshot.append(payload);
+        if (work.part) {
+            work.part->collect_metadata(chunk_header(payload));
+            work.part->collect_metadata(payload);
+        }
         work.progress("metadata", snapshot.size());
     });
     if (counts.items != index.items()) {
@@ -322,6 +326,9 @@ Summary write_and_publish(const Work& work) {
     write_instant(work, *copy, pacer, summary);
     // Giving up thousands of watches takes as long as publishing.
     const auto given_up = std::async([&copy] { copy.reset(); });
+    if (work.part) {
+        work.part->share_metadata(work.writer, summary, work.warnings);
+    }
     if (work.original) {
         summary.data_dir = work.original->data_dir;
         summary.instant = work.original->instant;

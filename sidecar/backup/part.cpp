@@ -2,6 +2,7 @@
 
 #include "sidecar/backup/affected_queues.hpp"
 #include "sidecar/backup/cluster.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 
 #include <unistd.h>
@@ -60,7 +61,53 @@ Readiness Part::ready(const Remainder& left) {
                   {"dirty_bytes", erlang::integer(left.memory_bytes + left.tail_bytes)}}),
         readiness);
     const MapFields fields("answer to part_ready", answer);
+    can_share_ = fields.find("share") != nullptr;
     return {fields.atom("go") == "true", fields.atom("lock") == "true"};
+}
+
+void Part::share_metadata(BackupWriter& writer, const Summary& summary,
+                          std::vector<std::string>& warnings) {
+    if (has_metadata(summary)) {
+        if (can_share_) {
+            send_metadata();
+        }
+    } else if (!can_share_ || !receive_metadata(writer)) {
+        warnings.push_back(
+            "this part has no copy of the definitions, so a restore also needs the part with the "
+            "metadata: a node runs an older version, or they exceed " +
+            std::to_string(max_parcel_size >> 20) + " MiB compressed");
+    }
+}
+
+void Part::send_metadata() {
+    constexpr std::size_t piece_size = std::size_t{256} << 10;
+    const auto send_piece = [&](std::string piece) {
+        broker_.call(
+            "part_share",
+            make_map({{"job", erlang::integer(job_)}, {"bytes", erlang::binary(std::move(piece))}}),
+            all_prepared);
+    };
+    const auto parcel = std::move(parcel_).seal();
+    for (std::size_t offset = 0; offset < parcel.size(); offset += piece_size) {
+        send_piece(parcel.substr(offset, piece_size));
+    }
+    send_piece({});
+}
+
+bool Part::receive_metadata(BackupWriter& writer) {
+    const auto answer =
+        broker_.call("part_shared", make_map({{"job", erlang::integer(job_)}}), all_prepared);
+    const auto parcel = joined(MapFields("answer to part_shared", answer).texts("pieces"), "");
+    if (!is_complete_parcel(parcel)) {
+        return false;
+    }
+    auto snapshot = writer.add_file(std::string(snapshot_path), "metadata");
+    unpack_parcel(parcel, [&](std::string_view bytes) {
+        snapshot.append(bytes);
+        broker_.poll();
+    });
+    snapshot.close();
+    return true;
 }
 
 erlang::Map Part::tell_prepared(const Repository& repository, const BackupWriter& writer,

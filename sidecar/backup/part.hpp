@@ -7,6 +7,7 @@
 #pragma once
 
 #include "sidecar/backup/image.hpp"
+#include "sidecar/backup/metadata_parcel.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/repository/format/cluster_manifest.hpp"
@@ -26,6 +27,12 @@ public:
     // Whether all nodes are as far. Waits for two seconds at the most.
     Readiness ready(const Remainder& left);
 
+    // Of the part that has the metadata: collects its snapshot for the others.
+    void collect_metadata(std::string_view bytes) { parcel_.append(bytes); }
+    // Sends that snapshot, or waits for it and stores a copy. A part without the copy is valid.
+    void share_metadata(BackupWriter& writer, const Summary& summary,
+                        std::vector<std::string>& warnings);
+
     // Tells that the part is durable, waits until every other one is, and puts the manifest of the
     // cluster backup beside it. Error: the cluster backup failed, and the part is withdrawn; but
     // where the plugin is lost nobody here knows, and it stays in doubt.
@@ -34,6 +41,8 @@ public:
                             const Summary& summary, const std::vector<std::string>& warnings);
 
 private:
+    void send_metadata();
+    bool receive_metadata(BackupWriter& writer);
     // Says that the part is durable; the plugin's answer, once all are.
     erlang::Map tell_prepared(const Repository& repository, const BackupWriter& writer,
                               const Summary& summary, std::vector<std::string> warnings);
@@ -45,6 +54,8 @@ private:
     Broker& broker_;
     PartOrder order_;
     std::uint64_t job_;
+    bool can_share_ = false;  // an older plugin cannot relay the metadata
+    MetadataParcel parcel_;
 };
 
 }  // namespace hot_backup

@@ -6,7 +6,7 @@
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/cluster_parts.hpp"
+#include "sidecar/repository/maintenance/backup_set.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/store_settings.hpp"
@@ -271,6 +271,10 @@ std::string choose_part(const Repository& repository, const std::string& backup_
                         "Omit --part.");
         }
         return backup_id;
+    }
+    if (const auto holder =
+            node.empty() ? find_metadata_part(repository, backup_id) : std::nullopt) {
+        return *holder;
     }
     const std::vector<Repository> at_hand{repository};
     const auto parts = place_parts(at_hand, backup_id, repository.read_cluster(backup_id));

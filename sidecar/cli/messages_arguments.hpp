@@ -21,6 +21,7 @@ struct MessagesArguments {
     MessageChoice filter;
     PeriodArguments period;
     bool boot = false;
+    bool allow_minority = false;
     bool serve = false;
     std::optional<std::string> page;  // a single request in the format of --serve
 
@@ -35,6 +36,7 @@ struct SearchArguments {
     MessageChoice filter;
     std::vector<std::string> queues;
     std::vector<std::string> vhosts;
+    bool allow_minority = false;
 };
 ExitCode search_command(const SearchArguments& arguments, Output& output);
 

@@ -43,6 +43,12 @@ void add_directory_source(CLI::App& messages, MessagesArguments& arguments,
 
 }  // namespace
 
+CLI::Option* add_allow_minority(CLI::App& command, bool& allowed) {
+    return command.add_flag("--allow-minority", allowed,
+                            "Read a quorum queue or stream even from a minority of its members, "
+                            "which may lack the newest messages.");
+}
+
 void bind_messages(CLI::App& command, MessagesArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backup(command, arguments.backup);
@@ -91,6 +97,8 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
                      "Read from a broker booted from the backup, not from the queue's files.");
     add_directory_source(command, arguments, add_sandbox(command, arguments.sandbox));
     add_messages_period(command, arguments);
+    add_allow_minority(command, arguments.allow_minority)
+        ->excludes("--boot", "--serve", "--page", "--from-directory");
 }
 
 void validate_messages(const CLI::App&, MessagesArguments& arguments) {

@@ -65,6 +65,7 @@ std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& c
 CLI::Option* add_match_by(CLI::App& command, MessageChoice& choice);
 // After parsing. Error usage: the filter is invalid.
 void check_filter_options(const MessageChoice& choice);
+CLI::Option* add_allow_minority(CLI::App& command, bool& allowed);
 // For --into with a URL.
 void add_amqp_options(CLI::App& command);
 // After parsing. Stores the URL's vhost in `vhost`, the value of `vhost_option`. Error usage: the

@@ -65,6 +65,7 @@ void bind_search(CLI::App& command, SearchArguments& arguments) {
             "--vhost", [&arguments](const std::string& vhost) { arguments.vhosts = {vhost}; },
             "Virtual host of --queue NAME. Without --queue: search all its queues.")
         ->type_name("VHOST");
+    add_allow_minority(command, arguments.allow_minority);
     auto& period = arguments.period;
     add_limit(command, "--since", period.since, period.typed,
               "Search only backups since this time, such as 14:05 or \"2 hours ago\". For a "

@@ -64,6 +64,7 @@ void add_safeguards(CLI::App& restore, RestoreRequest& request) {
     add_exclusion(restore, request.scope.exclusion);
     restore.add_flag("--allow-eviction", request.allow_eviction,
                      "Restore even if a queue's limits would then drop live messages.");
+    add_allow_minority(restore, request.allow_minority)->needs("--into")->excludes("--boot");
     restore
         .add_flag("--keep-dead-lettering", definitions.keep_dead_lettering,
                   "With --as: keep the dead lettering, TTL and length limits. The copy may then "

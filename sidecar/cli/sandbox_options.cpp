@@ -2,6 +2,7 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
+#include "sidecar/rabbitmq/queue/queue_members.hpp"
 #include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/sandbox/own_files.hpp"
 
@@ -65,6 +66,14 @@ SandboxOptions sandbox_options(const SandboxArguments& wanted, std::string_view 
 
 SandboxOptions sandbox_options(const SandboxArguments& wanted, const BackupSet& backup,
                                const NodeArguments& live_node) {
+    const auto members = backup.nodes.size() + backup.unavailable.size() + backup.missing.size();
+    // The metadata store of a minority may be outdated, or may not start.
+    if (!backup.unavailable.empty() && !is_majority(backup.nodes.size(), members)) {
+        const auto& reason = backup.unavailable.front().reason;
+        throw Error(reason.code(),
+                    std::string("a boot needs a majority of the nodes, but ") + reason.what(),
+                    reason.hint());
+    }
     std::set<std::string> nodes;
     for (const auto& node : backup.nodes) {
         require_bootable(*node.repository, node.backup, node.summary);

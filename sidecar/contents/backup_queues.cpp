@@ -190,6 +190,16 @@ std::map<QueueName, Lifecycle> BackupQueues::irregular_lifecycles() {
     return irregular;
 }
 
+bool BackupQueues::lacks_part(const QueueName& queue) {
+    if (backup_.unavailable.empty() || !has_queue(queue)) {
+        return false;
+    }
+    const auto& [type, placement, max_priority] = definition_of(queue);
+    const AbsentMembers absent(
+        backup_, type == QueueType::classic ? std::vector{placement.leader} : placement.members);
+    return absent.have_unavailable_part() && !absent.leave_majority();
+}
+
 bool BackupQueues::is_stream(const QueueName& queue) {
     const auto definition = definitions().find(queue);
     return definition != definitions().end() && definition->second.type == QueueType::stream;
@@ -282,15 +292,18 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
             return open_classic_queue(leader.front()->directory, queue.vhost, queue.name,
                                       max_priority, with_transient);
         }
-        if (placement.members.size() > 1) {
+        const AbsentMembers absent(backup_, {placement.leader});
+        if (placement.members.size() > 1 && !absent.have_unavailable_part()) {
             throw UnsupportedQueue("the backup may have a mirror of it, but not its leader");
         }
-        throw too_few_members(placement.members);
+        throw absent.refusal();
     }
     if (!type.supported()) {
         throw UnsupportedQueue("its type " + type.name() + " is unknown");
     }
-    return open_replicated(queue, definition);
+    const AbsentMembers absent(backup_, placement.members);
+    return absent.leave_majority() ? open_replicated(queue, definition)
+                                   : open_minority(queue, definition, absent);
 } catch (const UnsupportedQueue& unsupported) {
     if (!backup_.with_metadata().summary.not_bootable) {
         throw;
@@ -302,6 +315,24 @@ std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queu
                 "where its version of RabbitMQ is installed.");
 }
 
+std::unique_ptr<QueueContents> BackupQueues::open_minority(const QueueName& queue,
+                                                           const Definition& definition,
+                                                           const AbsentMembers& absent) try {
+    if (absent.are_all() || !warn_of_minority_) {
+        throw absent.refusal();
+    }
+    auto contents = open_replicated(queue, definition);
+    if (read_from_minority_.insert(queue).second) {
+        warn_of_minority_(absent.minority_warning(queue, definition.type == QueueType::stream));
+    }
+    return contents;
+} catch (const UnsupportedQueue& unsupported) {
+    throw Error(
+        ErrorCode::failed,
+        std::string(unsupported.what()) + ", and a booted broker needs a majority of its members",
+        "Use another backup, or add the parts of its other members with --with.");
+}
+
 std::unique_ptr<QueueContents> BackupQueues::open_replicated(const QueueName& queue,
                                                              const Definition& definition) {
     const auto& placement = definition.placement;
@@ -310,9 +341,6 @@ std::unique_ptr<QueueContents> BackupQueues::open_replicated(const QueueName& qu
     for (auto* member : members_of(placement)) {
         logs.push_back(&member->quorum_queues);
         replicas.push_back(&member->directory);
-    }
-    if (!is_majority(logs.size(), placement.members.size())) {
-        throw too_few_members(placement.members);
     }
     const bool is_quorum = definition.type == QueueType::quorum;
     std::unique_ptr<QueueContents> contents;

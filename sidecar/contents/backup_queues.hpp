@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/contents/absent_members.hpp"
 #include "sidecar/contents/backup_directory.hpp"
 #include "sidecar/contents/queue_lifecycle.hpp"
 #include "sidecar/definitions/records.hpp"
@@ -15,6 +16,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 
 namespace hot_backup {
 
@@ -60,9 +62,14 @@ public:
     // The backup's metadata, without another scan. This object outlives the result.
     Snapshot metadata() { return {stored_metadata_, metadata_index_}; }
 
+    // Makes open() accept a minority of a queue's members, with one warning for each such queue.
+    void allow_minority(MinorityWarning warn) { warn_of_minority_ = std::move(warn); }
+    // Whether not even a booted broker can read the queue, because of an unavailable part.
+    bool lacks_part(const QueueName& queue);
+
     // Opening the last queue again costs nothing. Throws UnsupportedQueue: only a booted broker can
-    // read it. Error failed: too few of its nodes are in the backup, its files are lost, or it is
-    // unsupported and the backup is not bootable. Error damaged: names the file.
+    // read it. MembersNeeded: too few of its nodes are available. Error failed: its files are lost,
+    // or it is unsupported and the backup is not bootable. Error damaged: names the file.
     std::unique_ptr<BackupQueue> open(const QueueName& queue);
     // Like open(), without the transient messages, which a booted broker discards.
     std::unique_ptr<BackupQueue> open_recoverable(const QueueName& queue);
@@ -114,8 +121,13 @@ private:
                                                  bool with_transient = true);
     std::unique_ptr<QueueContents> open_replicated(const QueueName& queue,
                                                    const Definition& definition);
+    std::unique_ptr<QueueContents> open_minority(const QueueName& queue,
+                                                 const Definition& definition,
+                                                 const AbsentMembers& absent);
 
     const BackupSet& backup_;
+    MinorityWarning warn_of_minority_;
+    std::set<QueueName> read_from_minority_;
     BackupDirectory::BeforeRead before_read_;
     NodeCaches* caches_;
     StoredSnapshot stored_metadata_;

@@ -122,8 +122,7 @@ void BackupSampler::read(std::size_t index) {
     }
     const auto& id = series_.backups[index]->id;
     try {
-        auto vhosts =
-            list_stored_queues(find_backup_set(series_.repositories, id, WantedParts::available));
+        auto vhosts = list_stored_queues(find_backup_set(series_.repositories, id));
         const std::lock_guard lock(mutex_);
         consume_(index, std::move(vhosts));
     } catch (const Error& error) {

@@ -92,7 +92,7 @@ bool count_messages(const std::vector<Repository>& repositories, const std::stri
     }
     std::ranges::stable_sort(queues, {}, expected_effort);
     try {
-        const auto backup = find_backup_set(repositories, backup_id, WantedParts::available);
+        const auto backup = find_backup_set(repositories, backup_id);
         BudgetMeter meter(budget);
         BackupQueues files(backup, [&](std::uint64_t bytes) { meter.spend(bytes); });
         bool damaged = false;

@@ -66,6 +66,13 @@ bool PeriodReader::open_next_backup() {
     try {
         backup_ = find_backup_set(repositories_, id);
         files_.emplace(*backup_, callbacks_.before_read, &caches_);
+        if (callbacks_.minority) {
+            files_->allow_minority([this](const std::string& text) {
+                if (minority_warnings_.insert(text).second) {
+                    callbacks_.minority(text);
+                }
+            });
+        }
         auto metadata = files_->metadata();
         auto chosen = callbacks_.choose(metadata);
         std::erase_if(chosen,
@@ -131,7 +138,8 @@ void PeriodReader::report_doubts() {
 }
 
 void PeriodReader::report_queue(const Error& error) {
-    if (error.code() == ErrorCode::not_found) {
+    if (error.code() == ErrorCode::not_found &&
+        dynamic_cast<const MembersNeeded*>(&error) == nullptr) {
         next_queue_ = chosen_.size();
         report(error, "backup " + backup_->id);
     } else if (dynamic_cast<const UnsupportedQueue*>(&error) != nullptr) {

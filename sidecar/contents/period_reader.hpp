@@ -23,6 +23,7 @@ public:
         // Told at the end about matches that may be wrong. Without it, the copies in a recreated
         // stream count as messages of their own.
         std::function<void(const std::string&)> warning = {};
+        MinorityWarning minority = {};
     };
     struct Backup {
         std::string id;
@@ -66,6 +67,7 @@ private:
     std::map<QueueName, Followed> followed_;
     std::vector<Backup> backups_;
     std::size_t next_backup_ = 0;
+    std::set<std::string> minority_warnings_;  // already reported
 
     // Of the backup at hand.
     std::optional<BackupSet> backup_;

@@ -348,8 +348,13 @@ void BootedBackup::boot(const BackupSet& backup, const SandboxOptions& options,
                         const std::function<void()>& interrupt) {
     SandboxStart start{backup.instant, {}};
     // Of a node that was backed up alone nobody knows whether it has others.
-    if (!backup.of_cluster || !backup.missing.empty()) {
+    if (!backup.of_cluster || !backup.missing.empty() || !backup.unavailable.empty()) {
         start.force_boot = backup.metadata;
+        // A RAM node's part has a copy of the metadata too.
+        if (const auto disc_node = std::ranges::find_if_not(restored_, is_ram_node);
+            disc_node != restored_.end() && is_ram_node(restored_[backup.metadata])) {
+            start.force_boot = static_cast<std::size_t>(disc_node - restored_.begin());
+        }
     }
     try {
         sandbox_.emplace(restored_, start, scratch_, guard_, options, interrupt);

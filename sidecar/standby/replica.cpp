@@ -156,8 +156,8 @@ void Replica::release_held_back() {
 
 std::shared_ptr<Replica::OpenBackup> Replica::open(const std::string& backup) {
     if (!last_ || last_->set.id != backup) {
-        last_ =
-            std::make_shared<OpenBackup>(find_backup_set(repositories_, backup), standby_, caches_);
+        last_ = std::make_shared<OpenBackup>(
+            find_backup_set(repositories_, backup, WantedParts::all), standby_, caches_);
     }
     return last_;
 }

@@ -250,6 +250,8 @@ TEST_CASE("a cluster is one backup, and starts again from it") {
         const Broker& node = cluster.at(number);
         CHECK(listed(node.repository()) == std::vector{id});
         verify(node.repository(), id);
+        CHECK_THAT(run_cli({"definitions", id, "--repository", node.repository()}).output,
+                   Catch::Contains("quorum2"));
         const CliResult restored = run_cli({"restore", id, "--target-dir", files / "nodes",
                                             "--repository", node.repository(), "--json"});
         INFO(restored.output << restored.error_output);

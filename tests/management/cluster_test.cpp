@@ -37,7 +37,6 @@ TEST_CASE("a backup asked for by the API is one of all nodes, and known on each 
         const auto& other = cluster.at(1 - node).node();
         CHECK(call(client, "GET", backup + "/files?node=" + other, 200).at("total_count") > 0);
         call(client, "GET", backup + "/files?node=nobody", 400);
-        // The metadata of all is in one part.
         const Json queues = call(client, "GET", backup + "/queues", 200);
         REQUIRE(queues.at("items").size() == 1);
         CHECK(queues.at("items").at(0).at("name") == "known everywhere");

@@ -40,7 +40,7 @@ add_hot_backup_test(sandbox.renaming
 add_hot_backup_test(sandbox.cluster
     LABEL integration
     TIMEOUT 1200
-    SOURCES cluster_restore_test.cpp cluster_test.cpp
+    SOURCES available_parts_test.cpp cluster_restore_test.cpp cluster_test.cpp
     LIBRARIES sandbox_support transfer_support)
 set_tests_properties(sandbox.cluster PROPERTIES COST ${cost_of_minutes})
 

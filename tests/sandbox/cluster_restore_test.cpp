@@ -58,8 +58,8 @@ TEST_CASE("the queues of all nodes come into one node, from parts in several rep
         return run_cli(arguments(filled.own(0), filled.in_own, target, scratch.path(), more),
                        {target.client_environment()}, 5min);
     };
-    const auto refused = run({});
-    CHECK(refused.exit_code == 10);
+    const auto refused = run({"--dry-run"});
+    CHECK(refused.exit_code == 1);
     CHECK_THAT(refused.line("error").at("hint").get<std::string>(), Catch::Contains("--with"));
 
     const std::vector<std::string> with{"--with", filled.own(1), "--with", filled.own(2)};

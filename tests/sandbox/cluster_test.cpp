@@ -166,7 +166,7 @@ TEST_CASE("a backup of a cluster boots as one and differs in nothing, while the 
     }
 }
 
-TEST_CASE("a part that cannot be found is one error, which names its node and --with") {
+TEST_CASE("a drill without most parts is one error, which names a node and --with") {
     auto& filled = filled_cluster();
     const TempDir scratch;
     CHECK_THAT(error_of(drill(filled.own(0), filled.in_own, scratch.path()), 10),
@@ -177,10 +177,9 @@ TEST_CASE("a part that cannot be found is one error, which names its node and --
     std::filesystem::copy(filled.own(1), copy / "own", std::filesystem::copy_options::recursive);
     std::filesystem::remove(copy / "own/manifests" /
                             (part_of(filled.own(0), filled.in_own, "rabbit@node-b") + ".manifest"));
-    CHECK_THAT(error_of(drill(filled.own(0), filled.in_own, scratch.path(),
-                              {"--with", copy / "own", "--with", filled.own(2)}),
-                        3),
-               Catch::Contains("rabbit@node-b") && Catch::Contains("missing"));
+    CHECK_THAT(
+        error_of(drill(filled.own(0), filled.in_own, scratch.path(), {"--with", copy / "own"}), 3),
+        Catch::Contains("rabbit@node-b") && Catch::Contains("missing"));
     CHECK(names_in(scratch.path()).empty());
 }
 

@@ -10,7 +10,8 @@
            rabbit_hot_backup_part:id() | undefined) ->
           rabbit_hot_backup_session:plan() | bad_arguments.
 plan(Operation, _, undefined)
-  when Operation =:= part_ready; Operation =:= part_prepared; Operation =:= cluster_published ->
+  when Operation =:= part_ready; Operation =:= part_prepared; Operation =:= cluster_published;
+       Operation =:= part_share; Operation =:= part_shared ->
     {now, {error, rabbit_hot_backup_protocol:error(
                     failed, "~ts: the backup is not part of a cluster backup", [Operation])}};
 plan(part_ready, Arguments, Part) ->
@@ -18,6 +19,10 @@ plan(part_ready, Arguments, Part) ->
                     ready(rabbit_hot_backup_part:at(
                             Part, {ready, maps:with([dirty_files, dirty_bytes], Arguments)}))
             end};
+plan(part_share, #{bytes := Bytes}, Part) when is_binary(Bytes) ->
+    {later, fun() -> shared(rabbit_hot_backup_part:at(Part, {share, Bytes})) end};
+plan(part_shared, _, Part) ->
+    {later, fun() -> shared(rabbit_hot_backup_part:at(Part, shared)) end};
 plan(part_prepared, Arguments, Part) ->
     case is_prepared(Arguments) of
         true ->
@@ -49,9 +54,14 @@ plan(cluster_cancel, #{job := Job}, _) when is_integer(Job) ->
 plan(_, _, _) ->
     bad_arguments.
 
+-spec shared(rabbit_hot_backup_part:order() | ok) -> answer().
+shared(ok) -> {ok, #{}, #{}};
+shared({pieces, Pieces}) -> {ok, #{pieces => Pieces}, #{}};
+shared({fail, Error}) -> {error, Error}.
+
 -spec ready(rabbit_hot_backup_part:order() | again) -> answer().
 ready(again) -> {ok, #{go => false, lock => false}, #{}};
-ready({prepare, _, #{lock := Lock}}) -> {ok, #{go => true, lock => Lock}, #{}};
+ready({prepare, _, Attempt}) -> {ok, (maps:with([lock, share], Attempt))#{go => true}, #{}};
 ready({fail, Error}) -> {error, Error}.
 
 -spec is_prepared(rabbit_hot_backup_protocol:details()) -> boolean().

@@ -35,6 +35,7 @@ scope() ->
      {definitions_only, boolean, "--definitions-only"},
      {messages_only, boolean, "--messages-only"},
      {allow_eviction, boolean, "--allow-eviction"},
+     {allow_minority, boolean, "--allow-minority"},
      {keep_dead_lettering, boolean, "--keep-dead-lettering"},
      {hold_links, boolean, "--hold-links"},
      {rate_limit, size, "--rate-limit"},

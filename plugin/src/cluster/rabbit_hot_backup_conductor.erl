@@ -253,6 +253,13 @@ heard(cancelled, _, State, Data)
 heard(unready, _, copying, _) ->
     %% It looks what is new, and will be ready again soon: else they would rarely all be.
     keep_state_and_data;
+heard({share, Piece}, Node, storing, #cluster{metadata = Node} = Data) ->
+    ok = share(Piece, Data),
+    {keep_state_and_data, [hibernate]};
+heard({prepared, Prepared}, Node, storing, #cluster{metadata = Node} = Data) ->
+    %% An older program shares nothing, and the others must not wait for it.
+    ok = share(<<>>, Data),
+    answered(Node, Prepared, storing, Data);
 heard({published, Manifest}, Node, publishing, Data) when Node =:= node() ->
     published(Manifest, Data);
 heard(News, Node, State, #cluster{attempts = Attempts} = Data) ->
@@ -318,6 +325,11 @@ began(_, _, Data) ->
 tell_all(Order, #cluster{id = Id, plan = #{nodes := Nodes}}) ->
     lists:foreach(fun(Node) -> rabbit_hot_backup_part:tell(Node, Id, Order) end, Nodes).
 
+-spec share(binary(), #cluster{}) -> ok.
+share(Piece, #cluster{id = Id, metadata = Source, plan = #{nodes := Nodes}}) ->
+    lists:foreach(fun(Node) -> rabbit_hot_backup_part:tell(Node, Id, {share, Piece}) end,
+                  Nodes -- [Source]).
+
 -spec number(#cluster{}) -> non_neg_integer().
 number(#cluster{attempts = Attempts}) ->
     rabbit_hot_backup_attempts:number(Attempts).
@@ -346,7 +358,8 @@ prepare(#cluster{attempts = Earlier, plan = #{nodes := Nodes, metadata := Metada
 
 -spec prepare(node(), Lock :: boolean(), #cluster{}) -> ok.
 prepare(Node, Lock, #cluster{id = Id, plan = #{nodes := Nodes}} = Data) ->
-    rabbit_hot_backup_part:tell(Node, Id, {prepare, number(Data), #{lock => Lock, nodes => Nodes}}).
+    rabbit_hot_backup_part:tell(Node, Id, {prepare, number(Data),
+                                           #{lock => Lock, nodes => Nodes, share => true}}).
 
 -spec excluded(#cluster{}) -> result().
 %% Metadata writers wait now, on all nodes. The other nodes count their commits only from here on.
@@ -475,6 +488,7 @@ waited(State, #cluster{answers = Answers, metadata = Metadata,
     Node = case State of
                _ when State =:= excluding; State =:= activating; State =:= locking -> Metadata;
                publishing -> node();
+               storing when not is_map_key(Metadata, Answers) -> Metadata;
                _ -> hd(Nodes -- maps:keys(Answers))
            end,
     if

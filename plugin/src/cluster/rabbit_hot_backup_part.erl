@@ -40,7 +40,8 @@
 -type attempt() :: rabbit_hot_backup_instant:attempt().
 
 -type order() :: {join, spec()}
-               | {prepare, attempt(), #{lock := boolean(), nodes := [node()]}}
+               | {prepare, attempt(), #{lock := boolean(), nodes := [node()], share => true}}
+               | {share, Piece :: binary()} | {pieces, [binary()]}
                | rabbit_hot_backup_instant:order()
                | {publish, map()}
                | {commit, Manifest :: binary()}
@@ -49,6 +50,7 @@
 
 -type step() :: {ready, map()}
               | rabbit_hot_backup_instant:step()
+              | {share, Piece :: binary()} | shared
               | {prepared, map()}
               | {published, Manifest :: binary()}.
 %% Where the program has got to.
@@ -69,6 +71,7 @@
               | {held, attempt(), {rabbit_hot_backup_holder:held(),
                                    rabbit_hot_backup_ping:bounds()}}
               | {prepared, map()}
+              | {share, binary()}
               | {published, binary()}
               | {ended, rabbit_hot_backup_jobs:state(), rabbit_hot_backup_protocol:error() | none,
                  IsProgramAlive :: boolean()}.
@@ -98,6 +101,8 @@
                waiting :: #waiting{} | undefined,
                pinger :: reference() | undefined,
                bounds :: rabbit_hot_backup_ping:bounds() | undefined,
+               %% Of another part's metadata, newest first. An empty piece is the last one.
+               pieces = [] :: [binary()],
                %% What it has stored is published, or not: it is no more to be cancelled.
                is_decided = false :: boolean(),
                failed :: rabbit_hot_backup_protocol:error() | undefined}).
@@ -278,6 +283,8 @@ ended(#{state := State, session := Session} = Job, Part) ->
 over(News, #part{waiting = undefined, monitor = Monitor} = Part) ->
     _ = report(News, Part),
     true = erlang:demonitor(Monitor, [flush]),
+    %% An idle process would keep the pieces of the metadata.
+    true = erlang:garbage_collect(),
     none;
 over(News, Part) ->
     over(News, answer({fail, over()}, Part)).
@@ -331,6 +338,11 @@ arrived({ready, _} = Step, From, #part{order = Order} = Part) ->
         {prepare, _, _} -> answer(Order, Known);
         _ -> report({ready, Known#part.attempt}, Known)
     end;
+arrived({share, _} = Piece, From, Part) ->
+    gen_server:reply(From, ok),
+    report(Piece, Part);
+arrived(shared, From, Part) ->
+    pass_pieces(Part#part{waiting = wait(shared, From)});
 arrived({published, Manifest}, From, Part) ->
     gen_server:reply(From, ok),
     report({published, Manifest}, Part);
@@ -338,6 +350,12 @@ arrived(Step, From, #part{order = undefined} = Part) ->
     reached(Part#part{waiting = wait(Step, From)});
 arrived(Step, From, #part{order = Order} = Part) ->
     answer(Order, Part#part{order = undefined, waiting = wait(Step, From)}).
+
+-spec pass_pieces(#part{}) -> #part{}.
+pass_pieces(#part{waiting = #waiting{step = shared}, pieces = [<<>> | Pieces]} = Part) ->
+    answer({pieces, lists:reverse(Pieces)}, Part#part{pieces = []});
+pass_pieces(Part) ->
+    Part.
 
 -spec reached(#part{}) -> #part{}.
 %% Tells the conductor; of a stop together with what is known of the others' clocks right before it
@@ -381,6 +399,7 @@ pinged(Ended, #part{waiting = Waiting} = Part) ->
 wait(Step, From) ->
     Time = case Step of
                {ready, _} -> ?AGAIN;
+               shared -> infinity;
                {prepared, _} -> infinity;
                _ -> ?SILENCE
            end,
@@ -450,6 +469,8 @@ ordered({verdict, Attempt, _} = Order, #part{attempt = Attempt} = Part) ->
 ordered(Order, #part{waiting = #waiting{step = {prepared, _}}} = Part)
   when Order =:= in_doubt; element(1, Order) =:= publish; element(1, Order) =:= commit ->
     answer(Order, Part#part{is_decided = true});
+ordered({share, Piece}, #part{pieces = Pieces} = Part) ->
+    pass_pieces(Part#part{pieces = [Piece | Pieces]});
 ordered({fail, Error}, Part) ->
     fail(Error, Part);
 ordered(_, Part) ->

@@ -39,7 +39,7 @@ ExitCode definitions_command(const DefinitionsArguments& arguments, Output& outp
     const auto id = choose_backup(repository, arguments.backup.id(), output);
     const auto part = choose_part(repository, id, {});
     const auto summary = repository.read_manifest(part).summary();
-    if (!has_metadata(summary)) {
+    if (part == id && !has_metadata(summary)) {
         throw Error(ErrorCode::usage, "part " + id + " does not have the metadata of its cluster",
                     "Specify the cluster backup, " + summary.part->cluster_backup + '.');
     }

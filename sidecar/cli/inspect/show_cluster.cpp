@@ -12,6 +12,7 @@
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
+#include "sidecar/repository/maintenance/backup_set.hpp"
 
 #include <algorithm>
 
@@ -64,7 +65,7 @@ OrderedJson affected_json(const ClusterManifest& manifest) {
     return list;
 }
 
-// Nothing when the part with the metadata is not in this repository.
+// Nothing when no part in this repository has the metadata.
 std::optional<std::vector<StoredVhost>> read_queues(const Repository& repository,
                                                     const std::string& id,
                                                     const std::vector<PlacedPart>& parts,
@@ -73,10 +74,28 @@ std::optional<std::vector<StoredVhost>> read_queues(const Repository& repository
     const bool has_them = std::any_of(parts.begin(), parts.end(), [](const PlacedPart& placed) {
         return placed.part.metadata && placed.state == PartState::here;
     });
-    if (!has_them) {
+    if (!has_them && !find_metadata_part(repository, id)) {
         return std::nullopt;
     }
     return read_vhosts(repository, id, arguments.view, &output);
+}
+
+std::vector<NamedFile> absent_files_of_parts(const std::vector<PlacedPart>& parts, Output& output) {
+    std::vector<NamedFile> absent;
+    for (const auto& placed : parts) {
+        if (placed.state == PartState::here) {
+            try {
+                add_new(absent_files(*placed.repository, placed.part.backup), absent);
+            } catch (const Error& error) {
+                if (error.code() != ErrorCode::damaged) {
+                    throw;
+                }
+                output.warning(printable("the part of " + placed.part.node +
+                                         " cannot be read: " + error.what()));
+            }
+        }
+    }
+    return absent;
 }
 
 }  // namespace
@@ -99,12 +118,7 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     output.line("parts");
     print_parts(parts, output);
     print_missing(manifest, output);
-    std::vector<NamedFile> absent;
-    for (const auto& placed : parts) {
-        if (placed.state == PartState::here) {
-            add_new(absent_files(repository, placed.part.backup), absent);
-        }
-    }
+    const auto absent = absent_files_of_parts(parts, output);
     print_absent_files(absent, output);
 
     const bool with_queues = std::find(arguments.without.begin(), arguments.without.end(),

@@ -10,6 +10,7 @@
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
+#include "sidecar/repository/maintenance/backup_set.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 
@@ -260,11 +261,9 @@ std::vector<QueueStatistics> read_all_statistics(const Repository& repository,
                                                  const std::string& backup_id) {
     std::vector<QueueStatistics> statistics;
     const auto add = [&](QueueStatistics queue) { statistics.push_back(std::move(queue)); };
-    if (!repository.has_cluster(backup_id)) {
-        read_statistics(repository, backup_id, add);
-    }
-    for (const auto& part : repository.parts_here(backup_id)) {
-        read_statistics(repository, part, add);
+    const std::vector<Repository> repositories{repository};
+    for (const auto& node : find_backup_set(repositories, backup_id).nodes) {
+        read_statistics(repository, node.backup, add);
     }
     return statistics;
 }

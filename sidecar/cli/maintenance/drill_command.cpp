@@ -96,6 +96,10 @@ OrderedJson summary_of(const BackupSet& backup, const DrillReport& drill,
         for (const auto& missing : backup.missing) {
             json["missing"].push_back(missing.node);
         }
+        json["unavailable"] = OrderedJson::array();
+        for (const auto& part : backup.unavailable) {
+            json["unavailable"].push_back(part.node);
+        }
     }
     return json;
 }
@@ -122,6 +126,9 @@ void print_nodes(const BackupSet& backup, const DrillReport& drill, Output& outp
     }
     for (const auto& missing : backup.missing) {
         output.line("  " + printable(missing.node) + " is not in the backup");
+    }
+    for (const auto& part : backup.unavailable) {
+        output.line("  " + printable(part.node) + " was not booted: its part is unavailable");
     }
 }
 
@@ -155,6 +162,21 @@ void print(const BackupSet& backup, const DrillReport& drill, Output& output) {
     if (drill.queues.uncounted > 0) {
         output.line("  the backup has no message count for " +
                     plural(drill.queues.uncounted, "queue", "queues"));
+    }
+}
+
+void throw_unless_drill_passed(const BackupSet& backup, const DrillReport& drill) {
+    if (drill.findings > 0) {
+        throw Error(ErrorCode::damaged,
+                    plural(drill.findings, "difference", "differences") + " between the backup " +
+                        backup.id + " and the broker booted from it",
+                    "Create a new backup and run the drill again. If it also differs, report a bug "
+                    "with this output.");
+    }
+    if (!backup.unavailable.empty()) {
+        const auto& reason = backup.unavailable.front().reason;
+        throw Error(reason.code(), std::string("the drill is incomplete: ") + reason.what(),
+                    reason.hint());
     }
 }
 
@@ -209,15 +231,10 @@ ExitCode drill_command(const VerifyArguments& arguments, Output& output) {
     print_absent_files(absent, output);
     auto json = summary_of(backup, drill, options);
     json["absent_files"] = to_json(absent);
-    json["recorded"] = record(drill.findings, drill.bytes);
+    // A drill of some parts is no verdict on the backup.
+    json["recorded"] = backup.unavailable.empty() && record(drill.findings, drill.bytes);
     output.summary(std::move(json));
-    if (drill.findings > 0) {
-        throw Error(ErrorCode::damaged,
-                    plural(drill.findings, "difference", "differences") + " between the backup " +
-                        id + " and the broker booted from it",
-                    "Create a new backup and run the drill again. If it also differs, report a bug "
-                    "with this output.");
-    }
+    throw_unless_drill_passed(backup, drill);
     return exit_done;
 }
 

@@ -38,6 +38,10 @@ ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
         return exit_done;
     }
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
+    const auto warn = [&](const std::string& text) { output.warning(printable(text)); };
+    if (arguments.allow_minority) {
+        files.allow_minority(warn);
+    }
     const auto queue = find_queue(files, arguments.queue, arguments.vhost);
     const MessagePrinter printer(arguments, output);
     std::uint64_t printed = 0;
@@ -48,7 +52,7 @@ ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
         }
     };
     const auto from_files = open_from_files(files, queue, arguments.boot, output).from_files;
-    QueueGaps gaps(backup, [&](const std::string& text) { output.warning(printable(text)); });
+    QueueGaps gaps(backup, warn);
     gaps.warn_of_omissions(queue);
     if (from_files) {
         gaps.check_files(queue, from_files->counts());

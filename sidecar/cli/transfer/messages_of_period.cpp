@@ -34,7 +34,9 @@ ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& 
         failures.push_back(error);
         warn(error.what());
     };
-    PeriodSource source(repositories, files, {period, selection, arguments.filter, left_out, warn});
+    PeriodSource source(
+        repositories, files,
+        {period, selection, arguments.filter, left_out, warn, arguments.allow_minority});
     const auto printed = MessagePrinter(arguments, output)
                              .print(*source.open(queue, throw_if_interrupted), queue, "the period");
     output.summary({{"backups", period.backups},

@@ -84,8 +84,12 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
         throw_if_interrupted();
         output.progress("search", bytes += size, 0);
     };
+    SearchCallbacks callbacks{left_out, before_read};
+    if (arguments.allow_minority) {
+        callbacks.minority = [&](const std::string& text) { output.warning(printable(text)); };
+    }
     const auto result =
-        search_messages(repositories, period, selection, arguments.filter, {left_out, before_read});
+        search_messages(repositories, period, selection, arguments.filter, callbacks);
     for (const auto& found : result.messages) {
         throw_if_interrupted();
         if (Output::reader_left()) {

@@ -38,7 +38,7 @@ QueueName find_queue(BackupQueues& files, const std::string& name,
 
 OpenedQueue open_from_files(BackupQueues& files, const QueueName& queue, bool boot,
                             Output& output) {
-    if (boot) {
+    if (boot && !files.lacks_part(queue)) {
         return {nullptr, "--boot was given"};
     }
     try {

@@ -1,5 +1,8 @@
 #include "sidecar/repository/maintenance/backup_set.hpp"
 
+#include "sidecar/repository/stored_snapshot.hpp"
+
+#include <algorithm>
 #include <utility>
 
 namespace hot_backup {
@@ -16,25 +19,73 @@ BackupSet of_node(const Repository& repository, const std::string& id) {
     return whole;
 }
 
-void throw_unless_here(const std::string& id, const PlacedPart& placed) {
-    const auto& part = placed.part;
-    const auto what = "the part of " + part.node + " in cluster backup " + id;
-    switch (placed.state) {
-        case PartState::here:
-            if (!placed.repository->has_part(part)) {
-                throw Error(ErrorCode::damaged, what + " does not match the cluster manifest",
-                            "Run `verify` to list the corruption. Another backup may be intact.");
+// A repository that fails does not hide the part's copy in another one.
+void add_part_to_set(BackupSet& whole, const std::vector<Repository>& repositories,
+                     const ClusterPart& part) {
+    const auto what = "the part of " + part.node + " in cluster backup " + whole.id;
+    Error reason(ErrorCode::not_found, what + " is not in this repository",
+                 "It was created in " + part.path + " on host " + part.host +
+                     ". Mount or copy that repository here, and specify it with --with.");
+    for (const auto& repository : repositories) {
+        bool expected = repository.id() == part.repository;
+        try {
+            if (repository.has_part(part)) {
+                expected = true;
+                auto summary = repository.read_manifest(part.backup).summary();
+                whole.nodes.push_back({&repository, part.backup, std::move(summary)});
+                return;
             }
-            return;
-        case PartState::missing:
-            throw Error(ErrorCode::damaged,
-                        what + " is missing from the repository where it was created",
-                        "Use another backup: this one is incomplete.");
-        case PartState::elsewhere:
-            throw Error(ErrorCode::not_found, what + " is not in this repository",
-                        "It was created in " + part.path + " on host " + part.host +
-                            ". Mount or copy that repository here, and specify it with --with.");
+            if (expected) {
+                reason = {ErrorCode::damaged,
+                          what + (repository.has_manifest(part.backup)
+                                      ? " does not match the cluster manifest"
+                                      : " is missing from the repository where it was created"),
+                          "Run `verify` to list the corruption. Another backup may be intact."};
+            }
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
+            }
+            if (expected) {
+                reason = {error.code() == ErrorCode::damaged ? error.code() : ErrorCode::failed,
+                          what + " cannot be read: " + error.what(), error.hint()};
+            }
+        }
     }
+    whole.unavailable.push_back({part.node, std::move(reason)});
+}
+
+bool has_metadata_copy(const BackedUpNode& node) try {
+    node.repository->find_file(node.backup, snapshot_path);
+    return true;
+} catch (const Error& error) {
+    if (error.code() == ErrorCode::interrupted) {
+        throw;
+    }
+    return false;
+}
+
+// Its `metadata` is past the end if no available part has it.
+BackupSet set_of_available_parts(const std::vector<Repository>& repositories, const std::string& id,
+                                 const ClusterManifest& manifest) {
+    BackupSet whole;
+    whole.id = id;
+    whole.of_cluster = true;
+    whole.name = manifest.summary.cluster;
+    whole.instant = manifest.summary.instant;
+    whole.rabbitmq_version = manifest.summary.rabbitmq_version;
+    whole.missing = manifest.missing;
+    whole.affected = manifest.affected;
+    for (const auto& part : manifest.parts) {
+        add_part_to_set(whole, repositories, part);
+    }
+    auto holder = std::ranges::find_if(
+        whole.nodes, [](const BackedUpNode& node) { return has_metadata(node.summary); });
+    if (holder == whole.nodes.end()) {
+        holder = std::ranges::find_if(whole.nodes, has_metadata_copy);
+    }
+    whole.metadata = static_cast<std::size_t>(holder - whole.nodes.begin());
+    return whole;
 }
 
 }  // namespace
@@ -45,28 +96,24 @@ BackupSet find_backup_set(const std::vector<Repository>& repositories, const std
     if (!repository.has_cluster(id)) {
         return of_node(repository, id);
     }
-    auto manifest = repository.read_cluster(id);
-    BackupSet whole;
-    whole.id = id;
-    whole.of_cluster = true;
-    whole.name = manifest.summary.cluster;
-    whole.instant = manifest.summary.instant;
-    whole.rabbitmq_version = manifest.summary.rabbitmq_version;
-    whole.missing = std::move(manifest.missing);
-    whole.affected = std::move(manifest.affected);
-    for (const auto& placed : place_parts(repositories, id, manifest)) {
-        if (wanted == WantedParts::available && placed.state != PartState::here &&
-            !placed.part.metadata) {
-            continue;
+    const auto manifest = repository.read_cluster(id);
+    auto whole = set_of_available_parts(repositories, id, manifest);
+    for (const auto& [node, reason] : whole.unavailable) {
+        if (wanted == WantedParts::all ||
+            (whole.metadata == whole.nodes.size() && node == manifest.summary.metadata_node)) {
+            throw Error(reason);
         }
-        throw_unless_here(id, placed);
-        if (placed.part.metadata) {
-            whole.metadata = whole.nodes.size();
-        }
-        whole.nodes.push_back({placed.repository, placed.part.backup,
-                               placed.repository->read_manifest(placed.part.backup).summary()});
     }
     return whole;
+}
+
+std::optional<std::string> find_metadata_part(const Repository& repository,
+                                              const std::string& cluster_id) {
+    const std::vector<Repository> repositories{repository};
+    const auto whole =
+        set_of_available_parts(repositories, cluster_id, repository.read_cluster(cluster_id));
+    return whole.metadata < whole.nodes.size() ? std::optional(whole.with_metadata().backup)
+                                               : std::nullopt;
 }
 
 }  // namespace hot_backup

@@ -1,5 +1,5 @@
-// Backup set: all nodes of a backup, for callers that need all their files. It is the one node of a
-// node backup or the parts of a cluster backup, each with the repository that holds it.
+// Backup set: the nodes of a backup whose files can be read. It is the one node of a node backup or
+// the available parts of a cluster backup, each with the repository that holds it.
 #pragma once
 
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
@@ -15,28 +15,37 @@ struct BackedUpNode {
     Summary summary;
 };
 
+struct UnavailablePart {
+    std::string node;
+    // not_found: it is in none of the repositories; damaged: it is lost or corrupt; else failed.
+    Error reason;
+};
+
 struct BackupSet {
     std::string id;
     bool of_cluster = false;
     std::string name;  // of what was backed up: the node, or the cluster
     Timestamp instant;
-    std::string rabbitmq_version;         // of several nodes the highest
-    std::vector<BackedUpNode> nodes;      // of a cluster: by name
-    std::size_t metadata = 0;             // which of them has the metadata
-    std::vector<MissingNode> missing;     // of the cluster
-    std::vector<AffectedQueue> affected;  // by the missing nodes
+    std::string rabbitmq_version;                   // of several nodes the highest
+    std::vector<BackedUpNode> nodes;                // of a cluster: by name
+    std::size_t metadata = 0;                       // which of them has the metadata
+    std::vector<MissingNode> missing;               // of the cluster
+    std::vector<AffectedQueue> affected;            // by the missing nodes
+    std::vector<UnavailablePart> unavailable = {};  // backed up, but not among `nodes`
 
     const BackedUpNode& with_metadata() const { return nodes.at(metadata); }
 };
 
-// `available`: the parts that are not in the repositories are left out, except that with the
-// metadata.
 enum class WantedParts { all, available };
 
-// The first of the repositories has the backup; all of them outlive the result. Error not_found: a
-// part is in none of them; damaged: it is not there any more, or not the one that was made. Else as
+// The first of the repositories has the backup; all of them outlive the result. Throws the reason
+// of an unavailable part if all are wanted, or if no other part has the metadata. Else as
 // Repository::read_manifest() and read_cluster().
 BackupSet find_backup_set(const std::vector<Repository>& repositories, const std::string& id,
-                          WantedParts wanted = WantedParts::all);
+                          WantedParts wanted = WantedParts::available);
+
+// The ID of a readable part in this repository that has the cluster's metadata, or a copy of it.
+std::optional<std::string> find_metadata_part(const Repository& repository,
+                                              const std::string& cluster_id);
 
 }  // namespace hot_backup

@@ -54,6 +54,7 @@ std::string logged_scope(const RestoreRequest& request) {
     add(definitions.parameters, "parameters");
     add(request.definitions_only, "definitions only");
     add(request.allow_eviction, "eviction allowed");
+    add(request.allow_minority, "minority allowed");
     add(request.period.has_value(), "all backups of a period");
     add(!request.messages.is_all(), "selected messages");
     add(request.non_empty == NonEmptyPolicy::only_missing, "missing messages");

@@ -32,7 +32,7 @@ QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const J
     QueueSurvey survey;
     for (const auto& queue : plan.queues) {
         const auto& name = queue.move.from;
-        if (boot && files.lifecycle(name) == Lifecycle::present) {
+        if (boot && !files.lacks_part(name) && files.lifecycle(name) == Lifecycle::present) {
             continue;
         }
         if (journal != nullptr && was_begun(*journal, queue, false)) {
@@ -43,6 +43,8 @@ QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const J
             survey.readable[name] = files.open_ahead(name);
         } catch (const UnsupportedQueue& unsupported) {
             survey.to_boot[name] = unsupported.what();
+        } catch (const MembersNeeded& needed) {
+            survey.unreadable.emplace(name, needed);
         } catch (const Error& error) {
             if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
                 throw;

@@ -38,7 +38,11 @@ public:
           target_(environment.connect()),
           files_(backup_, [this](std::uint64_t) { poll_(); }),
           source_(make_source()),
-          gaps_(backup_, warn_) {}
+          gaps_(backup_, warn_) {
+        if (request_.allow_minority) {
+            files_.allow_minority(warn_);
+        }
+    }
 
     RestoreResult run() {
         listener_.started(result_.origin, backup_, period_, target_->identity());
@@ -124,7 +128,8 @@ private:
         };
         return std::make_unique<PeriodSource>(
             repositories_, files_,
-            PeriodSource::Options{*period_, scope_.selection, request_.messages, left_out, warn});
+            PeriodSource::Options{*period_, scope_.selection, request_.messages, left_out, warn,
+                                  request_.allow_minority});
     }
 
     // Replaces the selected queue with the destinations of its messages.
@@ -190,6 +195,9 @@ private:
                 survey_.readable.try_emplace(queue.move.from);
             }
             return;
+        }
+        if (std::ranges::any_of(plan_.delayed, &DelayedMessages::wanted)) {
+            gaps_.check_node_local("delayed messages");
         }
         survey_ = survey_queues(plan_, files_, journal_.get(), request_.boot);
         for (const auto& [queue, counts] : survey_.readable) {
@@ -361,7 +369,8 @@ private:
             return environment_.boot(backup_, poll_);
         } catch (const Error& error) {
             if (survey_.readable.empty() || request_.boot ||
-                (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged)) {
+                (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged &&
+                 error.code() != ErrorCode::not_found)) {
                 throw;
             }
             boot_failure_ = error.what();
@@ -430,6 +439,11 @@ private:
         auto action = request_.dry_run ? RetainedAction::announce : RetainedAction::restore;
         if (!scope_.definitions.everything || request_.definitions_only || scope_.delayed_only) {
             action = RetainedAction::leave_behind;
+        }
+        if (action != RetainedAction::leave_behind &&
+            std::ranges::count(backup_.with_metadata().summary.plugins, "rabbitmq_mqtt",
+                               &PluginVersion::name) > 0) {
+            gaps_.check_node_local("retained MQTT messages");
         }
         Failures failures;
         listener_.plugin_state(

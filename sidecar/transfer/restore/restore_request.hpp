@@ -38,6 +38,7 @@ struct RestoreRequest {
     // "--at 2 hours ago". Such a request resumes from the backup that it began with.
     std::string selector = {};
     std::optional<Rerouting> rerouting = {};
+    bool allow_minority = false;  // read a replicated queue without a majority of its members
 
     // `scope` with everything that it implies.
     TransferRequest full_scope() const;

@@ -10,7 +10,7 @@ SearchResult search_messages(const std::vector<Repository>& repositories, const 
         repositories, period,
         {[&](Snapshot& metadata) { return selection.choose(metadata); },
          [&](const Message& message) { return !filter.test(message).is_clear_miss(); },
-         callbacks.left_out, callbacks.before_read},
+         callbacks.left_out, callbacks.before_read, nullptr, callbacks.minority},
         choice.match_by);
     SearchResult result;
     std::map<QueueName, std::size_t> counts;

@@ -23,8 +23,9 @@ struct SearchResult {
 };
 
 struct SearchCallbacks {
-    std::function<void(const Error&)> left_out;  // both as for PeriodReader
+    std::function<void(const Error&)> left_out;  // all as for PeriodReader
     BackupDirectory::BeforeRead before_read;
+    MinorityWarning minority = {};
 };
 
 // Throws like ContentFilter.

@@ -163,6 +163,9 @@ std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const 
     }
     callbacks.left_out = options_.left_out;
     callbacks.warning = options_.warning;
+    if (options_.allow_minority) {
+        callbacks.minority = options_.warning;
+    }
     callbacks.before_read = [poll](std::uint64_t) { poll(); };
     return std::make_unique<PeriodReader>(repositories_, std::move(period), std::move(callbacks),
                                           options_.filter.match_by);

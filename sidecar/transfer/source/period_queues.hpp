@@ -45,6 +45,7 @@ public:
         MessageChoice filter;
         std::function<void(const Error&)> left_out;  // a backup or queue cannot be read
         std::function<void(const std::string&)> warning;
+        bool allow_minority = false;
     };
 
     // `definitions`: the backup of find_definitions(). It and the repositories outlive the source.

@@ -7,7 +7,12 @@
 namespace hot_backup {
 
 QueueGaps::QueueGaps(const BackupSet& backup, std::function<void(const std::string&)> warn)
-    : warn_(std::move(warn)) {
+    : warn_(std::move(warn)), unavailable_(backup.unavailable) {
+    for (const auto& part : unavailable_) {
+        if (part.reason.code() != ErrorCode::not_found) {
+            warn_(part.reason.what());
+        }
+    }
     try {
         recorded_ = RecordedCounts(backup);
     } catch (const Error& error) {
@@ -46,6 +51,14 @@ void QueueGaps::check_booted(const QueueName& queue, std::optional<std::uint64_t
     }
     if (messages) {
         check_count(queue, *messages, std::nullopt);
+    }
+}
+
+void QueueGaps::check_node_local(const std::string& what) {
+    for (const auto& [node, reason] : unavailable_) {
+        losses_.emplace_back(reason.code(),
+                             "any " + what + " of " + node + " are left out: " + reason.what(),
+                             reason.hint());
     }
 }
 

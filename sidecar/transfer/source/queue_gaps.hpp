@@ -10,7 +10,7 @@ namespace hot_backup {
 
 class QueueGaps {
 public:
-    // Corrupt statistics cause a warning: they must not prevent a restore.
+    // Corrupt statistics and unreadable parts cause a warning: they must not prevent a restore.
     QueueGaps(const BackupSet& backup, std::function<void(const std::string&)> warn);
 
     // What was already known when the backup was created.
@@ -20,6 +20,8 @@ public:
     void check_files(const QueueName& queue, const QueueCounts& counts);
     // `messages`: all that a booted broker has of the queue, if that is known.
     void check_booted(const QueueName& queue, std::optional<std::uint64_t> messages);
+    // `what` is stored by each node separately, outside of any queue.
+    void check_node_local(const std::string& what);
     const std::vector<Error>& losses() const noexcept { return losses_; }
 
 private:
@@ -27,6 +29,7 @@ private:
                      std::optional<std::uint64_t> transient);
 
     std::function<void(const std::string&)> warn_;
+    std::vector<UnavailablePart> unavailable_;
     RecordedCounts recorded_;
     std::vector<Error> losses_;
 };
