@@ -51,7 +51,7 @@ add_layer(repository definitions repository/format repository/encryption reposit
 add_layer(capture contents capture)
 add_layer(backup broker restore backup sandbox)
 add_layer(transfer transfer/messages transfer/definitions transfer/target transfer/amqp
-    transfer/source transfer/restore standby drill diagnostics)
+    transfer/source transfer/restore standby recovery drill diagnostics)
 add_layer(cli cli/output cli cli/create cli/inspect cli/restore cli/transfer cli/standby cli/maintenance)
 
 # The linker keeps the first copy of an inline function, so the units that are optimized for speed come first.

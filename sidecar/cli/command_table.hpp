@@ -235,6 +235,17 @@ constexpr std::tuple command_table{
         },
         .run = journals_command,
     },
+    CommandEntry<RecoverArguments>{
+        .name = "recover-cluster",
+        .description = "Continue a cluster without its permanently lost nodes.",
+        .examples = "  sudo rabbitmq-hot-backup recover-cluster --lost rabbit@b --lost rabbit@c\n",
+        .bind = bind_recover,
+        // Even with --quiet, the queues that are deleted must be named.
+        .traits = [](const auto&) -> CommandTraits {
+            return {.prints_data = true, .setup = RepositorySetup::none};
+        },
+        .run = recover_command,
+    },
     CommandEntry<StandbyArguments>{
         .name = "standby",
         .description = "Keep a warm standby in sync with the backups, and fail over to it.",

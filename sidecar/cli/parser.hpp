@@ -8,6 +8,7 @@
 #include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/recover_arguments.hpp"
 #include "sidecar/cli/restore_arguments.hpp"
 #include "sidecar/cli/standby_arguments.hpp"
 
@@ -92,6 +93,7 @@ void validate_search(const CLI::App& command, SearchArguments& arguments);
 void bind_import(CLI::App& command, ImportArguments& arguments);
 void validate_import(const CLI::App& command, ImportArguments& arguments);
 void bind_journals(CLI::App& command, JournalsArguments& arguments);
+void bind_recover(CLI::App& command, RecoverArguments& arguments);
 void bind_standby(CLI::App& command, StandbyArguments& arguments);
 void bind_archive(CLI::App& command, ArchiveArguments& arguments);
 void validate_archive(const CLI::App& command, ArchiveArguments& arguments);

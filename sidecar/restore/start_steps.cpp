@@ -2,7 +2,6 @@
 
 #include "erlang_port/epmd.hpp"
 #include "sidecar/base/name_services.hpp"
-#include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/rabbitmq/node_name.hpp"
 
@@ -227,27 +226,15 @@ StartSteps start_steps(const RestoredNode& node) {
     return steps;
 }
 
-StartAlone start_alone(const RestoredNode& node, const StartSteps& start,
-                       const std::vector<std::string>& others, bool khepri) {
-    const std::string ctl = "rabbitmqctl -n " + shell_word(node.node) + " ";
-    const auto version = RabbitmqVersion::of(node.rabbitmq_version);
-    StartAlone steps;
-    steps.shrinks = version && *version >= RabbitmqVersion{3, 12, 0};
-    if (khepri) {
-        steps.after.push_back(ctl + "force_standalone_khepri_boot");
-    } else {
-        steps.before = start.environment + "rabbitmqctl force_boot";
+std::string recovery_command(const RestoredNode& node, const std::vector<std::string>& lost) {
+    std::string command = "rabbitmq-hot-backup recover-cluster --node " + shell_word(node.node);
+    if (has_long_name(node)) {
+        command += " --longnames";
     }
-    if (steps.shrinks) {
-        steps.after.push_back(
-            ctl + "eval 'rabbit_quorum_queue:force_all_queues_shrink_member_to_current_member().'");
+    for (const auto& name : lost) {
+        command += " --lost " + shell_word(name);
     }
-    if (!khepri) {
-        for (const auto& other : others) {
-            steps.after.push_back(ctl + "forget_cluster_node " + shell_word(other));
-        }
-    }
-    return steps;
+    return command;
 }
 
 }  // namespace hot_backup

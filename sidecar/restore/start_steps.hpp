@@ -28,16 +28,8 @@ StartSteps start_steps(const RestoredNode& node);
 // RabbitMQ's packages, which run it as that one. Nothing where the place itself says more.
 std::optional<std::string> service_owner(const Path& target);
 
-// What lets it run without the other nodes of its cluster, which are given up. `khepri`: where its
-// metadata is.
-struct StartAlone {
-    std::string before;              // a command in front of the one that starts it, or none
-    std::vector<std::string> after;  // commands, when it runs
-    // Whether quorum queues that have lost half of their members or more run again with these: by
-    // RabbitMQ's own means from 3.12 on.
-    bool shrinks = false;
-};
-StartAlone start_alone(const RestoredNode& node, const StartSteps& start,
-                       const std::vector<std::string>& others, bool khepri);
+// The command that lets the started node continue without the `lost` members of its cluster. Only
+// it can decide what to force: a restore does not know which parts are restored on other machines.
+std::string recovery_command(const RestoredNode& node, const std::vector<std::string>& lost);
 
 }  // namespace hot_backup

@@ -26,7 +26,7 @@ why_not() {
         *azure://* | *gs://*) echo "wants a store: clouds.azurite, clouds.stand_ins" ;;
         "cmake --preset"*) echo "the build that is tested" ;;
         *"--allow-missing "* | *"--with "*) echo "wants a cluster: integration.cluster, sandbox.cluster" ;;
-        *"rabbit@c"* | *"-n rabbit@a "* | *"--into rabbit@a "* | *" join_cluster "* | *" force_boot") echo "wants a cluster: restore.beside_cluster" ;;
+        *"rabbit@c"* | *"--into rabbit@a "* | *" join_cluster "*) echo "wants a cluster: restore.beside_cluster" ;;
     esac
 }
 

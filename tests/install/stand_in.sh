@@ -12,7 +12,7 @@ esac
 
 # As RabbitMQ's unit does it.
 case $* in
-    "start rabbitmq-server")
+    "start rabbitmq-server" | "start --no-block rabbitmq-server")
         # One that runs stays.
         pgrep -u rabbitmq beam > /dev/null && rabbitmqctl await_startup --timeout 1 > /dev/null 2>&1 && exit 0
         cd /var/lib/rabbitmq || exit

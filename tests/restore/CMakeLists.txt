@@ -25,6 +25,8 @@ add_hot_backup_test(restore.restore
 
 add_hot_backup_test(restore.neighbours LABEL unit SOURCES neighbours_test.cpp LIBRARIES hot_backup_backup)
 
+add_hot_backup_test(restore.recovery_plan LABEL unit SOURCES recovery_plan_test.cpp LIBRARIES hot_backup_transfer)
+
 add_hot_backup_test(restore.broker
     LABEL integration
     TIMEOUT 900
@@ -37,7 +39,7 @@ also_on_debian(restore.broker)
 add_hot_backup_test(restore.beside_cluster
     LABEL integration
     TIMEOUT 900
-    SOURCES beside_cluster_test.cpp needed_files_test.cpp
+    SOURCES beside_cluster_test.cpp lost_nodes_test.cpp needed_files_test.cpp
     LIBRARIES integration_support)
 
 add_watched_test(restore.other_host integration 600

@@ -63,18 +63,6 @@ void check_refused(const CliResult& refused, const Broker& running, const Broker
                    Catch::Contains("One node of a cluster is lost"));
 }
 
-// Until the metadata store's server runs on a node that is booting.
-void wait_for_khepri(const Broker& node) {
-    wait_for("the metadata store", 120s, [&] {
-        try {
-            return node.eval("element(1, ra:members({local, {rabbitmq_metadata, node()}})).")
-                .is_atom("ok");
-        } catch (const hot_backup::Error&) {
-            return false;
-        }
-    });
-}
-
 }  // namespace
 
 TEST_CASE("one node is not restored beside its cluster, and an empty one takes its place") {
@@ -216,67 +204,6 @@ TEST_CASE("a node that has joined a cluster since its backup is not restored bes
                            "--repository", repository, "--json"},
                           {.environment = second.client_environment()}),
                   first, second);
-}
-
-TEST_CASE("half of a cluster, and then one node of it, run by the printed steps") {
-    const std::string store = GENERATE(from_range(metadata_stores()));
-    INFO(store);
-    Cluster cluster(4, {.metadata_store = store});
-    for (std::size_t number = 0; number < cluster.size(); ++number) {
-        declare(cluster.at(number), "classic" + std::to_string(number), "classic");
-    }
-    const TempDir files;
-    const auto repository = files / "repository";
-    back_up(cluster.at(0), repository);
-    cluster.kill9();
-    // With Khepri only one restored node can go on: further ones join it empty.
-    for (std::size_t restored = store == "khepri" ? 1 : 2; restored > 0; --restored) {
-        INFO(restored);
-        nlohmann::json steps;
-        for (std::size_t number = 0; number < restored; ++number) {
-            Broker& node = cluster.at(number);
-            const auto result = restore(node, repository, {"--part", node.node()});
-            INFO(result.output << result.error_output);
-            REQUIRE(result.exit_code == 0);
-            if (number == 0) {
-                steps = result.line("summary").at("start_alone");
-            }
-        }
-        Broker& first = cluster.at(0);
-        const auto follow = [&](const nlohmann::json& commands) {
-            for (const std::string command : commands) {
-                // A node that is restored as well is not given up.
-                if (restored == 2 && command.ends_with(cluster.at(1).node())) {
-                    continue;
-                }
-                const auto result = tools::run_command(first, command);
-                INFO(command << ": " << result.output << result.error_output);
-                CHECK(result.exit_code == 0);
-            }
-        };
-        follow(steps.at("before_start"));
-        for (std::size_t number = 0; number < restored; ++number) {
-            cluster.at(number).start();
-            if (store == "khepri") {
-                // The boot waits for a leader until the first of these steps is taken.
-                wait_for_khepri(first);
-                follow(nlohmann::json::array({steps.at("after_start").at(0)}));
-                steps.at("after_start").erase(0);
-            }
-            cluster.at(number).await();
-        }
-        follow(steps.at("after_start"));
-        CHECK(first.call("rabbit_nodes", "all", {}).as<erlang::List>()->elements.size() ==
-              restored);
-        for (std::size_t number = 0; number < restored; ++number) {
-            const auto queue = "classic" + std::to_string(number);
-            CHECK(AmqpClient(first.amqp_port()).get(queue) == "old");
-        }
-        declare(first, "new", "quorum");
-        for (std::size_t number = 0; number < restored; ++number) {
-            cluster.at(number).kill9();
-        }
-    }
 }
 
 }  // namespace beside_cluster_cases

@@ -438,15 +438,28 @@ outcome({marked, Marks}, State) ->
     State#state{marks = maps:merge(State#state.marks, Marks)};
 outcome({settled, Sequences}, State) ->
     advance(lists:foldl(fun settled/2, State, Sequences));
-outcome({rejected, Sequences}, #state{key = {_, VHost, Queue}} = State) ->
+outcome({rejected, Sequences}, State) ->
     case lists:foldl(fun dropped/2, State, Sequences) of
         #state{unconfirmed = Same} = Dropped when Same =:= State#state.unconfirmed ->
             Dropped;
         Dropped ->
-            fail(rabbit_hot_backup_protocol:error(
-                   failed, "queue ~ts in vhost ~ts rejected a message", [Queue, VHost],
-                   "It is at its maximum length (overflow reject-publish), or has no leader. Fix "
-                   "that, then run the command again."), Dropped)
+            fail(rejection(State), Dropped)
+    end.
+
+-spec rejection(#state{}) -> rabbit_hot_backup_protocol:error().
+rejection(#state{key = {_, VHost, Queue}, target = Target}) ->
+    case rabbit_hot_backup_delivery_compat:down_nodes(Target) of
+        [] ->
+            rabbit_hot_backup_protocol:error(
+              failed, "queue ~ts in vhost ~ts rejected a message", [Queue, VHost],
+              "It is at its maximum length (overflow reject-publish), or has no leader. Fix "
+              "that, then run the command again.");
+        [Node | _] ->
+            rabbit_hot_backup_protocol:error(
+              failed, "classic queue ~ts in vhost ~ts is on node ~ts, which is down",
+              [Queue, VHost, Node],
+              "Start that node, or use another queue name. If the node is permanently lost, remove "
+              "it with `rabbitmq-hot-backup recover-cluster`. Then run the command again.")
     end.
 
 -spec settled(position(), #state{}) -> #state{}.

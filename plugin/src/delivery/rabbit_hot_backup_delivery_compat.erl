@@ -11,7 +11,7 @@
 -module(rabbit_hot_backup_delivery_compat).
 
 -export([open/2, type/1, identity/1, is_deleted/1, deliver/3, is_blocked/1, event/2, blocking_alarms/0]).
--export([forms/1, limits/1, converted/1, kept/3, release/0, routable/3]).
+-export([forms/1, limits/1, converted/1, kept/3, release/0, routable/3, down_nodes/1]).
 
 -export_type([target/0, message/0, outcome/0, release/0]).
 
@@ -103,6 +103,13 @@ type(#target{queue = delayed}) ->
     <<"x-delayed-message">>;
 type(#target{queue = Queue}) ->
     rabbit_hot_backup_queue_compat:type(Queue).
+
+-spec down_nodes(target()) -> [node()].
+%% The node of a classic queue, unless RabbitMQ runs on it.
+down_nodes(#target{queue = Queue} = Target) ->
+    [Node || type(Target) =:= <<"classic">>,
+             Node <- rabbit_hot_backup_queue_compat:nodes(Queue),
+             rpc:call(Node, rabbit, is_running, [], ?MEMBER_TIME) =/= true].
 
 -spec forms(target()) -> [binary()].
 forms(#target{forms = Forms} = Target) ->

@@ -100,7 +100,10 @@ void add_others(const Repository& repository, const std::string& cluster, const 
     }
     OtherNodes others;
     for (const auto& neighbour : neighbours) {
-        others.names.push_back(neighbour.node);
+        if (neighbour.state != Neighbour::State::restored &&
+            neighbour.state != Neighbour::State::member) {
+            others.names.push_back(neighbour.node);
+        }
     }
     const auto store = cluster.empty()
                            ? repository.read_manifest(first.backup).summary().metadata.store

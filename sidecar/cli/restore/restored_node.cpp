@@ -188,35 +188,30 @@ OrderedJson to_json(const Restored& restored) {
 }
 
 void print_start_alone(const Restored& first, const OtherNodes& others, Output& output) {
-    std::string names;
-    for (const auto& name : others.names) {
-        names += (names.empty() ? "" : ", ") + printable(name);
+    if (others.names.empty()) {
+        return;
     }
-    const auto alone = start_alone(first.node, first.start, others.names, others.khepri);
     output.line("");
-    output.line("The cluster also had " + names +
-                ". If you restore those too, start all nodes at the same time: each waits for the "
-                "others. Only if they are permanently lost, start " +
-                printable(first.node.node) + " without them:");
+    output.line("The cluster also had " + printable(joined(others.names, ", ")) +
+                ". Restore every node whose part you have, and start them at the same time: each "
+                "waits for the others. If some are permanently lost, start the rest in the "
+                "background (systemctl start --no-block). Then run this once, keeping --lost only "
+                "for the lost nodes:");
     output.line("");
-    if (!alone.before.empty()) {
-        print_commands({alone.before}, output);
-    }
-    output.line("  # start it as above, then any other restored nodes");
-    print_commands(alone.after, output);
-    output.line("");
-    output.line(std::string(alone.shrinks ? "Streams" : "Quorum queues and streams") +
-                " that had at least half of their members on the lost nodes will be unavailable: "
-                "delete and redeclare them.");
+    print_commands({recovery_command(first.node, others.names)}, output);
 }
 
 OrderedJson start_alone_json(const Restored& first, const OtherNodes& others) {
-    const auto alone = start_alone(first.node, first.start, others.names, others.khepri);
     auto before = OrderedJson::array();
-    if (!alone.before.empty()) {
-        before.push_back(alone.before);
+    auto after = OrderedJson::array();
+    if (!others.names.empty()) {
+        // With Mnesia, scripts rely on `start` returning before they run `after_start`.
+        if (!others.khepri) {
+            before.push_back(first.start.environment + "rabbitmqctl force_boot");
+        }
+        after.push_back(recovery_command(first.node, others.names));
     }
-    return {{"node", first.node.node}, {"before_start", before}, {"after_start", alone.after}};
+    return {{"node", first.node.node}, {"before_start", before}, {"after_start", after}};
 }
 
 }  // namespace hot_backup

@@ -29,7 +29,8 @@ struct Restored {
 void print(const Restored& restored, Output& output);
 OrderedJson to_json(const Restored& restored);
 
-// The other nodes of the cluster, not restored with these, and what to do when they are given up.
+// The cluster's nodes that may be lost: they are neither restored with these nor running as
+// members.
 struct OtherNodes {
     std::vector<std::string> names;
     bool khepri = false;  // where the cluster's metadata is

@@ -1,0 +1,99 @@
+// `recover-cluster`: continues a cluster without its lost nodes. docs/restore.md.
+#include "sidecar/base/shell_word.hpp"
+#include "sidecar/broker/node_access.hpp"
+#include "sidecar/cli/recover_arguments.hpp"
+#include "sidecar/transfer/source/queue_argument.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+void check_lost_names(const cluster_recovery::Nodes& lost) {
+    constexpr std::size_t longest_atom = 255;
+    for (const auto& node : lost) {
+        if (std::ranges::count(node, '@') != 1 || node.starts_with('@') || node.ends_with('@') ||
+            node.size() > longest_atom || !is_utf8(node)) {
+            throw Error(ErrorCode::usage, "invalid node name \"" + node + "\" for --lost",
+                        "Give each node's full name, such as --lost rabbit@b --lost rabbit@c.");
+        }
+    }
+}
+
+OrderedJson report_queue_health(const std::vector<cluster_recovery::QueueHealth>& queues,
+                                Output& output) {
+    auto entries = OrderedJson::array();
+    for (const auto& queue : queues) {
+        OrderedJson entry{
+            {"vhost", queue.name.vhost}, {"name", queue.name.name}, {"type", queue.type.name()}};
+        if (queue.problem.empty()) {
+            output.line(printable("  ok      " + describe(queue.name) + ": " + queue.type.name() +
+                                  " on " + queue.leader + ", " +
+                                  plural(queue.messages, "message", "messages")));
+            entry["leader"] = queue.leader;
+            entry["messages"] = queue.messages;
+        } else {
+            entry["problem"] = queue.problem;
+        }
+        entries.push_back(std::move(entry));
+    }
+    return entries;
+}
+
+OrderedJson report_lost_queues(const std::vector<QueueName>& queues, const std::string& node,
+                               Output& output) {
+    auto entries = OrderedJson::array();
+    if (queues.empty()) {
+        return entries;
+    }
+    output.line(plural(queues.size(), "queue", "queues") +
+                " existed only on the lost nodes. If you have their parts of a backup, run this, "
+                "with the backup's ID if it is no longer the latest:");
+    for (const auto& queue : queues) {
+        const auto command = "rabbitmq-hot-backup restore latest --into " + shell_word(node) +
+                             " --queue " + shell_word(queue_argument(queue));
+        output.line("  " + printable(command));
+        entries.push_back({{"vhost", queue.vhost}, {"name", queue.name}, {"restore", command}});
+    }
+    return entries;
+}
+
+}  // namespace
+
+ExitCode recover_command(const RecoverArguments& arguments, Output& output) {
+    const auto& request = arguments.request;
+    check_lost_names(request.lost);
+    const auto step = [&](const std::string& subject, const std::string& action) {
+        output.line(printable(subject + ": " + action));
+        output.message({{"message_type", "step"}, {"subject", subject}, {"action", action}});
+    };
+    const auto note = [&](const std::string& text) { output.note(printable(text)); };
+    const auto outcome = cluster_recovery::recover(
+        node_access(arguments.node.credentials, arguments.node.name), request, {note, step});
+
+    OrderedJson summary{{"dry_run", request.dry_run},
+                        {"nodes", outcome.survivors},
+                        {"lost", request.lost},
+                        {"problems", outcome.problems}};
+    summary["queues"] = report_queue_health(outcome.queues, output);
+    for (const auto& problem : outcome.problems) {
+        output.line("  FAILED  " + printable(problem));
+    }
+    if (request.dry_run) {
+        output.line("dry run: nothing was changed");
+    } else if (outcome.problems.empty()) {
+        output.line("the cluster runs on " +
+                    printable(cluster_recovery::node_list(outcome.survivors)) + ": " +
+                    plural(outcome.queues.size(), "queue", "queues") + " verified");
+    }
+    summary["lost_queues"] = report_lost_queues(outcome.lost_queues, arguments.node.name, output);
+    output.summary(std::move(summary));
+    if (!outcome.problems.empty()) {
+        throw Error(ErrorCode::failed, "the recovery is incomplete: " + outcome.problems.front(),
+                    "See the nodes' logs, then run the command again. If a queue still fails, "
+                    "restore it under another name with --as, or into a new cluster.");
+    }
+    return exit_done;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,43 @@
+// Raft group: inspects and changes the membership of Khepri, the stream coordinator or a quorum
+// queue.
+#pragma once
+
+#include "sidecar/recovery/cluster_rpc.hpp"
+
+namespace hot_backup::cluster_recovery {
+
+inline constexpr const char* khepri_group = "rabbitmq_metadata";
+inline constexpr const char* stream_coordinator_group = "rabbit_stream_coordinator";
+
+// Whether this release of RabbitMQ can force a minority to continue.
+bool can_force(ClusterRpc& rpc);
+
+class RaftGroup {
+public:
+    // `name` is the registered name of its servers.
+    RaftGroup(ClusterRpc& rpc, std::string name) : rpc_(rpc), name_(std::move(name)) {}
+
+    // Needs no leader.
+    Nodes members_known_to(const std::string& node);
+    // Of those nodes that run a server.
+    std::vector<ServerView> views(const Nodes& nodes);
+    // `limit` applies to each step.
+    void apply(const GroupPlan& plan, std::chrono::milliseconds limit);
+    // Through the server on `node`. Returns the leader's node.
+    std::string commit(const std::string& node, const Term& command);
+    // For a command that gets no reply.
+    void send(const std::string& node, const Term& command);
+
+private:
+    Term server(const std::string& node) const;
+    Term ra_system() const;
+    ServerView view_of(const std::string& node);
+    void force(const std::string& node);
+    void rejoin(const std::string& through, const std::string& node);
+    Nodes members_known_to_leader(const std::string& through);
+
+    ClusterRpc& rpc_;
+    std::string name_;
+};
+
+}  // namespace hot_backup::cluster_recovery
