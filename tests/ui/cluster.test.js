@@ -104,6 +104,16 @@ test('a node that is missing is named, with the queues that it matters for', asy
     const row = name => admin.page.locator('.hb-affected tr', {hasText: name});
     assert.match(await row('far').innerText(), /0 of 1\s+lost/);
     assert.match(await row('both').innerText(), /1 of 2\s+no quorum/);
+
+    // Without that node, only this node's part of a complete backup can be deleted.
+    await admin.openList();
+    await admin.see(new RegExp(`It lacks ${other.settings.NODE}\\.`));
+    const has = async (node, id) => (await node.backups()).some(each => each.backup === id);
+    await admin.button('remove', known[0]).click();
+    await until('the deletion', patience, async () => !await has(broker, known[0]));
+    assert.match(admin.dialogs.pop(), /^Nothing was deleted.*this node only\?$/s);
+    assert.match(admin.dialogs.pop(), /on all nodes\?/);
+    assert.ok(await has(nodes[2], known[0]));
     assert_no_complaints(admin, refused(500));
     await other.rabbitmqctl('start_app');
 });

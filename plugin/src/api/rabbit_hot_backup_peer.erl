@@ -18,13 +18,13 @@
 run(Name, #{caller := Caller} = Request) ->
     case [Node || Node <- [node() | nodes()], atom_to_binary(Node) =:= Name] of
         [Node] ->
-            true = monitor_node(node(Caller), true),
+            Left = monitor(process, Caller),
             {Worker, Monitor} = spawn_monitor(Node, ?MODULE, run_here, [Request]),
             receive
                 {'DOWN', Monitor, _, _, {shutdown, Answer}} -> Answer;
                 {'DOWN', Monitor, _, _, noconnection} -> down;
                 {'DOWN', Monitor, _, _, _} -> no_plugin;
-                {nodedown, _} -> exit(Worker, kill), down
+                {'DOWN', Left, _, _, _} -> exit(Worker, kill), down
             end;
         [] ->
             down

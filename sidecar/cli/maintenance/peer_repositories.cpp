@@ -36,6 +36,7 @@ void prepare_as_peer(const Repository& repository, const PeerArguments& argument
     for (const auto& id : ids) {
         while (!repository.has_cluster(id) && !repository.parts_here(id).empty() &&
                std::chrono::steady_clock::now() < deadline) {
+            throw_if_interrupted();
             std::this_thread::sleep_for(std::chrono::milliseconds(200));
             refresh_listing(repository.file_system(), repository.cluster_manifests());
         }
