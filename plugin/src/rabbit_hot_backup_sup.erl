@@ -39,6 +39,7 @@ init([]) ->
                 worker(rabbit_hot_backup_history),
                 worker(rabbit_hot_backup_tickets),
                 worker(rabbit_hot_backup_message_browser),
+                worker(rabbit_hot_backup_relay),
                 worker(rabbit_hot_backup_port),
                 worker(rabbit_hot_backup_part),
                 supervisor(rabbit_hot_backup_cluster_sup, {rabbit_hot_backup_conductor, []}),

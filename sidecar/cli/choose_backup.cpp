@@ -296,6 +296,26 @@ std::string choose_part(const Repository& repository, const std::string& backup_
     return part.backup;
 }
 
+const Repository& repository_with_part(const std::vector<Repository>& repositories,
+                                       const std::string& backup_id, const std::string& node) {
+    const auto has_part = [&](const Repository& repository) {
+        try {
+            return repository.has_cluster(backup_id) &&
+                   !choose_part(repository, backup_id, node).empty();
+        } catch (const Error& error) {
+            if (error.code() != ErrorCode::not_found) {
+                throw;
+            }
+            return false;
+        }
+    };
+    if (repositories.size() == 1 || !repositories.front().has_cluster(backup_id)) {
+        return repositories.front();
+    }
+    const auto found = std::ranges::find_if(repositories, has_part);
+    return found == repositories.end() ? repositories.front() : *found;
+}
+
 std::string resolve_whole(const Repository& repository, const std::string& text) {
     auto id = repository.resolve(text);
     if (const auto whole = repository.cluster_of(id)) {

@@ -62,6 +62,9 @@ std::vector<Repository> open_repositories(const RepositoryArguments& arguments);
 // part; not_found: the part is not in this repository.
 std::string choose_part(const Repository& repository, const std::string& backup_id,
                         const std::string& node);
+// The first of the repositories in which choose_part() finds the part; if none, the first of all.
+const Repository& repository_with_part(const std::vector<Repository>& repositories,
+                                       const std::string& backup_id, const std::string& node);
 
 // As Repository::resolve(). Error usage: it is a part, which is nothing by itself.
 std::string resolve_whole(const Repository& repository, const std::string& text);

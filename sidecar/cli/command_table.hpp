@@ -6,6 +6,7 @@
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/completion.hpp"
 #include "sidecar/cli/help_text.hpp"
 #include "sidecar/cli/invocation.hpp"
@@ -52,6 +53,15 @@ void resolve_moment(Options& arguments, Output& output) {
     if (const auto& moment = arguments.backup.moment) {
         arguments.backup.ids.front() =
             choose_backup_at(open_repository(arguments.repository.path), *moment, output);
+    }
+}
+
+// The same for a command that also reads the repositories of the other nodes.
+template <class Options>
+void resolve_cluster_moment(Options& arguments, Output& output) {
+    if (const auto& moment = arguments.backup.moment) {
+        const auto repositories = open_cluster_repositories(arguments.repository, {}, output);
+        arguments.backup.ids.front() = choose_backup_at(repositories.front(), *moment, output);
     }
 }
 
@@ -118,7 +128,7 @@ constexpr std::tuple command_table{
         .bind = bind_show,
         .validate = validate_backup_choice,
         .traits = query_traits,
-        .prepare = resolve_moment,
+        .prepare = resolve_cluster_moment,
         .run = show_command,
     },
     CommandEntry<DiffArguments>{
@@ -129,7 +139,7 @@ constexpr std::tuple command_table{
         .bind = bind_diff,
         .validate = validate_diff,
         .traits = query_traits,
-        .prepare = resolve_moment,
+        .prepare = resolve_cluster_moment,
         .run = diff_command,
     },
     CommandEntry<HistoryArguments>{
@@ -152,7 +162,11 @@ constexpr std::tuple command_table{
             return {.cache = arguments.only_new ? CacheUse::routine : CacheUse::none,
                     .node = arguments.peers.node};
         },
-        .prepare = resolve_moment,
+        .prepare =
+            [](auto& arguments, Output& output) {
+                arguments.boot ? resolve_cluster_moment(arguments, output)
+                               : resolve_moment(arguments, output);
+            },
         .run = verify_command,
     },
     CommandEntry<DefinitionsArguments>{
@@ -161,7 +175,7 @@ constexpr std::tuple command_table{
         .examples = "  sudo rabbitmq-hot-backup definitions latest --output definitions.json\n",
         .bind = bind_definitions,
         .validate = validate_definitions,
-        .prepare = resolve_moment,
+        .prepare = resolve_cluster_moment,
         .run = definitions_command,
     },
     CommandEntry<RestoreArguments>{
@@ -199,7 +213,7 @@ constexpr std::tuple command_table{
                     .setup = arguments.directory.path.empty() ? RepositorySetup::locate
                                                               : RepositorySetup::none};
         },
-        .prepare = resolve_moment,
+        .prepare = resolve_cluster_moment,
         .run = messages_command,
     },
     CommandEntry<SearchArguments>{
@@ -426,6 +440,18 @@ constexpr std::tuple command_table{
             return {.setup = RepositorySetup::none, .cache = CacheUse::routine};
         },
         .run = port_command,
+    },
+    CommandEntry<RelayArguments>{
+        .name = "relay",
+        .bind =
+            [](CLI::App& command, auto& arguments) {
+                command.add_option("--repository", arguments.repository.path)->required();
+                command.add_option("--rate-limit", arguments.rate_limit);
+            },
+        .traits = [](const auto&) -> CommandTraits {
+            return {.setup = RepositorySetup::configure};
+        },
+        .run = relay_command,
     },
     CommandEntry<NoArguments>{
         .name = "fingerprint",

@@ -3,6 +3,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
@@ -79,6 +80,7 @@ ExitCode run_invocation(const Invocation& invocation, Output& output) {
             "--amqp-password-file or RABBITMQ_HOT_BACKUP_AMQP_PASSWORD");
     }
     keys_at_hand() = key_source(repository.keys, invocation.json, output);
+    const ClusterRepositoriesScope cluster_repositories;
     try {
         return set_up_and_run(invocation, output);
     } catch (const Error& error) {

@@ -9,7 +9,9 @@ void PinSet::add(const std::vector<Repository>& repositories, const std::vector<
         return;
     }
     for (const Repository& repository : repositories) {
-        report_failure(pins_.emplace_back(repository, ids, command_));
+        if (!repository.id().empty()) {  // a view may have no repository behind it
+            report_failure(pins_.emplace_back(repository, ids, command_));
+        }
     }
 }
 

@@ -37,7 +37,7 @@ std::vector<PinFile> pin_files(const Repository& repository,
                                const std::vector<std::string>& names) {
     std::vector<PinFile> files;
     for (const std::string& name : names) {
-        if (!name.starts_with("pin_")) {
+        if (!name.starts_with(pin_prefix)) {
             continue;
         }
         std::vector<std::string> words;
@@ -107,6 +107,8 @@ void remove_pin(const Repository& repository, const Path& path) noexcept {
     }
 }
 
+}  // namespace
+
 void rewrite_pin(const Repository& repository, const std::string& name, std::string_view content) {
     // On some file systems, a directory listing misses a file that is replaced meanwhile.
     std::optional<AnnotationsLock> lock;
@@ -115,8 +117,6 @@ void rewrite_pin(const Repository& repository, const std::string& name, std::str
     }
     write_mark_file(repository, name, content);
 }
-
-}  // namespace
 
 BackupPin::BackupPin(Repository repository, std::vector<std::string> backup_ids,
                      std::string_view command)
@@ -146,8 +146,9 @@ BackupPin::~BackupPin() {
 
 // Returns whether the file was written.
 bool BackupPin::acquire(std::chrono::seconds lifetime, const std::string& token) {
-    const std::string name = "pin_" + backup_ids_.front() + '_' + backup_ids_.back() + '_' +
-                             std::to_string(lifetime.count()) + '_' + token;
+    const std::string name = std::string(pin_prefix) + backup_ids_.front() + '_' +
+                             backup_ids_.back() + '_' + std::to_string(lifetime.count()) + '_' +
+                             token;
     try {
         write_mark_file(repository_, name, content_);
         name_ = name;
@@ -205,7 +206,7 @@ void release_task_pins(FileSystem& file_system, const Path& repository, std::str
     const Path marks = repository / "marks";
     const std::string ending = '_' + checksum(task).hex();
     for (const std::string& name : file_system.list(marks)) {
-        if (name.starts_with("pin_") && name.ends_with(ending)) {
+        if (name.starts_with(pin_prefix) && name.ends_with(ending)) {
             file_system.remove(marks / name);
         }
     }

@@ -18,6 +18,7 @@ namespace hot_backup {
 // How long the backups of an unfinished restore stay pinned.
 inline constexpr std::chrono::seconds persistent_pin_lifetime = std::chrono::days(7);
 inline constexpr std::string_view restore_pin_command = "restore";
+inline constexpr std::string_view pin_prefix = "pin_";
 
 // Renewed in the background while the object exists.
 class BackupPin {
@@ -51,6 +52,9 @@ private:
     std::optional<std::string> failure_;
     std::jthread renewal_;
 };
+
+// Writes the pin file `name`, which may exist, so that no deletion overlooks it.
+void rewrite_pin(const Repository& repository, const std::string& name, std::string_view content);
 
 // Releases the persistent pins of an abandoned task. Needs no key.
 void release_task_pins(FileSystem& file_system, const Path& repository, std::string_view task);

@@ -209,6 +209,13 @@ Repository Repository::open(FileSystem& file_system, const Path& directory, cons
     return repository;
 }
 
+Repository Repository::view(FileSystem& file_system, const Path& directory,
+                            const Repository* original) {
+    Repository repository(file_system, directory, original != nullptr ? original->id_ : "");
+    repository.master_keys_ = original != nullptr ? original->master_keys_ : nullptr;
+    return repository;
+}
+
 void Repository::throw_if_incomplete() const {
     // All backups were deleted, and a tool that skips empty directories uploaded the rest.
     if (is_in_store(directory_) && !file_system_->status(manifests()) &&

@@ -77,6 +77,10 @@ public:
                                      const KeySource& keys = keys_at_hand());
     // The same refusal, for who writes contents into one that he has opened.
     void refuse_if_plain(const KeySource& keys) const;
+    // The files that `file_system` shows in `directory`, unchecked and without decryption. The ID
+    // and the keys are those of `original`, or empty.
+    static Repository view(FileSystem& file_system, const Path& directory,
+                           const Repository* original = nullptr);
 
     // Error damaged: `manifests` or `packs` is missing. open() leaves that to the first listing of
     // object storage.

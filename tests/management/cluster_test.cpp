@@ -158,25 +158,14 @@ TEST_CASE("a cluster backup reports the transient messages of another node") {
     client.delete_queue("volatile");
 }
 
-TEST_CASE("a cluster's backup is booted where all its parts are") {
+TEST_CASE("a cluster's backup is booted with the part of the other node") {
     const auto& cluster = managed_cluster();
     const auto client = ready_administrator(cluster.at(0));
     const std::string apart = make_backup(client);
-    const Json refused = run_job(client, "/backups/" + apart + "/drill");
-    CHECK(refused.at("state") == "failed");
-    CHECK(refused.at("error").at("message").get<std::string>().find(cluster.at(1).node()) !=
-          std::string::npos);
-
-    const harness::TempDir files;
-    for (std::size_t node = 0; node < cluster.size(); ++node) {
-        cluster.at(node).eval("application:set_env(rabbitmq_hot_backup, repository, \"" +
-                              (files / "shared").string() + "\").");
-    }
-    const std::string shared = make_backup(client);
-    const Json drill = run_job(client, "/backups/" + shared + "/drill");
+    const Json drill = run_job(client, "/backups/" + apart + "/drill");
     INFO(drill.dump());
     CHECK(drill.at("state") == "done");
-    CHECK(call(client, "GET", "/backups/" + shared, 200).at("booted").at("outcome") == "same");
+    CHECK(call(client, "GET", "/backups/" + apart, 200).at("booted").at("outcome") == "same");
 }
 
 }  // namespace cluster_cases

@@ -184,6 +184,11 @@ plan(audit, Arguments, _) ->
         ok -> {now, {ok, #{}, #{}}};
         bad_arguments -> bad_arguments(audit)
     end;
+plan(Operation, Arguments, _) when Operation =:= relay; Operation =:= relay_locate ->
+    case rabbit_hot_backup_relay:plan(Operation, Arguments) of
+        bad_arguments -> bad_arguments(Operation);
+        Plan -> Plan
+    end;
 plan(definition_rules, _, _) ->
     {now, {ok, #{policy_keys => rabbit_hot_backup_compat:policy_keys(),
                  refused_arguments => rabbit_hot_backup_declaration:refused_arguments(),

@@ -157,6 +157,7 @@ variables() ->
         {ok, _} ->
             Places = [{"RABBITMQ_HOME", home(filename:dirname(code:lib_dir(rabbit)))},
                       {"RABBITMQ_MNESIA_BASE", filename:dirname(data_dir())},
+                      {"RABBITMQ_NODENAME", atom_to_list(node())},
                       {"HOT_BACKUP_NODE_LIMITS", limits()}],
             [{Name, Text} || {Name, Place} <- Places,
                              Text <- [unicode:characters_to_list(Place)], is_list(Text)]

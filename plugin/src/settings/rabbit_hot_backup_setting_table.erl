@@ -52,6 +52,9 @@ rows() ->
        {"rate_limit", bytes, 0, runtime,
         "Bytes per second that a backup may read, such as `50MiB`. `0` is unlimited, except that scheduled "
         "backups are [paced](schedule.md#pacing)"},
+       {"relay_rate_limit", bytes, 32 * 1024 * 1024, file,
+        "Bytes per second that [other nodes may read](clusters.md#reading-the-parts-of-other-nodes) from this "
+        "node's repository, in total. `0` is unlimited"},
        {"compression", {one_of, [zstd, none]}, zstd, runtime,
         "`zstd`, or `none` for less CPU and more disk space"},
        {"transient_messages", ?BOOLEAN, false, runtime,

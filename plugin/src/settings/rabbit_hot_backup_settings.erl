@@ -14,7 +14,7 @@
 
 %% How backups are made.
 -export([executable/0, environment/0, repository/0, key_file/0, max_pause/0, rate_limit/0,
-         compression/0, secrets/0, transient_messages/0, stall_timeout/0]).
+         compression/0, secrets/0, transient_messages/0, stall_timeout/0, relay_rate_limit/0]).
 
 %% When, and what else happens then.
 -export([schedule/1, schedule_scope/0, schedules_cluster/0, schedule_allow_missing/0, time_zone/0]).
@@ -182,6 +182,11 @@ max_pause() ->
 %% How many bytes a second a backup may read while the node works on, 0 for as many as there are.
 rate_limit() ->
     holds(rate_limit).
+
+-spec relay_rate_limit() -> non_neg_integer().
+%% Bytes per second that other nodes may read from this node's repository. 0 is unlimited.
+relay_rate_limit() ->
+    holds(relay_rate_limit).
 
 -spec compression() -> zstd | none.
 %% How a backup is stored.

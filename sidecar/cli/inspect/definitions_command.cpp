@@ -1,11 +1,11 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/output_file.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/definitions/definitions.hpp"
-#include "sidecar/repository/open.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 
 #include <iostream>
@@ -35,8 +35,11 @@ void print_removed_settings(const std::vector<RemovedSettings>& found, bool left
 }  // namespace
 
 ExitCode definitions_command(const DefinitionsArguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository.path);
-    const auto id = choose_backup(repository, arguments.backup.id(), output);
+    const auto repositories = open_cluster_repositories(
+        arguments.repository, {.backups = arguments.backup.ids, .needs = &ClusterPart::metadata},
+        output);
+    const auto id = choose_backup(repositories.front(), arguments.backup.id(), output);
+    const auto& repository = repository_with_part(repositories, id, {});
     const auto part = choose_part(repository, id, {});
     const auto summary = repository.read_manifest(part).summary();
     if (part == id && !has_metadata(summary)) {

@@ -1,4 +1,5 @@
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/inspect_arguments.hpp"
@@ -6,7 +7,6 @@
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/definitions/backup_diff.hpp"
-#include "sidecar/repository/open.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 
 #include <algorithm>
@@ -20,25 +20,26 @@ constexpr std::size_t max_changed_queues = 50;
 
 struct Side {
     std::string id;
-    std::string part;  // with the metadata
+    std::string part;                        // with the metadata
+    const Repository* repository = nullptr;  // of that part
     Timestamp instant;
     std::string rabbitmq_version;
 };
 
-Side side_of(const Repository& repository, const std::string& text, Output& output) {
+Side side_of(const std::vector<Repository>& repositories, const std::string& text, Output& output) {
     Side side;
-    side.id = choose_backup(repository, text, output);
-    side.instant = instant_of(repository, side.id);
-    side.part = choose_part(repository, side.id, {});
-    side.rabbitmq_version = repository.read_manifest(side.part).summary().rabbitmq_version;
+    side.id = choose_backup(repositories.front(), text, output);
+    side.instant = instant_of(repositories.front(), side.id);
+    side.repository = &repository_with_part(repositories, side.id, {});
+    side.part = choose_part(*side.repository, side.id, {});
+    side.rabbitmq_version = side.repository->read_manifest(side.part).summary().rabbitmq_version;
     return side;
 }
 
 // Both are read as definitions of the later release.
-std::vector<Difference> diff_stored_definitions(const Repository& repository, const Side& from,
-                                                const Side& to, Output& output) {
-    StoredSnapshot stored_before(repository, from.part);
-    StoredSnapshot stored_after(repository, to.part);
+std::vector<Difference> diff_stored_definitions(const Side& from, const Side& to, Output& output) {
+    StoredSnapshot stored_before(*from.repository, from.part);
+    StoredSnapshot stored_after(*to.repository, to.part);
     Snapshot before(stored_before, SnapshotIndex::scan(stored_before));
     Snapshot after(stored_after, SnapshotIndex::scan(stored_after));
     auto differences = diff_definitions(before, after, to.rabbitmq_version);
@@ -181,9 +182,11 @@ void print_sides(const Side& from, const Side& to, Output& output) {
 }  // namespace
 
 ExitCode diff_command(const DiffArguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository.path);
-    const auto from = side_of(repository, arguments.backup.ids.at(0), output);
-    const auto to = side_of(repository, arguments.backup.ids.at(1), output);
+    const auto repositories =
+        open_cluster_repositories(arguments.repository, {arguments.backup.ids}, output);
+    const auto& repository = repositories.front();
+    const auto from = side_of(repositories, arguments.backup.ids.at(0), output);
+    const auto to = side_of(repositories, arguments.backup.ids.at(1), output);
     print_sides(from, to, output);
     for (const auto& id : {from.id, to.id}) {
         if (!repository.has_cluster(id)) {
@@ -191,14 +194,14 @@ ExitCode diff_command(const DiffArguments& arguments, Output& output) {
         }
     }
 
-    const auto definitions = diff_stored_definitions(repository, from, to, output);
+    const auto definitions = diff_stored_definitions(from, to, output);
     std::map<std::string, std::uint64_t> counts{{"added", 0}, {"removed", 0}, {"changed", 0}};
     for (const auto& difference : definitions) {
         ++counts[change_of(difference)];
         report(difference, output);
     }
-    auto before = read_vhosts(repository, from.id, {.exact = arguments.exact}, nullptr);
-    auto after = read_vhosts(repository, to.id, {.exact = arguments.exact}, nullptr);
+    auto before = read_vhosts(repositories, from.id, {.exact = arguments.exact}, nullptr);
+    auto after = read_vhosts(repositories, to.id, {.exact = arguments.exact}, nullptr);
     // Equal estimates may hide a change, so those of unchanged queues are reported too.
     Estimates estimates;
     estimates.add(before);

@@ -1,4 +1,5 @@
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/inspect/history_output.hpp"
 #include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
@@ -144,7 +145,7 @@ ExitCode history_command(const HistoryArguments& arguments, Output& output) {
                         moment_text(*arguments.until),
                     "Swap them.");
     }
-    const auto repositories = open_repositories(arguments.repository);
+    const auto repositories = open_cluster_repositories(arguments.repository, {}, output);
     const auto origins = read_origins(repositories.front());
     print_unreadable_backups(unreadable_in_period(origins.unreadable, arguments), output);
     const auto lineages = wanted_lineages(origins.readable, arguments);

@@ -65,8 +65,8 @@ OrderedJson affected_json(const ClusterManifest& manifest) {
     return list;
 }
 
-// Nothing when no part in this repository has the metadata.
-std::optional<std::vector<StoredVhost>> read_queues(const Repository& repository,
+// Nothing when no part in the repositories has the metadata.
+std::optional<std::vector<StoredVhost>> read_queues(const std::vector<Repository>& repositories,
                                                     const std::string& id,
                                                     const std::vector<PlacedPart>& parts,
                                                     const ShowArguments& arguments,
@@ -74,10 +74,10 @@ std::optional<std::vector<StoredVhost>> read_queues(const Repository& repository
     const bool has_them = std::any_of(parts.begin(), parts.end(), [](const PlacedPart& placed) {
         return placed.part.metadata && placed.state == PartState::here;
     });
-    if (!has_them && !find_metadata_part(repository, id)) {
+    if (!has_them && !find_metadata_part(repository_with_part(repositories, id, {}), id)) {
         return std::nullopt;
     }
-    return read_vhosts(repository, id, arguments.view, &output);
+    return read_vhosts(repositories, id, arguments.view, &output);
 }
 
 std::vector<NamedFile> absent_files_of_parts(const std::vector<PlacedPart>& parts, Output& output) {
@@ -100,12 +100,13 @@ std::vector<NamedFile> absent_files_of_parts(const std::vector<PlacedPart>& part
 
 }  // namespace
 
-void show_cluster(const Repository& repository, const std::string& cluster_id,
+void show_cluster(const std::vector<Repository>& repositories, const std::string& cluster_id,
                   const ShowArguments& arguments, Output& output) {
     if (!arguments.list.empty()) {
-        show_list(repository, cluster_id, arguments, output);
+        show_list(repositories, cluster_id, arguments, output);
         return;
     }
+    const Repository& repository = repositories.front();
     const auto manifest = repository.read_cluster(cluster_id);
     const auto annotations = read_annotations(repository, cluster_id);
     const std::vector<Repository> at_hand{repository};
@@ -118,15 +119,16 @@ void show_cluster(const Repository& repository, const std::string& cluster_id,
     output.line("parts");
     print_parts(parts, output);
     print_missing(manifest, output);
-    const auto absent = absent_files_of_parts(parts, output);
+    const auto reachable = place_parts(repositories, cluster_id, manifest);
+    const auto absent = absent_files_of_parts(reachable, output);
     print_absent_files(absent, output);
 
     const bool with_queues = std::find(arguments.without.begin(), arguments.without.end(),
                                        "queues") == arguments.without.end();
-    const auto vhosts = read_queues(repository, cluster_id, parts, arguments, output);
-    const auto strays =
-        vhosts ? read_stray_bindings(repository, choose_part(repository, cluster_id, {}))
-               : std::vector<StrayBinding>{};
+    const auto vhosts = read_queues(repositories, cluster_id, reachable, arguments, output);
+    const auto& holder = repository_with_part(repositories, cluster_id, {});
+    const auto strays = vhosts ? read_stray_bindings(holder, choose_part(holder, cluster_id, {}))
+                               : std::vector<StrayBinding>{};
     print_stray_bindings(strays, stray_label, output);
     if (!vhosts) {
         output.line("queues      in the repository of " +

@@ -10,9 +10,9 @@
 
 namespace hot_backup {
 
-// The whole: its parts and where they are, the nodes that are missing, the queues, as far as this
-// repository has them. Error usage: a list that only a part has is asked for.
-void show_cluster(const Repository& repository, const std::string& cluster_id,
+// The whole: its parts and where they are, the nodes that are missing, the queues, as far as the
+// repositories have them. Error usage: a list that only a part has is asked for.
+void show_cluster(const std::vector<Repository>& repositories, const std::string& cluster_id,
                   const ShowArguments& arguments, Output& output);
 
 // Prints the identity of a backup, recorded or derived, its timeline and its verdict.

@@ -1,4 +1,5 @@
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/inspect/show_cluster.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
@@ -10,7 +11,6 @@
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
-#include "sidecar/repository/open.hpp"
 
 #include <algorithm>
 
@@ -177,6 +177,14 @@ OrderedJson details_json(const Summary& summary) {
     return json;
 }
 
+ReadScope scope_of_show(const ShowArguments& arguments) {
+    const auto needs = [&arguments](const ClusterPart& part) {
+        return arguments.part.empty() ? arguments.list.empty() || arguments.list == "queues"
+                                      : part.node == arguments.part;
+    };
+    return {.backups = arguments.backup.ids, .needs = needs};
+}
+
 }  // namespace
 
 ExitCode show_command(const ShowArguments& arguments, Output& output) {
@@ -184,15 +192,17 @@ ExitCode show_command(const ShowArguments& arguments, Output& output) {
         return std::find(arguments.without.begin(), arguments.without.end(), part) !=
                arguments.without.end();
     };
-    const auto repository = open_repository(arguments.repository.path);
-    auto id = choose_backup(repository, arguments.backup.id(), output);
-    if (repository.has_cluster(id) && arguments.part.empty()) {
-        show_cluster(repository, id, arguments, output);
+    const auto repositories =
+        open_cluster_repositories(arguments.repository, scope_of_show(arguments), output);
+    auto id = choose_backup(repositories.front(), arguments.backup.id(), output);
+    if (repositories.front().has_cluster(id) && arguments.part.empty()) {
+        show_cluster(repositories, id, arguments, output);
         return exit_done;
     }
+    const auto& repository = repository_with_part(repositories, id, arguments.part);
     id = choose_part(repository, id, arguments.part);
     if (!arguments.list.empty()) {
-        show_list(repository, id, arguments, output);
+        show_list({repository}, id, arguments, output);
         return exit_done;
     }
     auto manifest = repository.read_manifest(id);
@@ -211,8 +221,9 @@ ExitCode show_command(const ShowArguments& arguments, Output& output) {
         files = show_files(manifest, arguments.files, output);
     }
     // Queues are metadata, which one part has for all of them.
-    const auto vhosts = has_metadata(summary) ? read_vhosts(repository, id, arguments.view, &output)
-                                              : std::vector<StoredVhost>{};
+    const auto vhosts = has_metadata(summary)
+                            ? read_vhosts({repository}, id, arguments.view, &output)
+                            : std::vector<StoredVhost>{};
     const auto strays =
         has_metadata(summary) ? read_stray_bindings(repository, id) : std::vector<StrayBinding>{};
     print_stray_bindings(strays, stray_label, output);

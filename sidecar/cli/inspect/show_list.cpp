@@ -27,7 +27,8 @@ constexpr std::size_t most_content = std::size_t{256} << 10;
 
 // Where the lists come from.
 struct Backup {
-    const Repository& repository;
+    const std::vector<Repository>& repositories;
+    const Repository& repository;  // the first of them
     const std::string& id;
     const ShowArguments& wanted;
 };
@@ -105,7 +106,7 @@ void print_queue(const StoredQueue& queue, Output& output) {
 
 void list_queues_of(const Backup& backup, Output& output) {
     std::vector<StoredQueue> queues;
-    for (auto& vhost : read_vhosts(backup.repository, backup.id, backup.wanted.view, &output)) {
+    for (auto& vhost : read_vhosts(backup.repositories, backup.id, backup.wanted.view, &output)) {
         std::move(vhost.queues.begin(), vhost.queues.end(), std::back_inserter(queues));
     }
     output.line("READY       UNACKED   SIZE      TYPE        QUEUE");
@@ -257,13 +258,12 @@ void list_findings(const Backup& backup, Output& output) {
 }
 
 // Of a cluster, each node has counted the queues that it leads.
-std::vector<QueueStatistics> read_all_statistics(const Repository& repository,
+std::vector<QueueStatistics> read_all_statistics(const std::vector<Repository>& repositories,
                                                  const std::string& backup_id) {
     std::vector<QueueStatistics> statistics;
     const auto add = [&](QueueStatistics queue) { statistics.push_back(std::move(queue)); };
-    const std::vector<Repository> repositories{repository};
     for (const auto& node : find_backup_set(repositories, backup_id).nodes) {
-        read_statistics(repository, node.backup, add);
+        read_statistics(*node.repository, node.backup, add);
     }
     return statistics;
 }
@@ -285,9 +285,9 @@ std::vector<StoredQueue*> matching_queues(std::vector<StoredVhost>& vhosts,
 
 }  // namespace
 
-void show_list(const Repository& repository, const std::string& backup_id,
+void show_list(const std::vector<Repository>& repositories, const std::string& backup_id,
                const ShowArguments& wanted, Output& output) {
-    const Backup backup{repository, backup_id, wanted};
+    const Backup backup{repositories, repositories.front(), backup_id, wanted};
     if (wanted.list == "queues") {
         list_queues_of(backup, output);
     } else if (wanted.list == "files") {
@@ -301,13 +301,15 @@ void show_list(const Repository& repository, const std::string& backup_id,
     }
 }
 
-std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::string& backup_id,
-                                     const ViewArguments& wanted, Output* output) {
+std::vector<StoredVhost> read_vhosts(const std::vector<Repository>& repositories,
+                                     const std::string& backup_id, const ViewArguments& wanted,
+                                     Output* output) {
+    const auto& repository = repository_with_part(repositories, backup_id, {});
     const auto part = choose_part(repository, backup_id, {});
     StoredSnapshot stored(repository, part);
     Snapshot snapshot(stored, SnapshotIndex::scan(stored));
     auto vhosts = list_queues(snapshot, repository.read_manifest(part).summary().rabbitmq_version,
-                              read_all_statistics(repository, backup_id));
+                              read_all_statistics(repositories, backup_id));
     if (output != nullptr) {
         print_skipped(snapshot.skipped(), backup_id, "It is not shown", *output);
     }
@@ -319,7 +321,7 @@ std::vector<StoredVhost> read_vhosts(const Repository& repository, const std::st
         }
     }
     const auto queues = matching_queues(vhosts, wanted.page);
-    count_messages({repository}, backup_id, queues,
+    count_messages(repositories, backup_id, queues,
                    wanted.exact ? std::nullopt : std::optional(default_read_budget(repository)));
     for (const auto* queue : queues) {
         if (output != nullptr && queue->shortfall) {

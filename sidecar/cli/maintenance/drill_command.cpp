@@ -1,5 +1,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
@@ -183,7 +184,8 @@ void throw_unless_drill_passed(const BackupSet& backup, const DrillReport& drill
 }  // namespace
 
 ExitCode drill_command(const VerifyArguments& arguments, Output& output) {
-    const auto repositories = open_repositories(arguments.repository);
+    const auto repositories =
+        open_cluster_repositories(arguments.repository, {arguments.backup.ids}, output);
     const auto& repository = repositories.front();
     const auto id = choose_backup(repository, arguments.backup.id(), output);
     ReaderPins pins("drill", output);

@@ -1,5 +1,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
@@ -21,7 +22,8 @@ ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
     if (arguments.has_period()) {
         return messages_of_period_command(arguments, output);
     }
-    const auto repositories = open_repositories(arguments.repository);
+    const auto repositories =
+        open_cluster_repositories(arguments.repository, {arguments.backup.ids}, output);
     const auto id = choose_backup(repositories.front(), arguments.backup.id(), output);
     ReaderPins pins("messages", output, ReaderPins::Report::warning_only);
     if (!arguments.page && !arguments.serve) {

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/transfer/message_printer.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
@@ -11,7 +12,7 @@
 namespace hot_backup {
 
 ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& output) {
-    const auto repositories = open_repositories(arguments.repository);
+    const auto repositories = open_cluster_repositories(arguments.repository, {}, output);
     const auto period = choose_period(
         repositories.front(), arguments.period, arguments.backup.source,
         [] { return RestoreDestination(); }, output);

@@ -1,4 +1,5 @@
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
@@ -224,7 +225,8 @@ RestoreResult restore_with_advice(const RestoreArguments& arguments, const Resto
 
 ExitCode restore_into_command(const RestoreArguments& arguments, Output& output) {
     RestoreEnvironment environment;
-    environment.repositories = open_repositories(arguments.repository);
+    environment.repositories = open_cluster_repositories(
+        arguments.repository, {arguments.backup.ids, arguments.target.node()}, output);
     environment.connect = [&] { return connect_to_target(arguments.target); };
     const auto& repository = environment.repositories.front();
     const auto destination = [&] {

@@ -1,5 +1,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/reader_pins.hpp"
@@ -61,7 +62,7 @@ void throw_if_not_all_searched(const std::vector<Error>& errors) {
 }  // namespace
 
 ExitCode search_command(const SearchArguments& arguments, Output& output) {
-    const auto repositories = open_repositories(arguments.repository);
+    const auto repositories = open_cluster_repositories(arguments.repository, {}, output);
     const auto period = choose_period(
         repositories.front(), arguments.period, arguments.source,
         [] { return RestoreDestination(); }, output);

@@ -1,8 +1,7 @@
 #include "sidecar/transfer/restore/journal_directory.hpp"
 
 #include "sidecar/base/checksum.hpp"
-#include "sidecar/repository/open.hpp"
-#include "sidecar/repository/pins.hpp"
+#include "sidecar/relay/relay_session.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -62,7 +61,7 @@ void discard_journal(Journal& journal, const WarningSink& warn) {
     if (const auto& context = journal.context()) {
         for (const auto& repository : context->repositories) {
             try {
-                release_task_pins(storage_of(repository), repository, context->pin_task);
+                release_task_pins_at(repository, context->pin_task);
             } catch (const Error& error) {
                 if (error.code() == ErrorCode::interrupted) {
                     throw;

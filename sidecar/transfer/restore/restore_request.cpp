@@ -10,7 +10,7 @@ namespace {
 
 std::string canonical_location(const Repository& repository) {
     const Path& directory = repository.directory();
-    return is_in_store(directory) ? directory : std::filesystem::canonical(directory);
+    return is_in_store(directory) ? directory : std::filesystem::weakly_canonical(directory);
 }
 
 // The journals of this request, for any backup and target.
@@ -91,7 +91,9 @@ void record_context(Journal& journal, const RestoreRequest& request,
                     const std::vector<Repository>& repositories, const JournalLocation& location) {
     JournalContext context{request.selector, location.name};
     for (const auto& repository : repositories) {
-        context.repositories.push_back(canonical_location(repository));
+        if (!repository.id().empty()) {
+            context.repositories.push_back(canonical_location(repository));
+        }
     }
     // An attempt by ID does not keep the original command from resuming.
     if (context.selector.empty() && journal.context()) {
