@@ -167,6 +167,12 @@ private:
         // run filter them.
         for (auto& delayed : plan_.delayed) {
             delayed.wanted = delayed.wanted && !only_missing() && request_.messages.is_all();
+            // Those of a part that turns up later could not be added without duplicates.
+            if (delayed.obstacle.empty() && !backup_.unavailable.empty() &&
+                !request_.allow_minority) {
+                delayed.obstacle = std::string(backup_.unavailable.front().reason.what()) +
+                                   " (--allow-minority restores those of the other nodes)";
+            }
         }
     }
 
@@ -196,7 +202,8 @@ private:
             }
             return;
         }
-        if (std::ranges::any_of(plan_.delayed, &DelayedMessages::wanted)) {
+        if (request_.allow_minority &&
+            std::ranges::any_of(plan_.delayed, &DelayedMessages::wanted)) {
             gaps_.check_node_local("delayed messages");
         }
         survey_ = survey_queues(plan_, files_, journal_.get(), request_.boot);
