@@ -315,7 +315,7 @@ Summary write_and_publish(const Work& work) {
     auto copy = begin_copy(work, pacer);
     work.writer.build_upon(work.parent_backup.backup());
     write_configuration(work.writer, work.plan.node.configuration, work.plan.named_files,
-                        work.warnings);
+                        work.warnings, work.plan.node);
     work.log.configuration(work.plan.node.configuration.size());
     auto summary = begin_summary(work.plan.node);
     summary.stamp = work.plan.stamp;

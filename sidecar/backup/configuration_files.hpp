@@ -10,12 +10,15 @@
 
 namespace hot_backup {
 
-// Which of the files that the configuration names are stored with it.
+// Which of the files that the configuration names are stored with it. `definitions` includes
+// further configuration files.
 enum class NamedFiles { none, definitions, all };
 
 // Stores the files that the node has read, and what they name. One that cannot be read is a
-// warning, not a failure: the backup of everything else is worth having.
+// warning, not a failure: the backup of everything else is worth having. `node` adds the paths
+// that only the running node knows.
 void write_configuration(BackupWriter& writer, const std::vector<ConfigurationFile>& files,
-                         NamedFiles wanted, std::vector<std::string>& warnings);
+                         NamedFiles wanted, std::vector<std::string>& warnings,
+                         const NodeDescription& node = {});
 
 }  // namespace hot_backup

@@ -2,6 +2,8 @@
 
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/broker/conf_file.hpp"
+#include "sidecar/restore/startup_paths.hpp"
 
 #include <algorithm>
 #include <sstream>
@@ -23,8 +25,10 @@ bool names_definitions(const std::string& setting) {
 // a program, is none of them.
 bool names_file(const std::string& setting) {
     return !setting.starts_with("log.") && !setting.starts_with("hot_backup.") &&
+           setting != "feature_flags_file" &&
            (setting.ends_with("file") || setting.find("signing_keys.") != std::string::npos ||
-            setting == "trust_store.directory");
+            setting == "trust_store.directory" || setting == "inetrc" ||
+            setting.find(".crl_sources.") != std::string::npos);
 }
 
 void add(std::vector<NamedFile>& files, const std::string& setting, const std::string& path) {
@@ -49,35 +53,88 @@ std::vector<NamedFile> in_settings(const std::string& text) {
     return files;
 }
 
-// Each match has the setting and the path.
-std::vector<NamedFile> matching(const std::string& text, std::string_view expression) {
+std::vector<NamedFile> in_erlang_terms(const std::string& text) {
+    const Pattern pair(R"re((?|\{\s*([a-z_]+)\s*,|\b([a-z_]+)\s*=>)\s*(?:<<\s*)?(["'])(/.+?)\2)re",
+                       {});
     std::vector<NamedFile> files;
-    for (const auto& match : Pattern(expression, {}).find_all(text)) {
-        add(files, match[1], match[2]);
+    for (const auto& match : pair.find_all(without_comment_lines(text, '%'))) {
+        add(files, match[1], match[3]);
     }
     return files;
 }
 
-std::string without_comments(const std::string& erlang_text) {
-    std::string result;
-    std::istringstream lines(erlang_text);
-    for (std::string line; std::getline(lines, line);) {
-        const auto first = line.find_first_not_of(" \t");
-        result += first != std::string::npos && line[first] == '%' ? "" : line + "\n";
+// A path with a shell variable is skipped: the node reports its value.
+std::vector<NamedFile> in_erlang_flags(const std::string& text) {
+    const Pattern flag(
+        R"re((?|(?<![\w-])-(ssl_dist_optfile|config|args_file)\s+|\b(ERL_INETRC)=|)re"
+        R"re(\s(inetrc|(?:server|client)_[a-z]+file)\s+)[\\"']*(/[^\s"'\\;]+))re",
+        {});
+    std::vector<NamedFile> files;
+    for (const auto& match : flag.find_all(without_comment_lines(text, '#'))) {
+        if (match[2].find('$') == std::string::npos) {
+            files.push_back(flag_file(match[1], match[2]));
+        }
     }
-    return result;
+    return files;
+}
+
+std::vector<NamedFile> in_startup_paths(const std::string& text) {
+    std::vector<NamedFile> files;
+    for (const auto& [setting, path] : parse_startup_paths(text)) {
+        if (storage_setting(setting).empty()) {
+            files.push_back({path, setting, names_definitions(setting)});
+        }
+    }
+    return files;
 }
 
 }  // namespace
 
 std::vector<NamedFile> named_files(std::string_view name, const std::string& text) {
+    if (name == startup_paths_file) {
+        return in_startup_paths(text);
+    }
     if (name == "rabbitmq-env.conf") {
-        return matching(text, R"re(-(ssl_dist_optfile)\s+\\?"?(/[^\s"\\]+))re");
+        return in_erlang_flags(text);
     }
     if (name.ends_with(".config")) {
-        return matching(without_comments(text), R"re(\{\s*([a-z_]+)\s*,\s*(?:<<\s*)?"(/[^"]+)")re");
+        return in_erlang_terms(text);
     }
     return name.ends_with(".conf") ? in_settings(text) : std::vector<NamedFile>{};
+}
+
+std::vector<NamedFile> named_files_within(const NamedFile& named) {
+    const auto text = [&] { return read_optional_file(named.path).value_or(""); };
+    if (named.setting == "ssl_dist_optfile" || named.setting == "config") {
+        return in_erlang_terms(text());
+    }
+    if (named.setting == "include") {
+        const auto settings = text();
+        auto files = in_settings(settings);
+        std::ranges::move(value_files(settings, named.path.parent_path()),
+                          std::back_inserter(files));
+        return files;
+    }
+    return named.setting == "args_file" ? in_erlang_flags(text()) : std::vector<NamedFile>{};
+}
+
+std::vector<NamedFile> value_files(const std::string& text, const fs::path& directory) {
+    const Pattern reference(R"((?m)^\h*([^#\s=]+)\h*=\h*\$\(<\h*(.+?)\h*\))", {});
+    std::vector<NamedFile> files;
+    for (const auto& match : reference.find_all(text)) {
+        files.push_back({(directory / match[2]).lexically_normal(), match[1]});
+    }
+    return files;
+}
+
+NamedFile flag_file(const std::string& flag, const std::string& argument) {
+    const bool adds_extension = flag == "config" && !argument.ends_with(".config");
+    return {fs::path(argument + (adds_extension ? ".config" : "")).lexically_normal(), flag};
+}
+
+bool may_be_secret(const NamedFile& named) {
+    return !named.definitions && named.setting != "include" && named.setting != "config" &&
+           named.setting != "inetrc" && named.setting != "ERL_INETRC";
 }
 
 std::vector<fs::path> files_of(const NamedFile& named) {

@@ -308,6 +308,11 @@ NodeDescription Broker::describe(const std::string& repository) {
     for (const auto& file : fields.maps("node_files")) {
         description.files.push_back({file.text("role"), file.text("path")});
     }
+    if (fields.find("flag_files")) {
+        for (const auto& file : fields.maps("flag_files")) {
+            description.flag_files.push_back({file.text("role"), file.text("path")});
+        }
+    }
     for (const auto& file : fields.maps("configuration")) {
         description.configuration.push_back(configuration_file(file));
     }

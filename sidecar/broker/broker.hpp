@@ -71,6 +71,7 @@ struct NodeDescription {
     std::vector<NodePath> files;        // "feature_flags"
     std::vector<ConfigurationFile> configuration;
     std::vector<std::string> warnings = {};  // durable state that the node cannot flush
+    std::vector<NodePath> flag_files = {};   // named by Erlang flags; the role is the flag
 };
 
 // A backup of the node that was published while the plugin runs. No other one has its digest.

@@ -118,6 +118,8 @@ public:
         }
     }
 
+    const std::string& settings() const { return settings_; }
+
     std::string repository;
     std::string copy_to;
     StoreVariables store;
@@ -371,7 +373,8 @@ ConfiguredRepository configured_repository() {
          fragments(places.place("RABBITMQ_CONFIG_FILES", "conf.d/*.conf"), reader)) {
         reader.read_conf(file);
     }
-    reader.look_into(terms, reader.read(terms), &Setting::in_terms, value_in_terms);
+    const auto terms_text = reader.read(terms);
+    reader.look_into(terms, terms_text, &Setting::in_terms, value_in_terms);
     const bool has_copy_settings = std::ranges::any_of(reader.store, [](const auto& variable) {
         return variable.first.starts_with(copy_variable_prefix);
     });
@@ -379,8 +382,8 @@ ConfiguredRepository configured_repository() {
         !is_same_location(reader.copy_to, reader.repository)) {
         reader.store[copy_destination_variable] = reader.copy_to;
     }
-    return {reader.repository, reader.from,   reader.store,
-            reader.key_file,   reader.unread, reader.unresolved};
+    return {reader.repository, reader.from,       reader.store,      reader.key_file,
+            reader.unread,     reader.unresolved, reader.settings(), terms_text};
 }
 
 }  // namespace hot_backup

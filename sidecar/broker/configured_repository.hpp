@@ -23,6 +23,8 @@ struct ConfiguredRepository {
     std::vector<std::filesystem::path> unread;
     // A repository setting that could not be resolved, such as "$(UNSET)/repo in /etc/x.conf".
     std::string unresolved;
+    std::string rabbitmq_conf = {};  // the text, with its includes and conf.d
+    std::string advanced_config = {};
 };
 
 ConfiguredRepository configured_repository();

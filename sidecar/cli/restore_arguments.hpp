@@ -29,6 +29,7 @@ struct RestoreArguments {
     std::optional<std::string> owner;
     bool force = false;
     bool salvage = false;
+    bool single_directory = false;
     bool beside_cluster = false;
 };
 ExitCode restore_command(const RestoreArguments& arguments, Output& output);

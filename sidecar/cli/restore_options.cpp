@@ -114,7 +114,7 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
         "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue: the local node.");
     into->type_name("NODE|URL")->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
-    into->excludes("--beside-cluster");
+    into->excludes("--beside-cluster")->excludes("--single-directory");
     const auto with_into = [&](CLI::Option* option) { option->needs(into); };
     // The parser calls this before it checks which options need others.
     const auto take_queues = [&arguments, &restore, into](const std::vector<std::string>& queues) {
@@ -259,6 +259,9 @@ void bind_restore(CLI::App& command, RestoreArguments& arguments) {
                     "Owner of the restored files. Default for root: the owner of the replaced "
                     "directory, or of its parent.")
         ->type_name("USER[:GROUP]");
+    command.add_flag("--single-directory", arguments.single_directory,
+                     "Restore everything into --target-dir, even if the node kept quorum queues or "
+                     "streams on separate disks.");
     command.add_flag("--beside-cluster", arguments.beside_cluster,
                      "Restore even if other nodes of the cluster are running. A restored node "
                      "that joins them brings back old messages and loses new ones.");

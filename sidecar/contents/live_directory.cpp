@@ -2,6 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/rabbitmq/file_rules.hpp"
+#include "sidecar/storage/file_server.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -137,6 +138,9 @@ void LiveDirectory::pin_directory(const std::string& directory) const {
     std::error_code error;
     for (std::filesystem::directory_iterator entry(resolve(directory), error), end;
          !error && entry != end; entry.increment(error)) {
+        if (is_file_server_entry(entry->path().filename().native())) {
+            continue;
+        }
         auto path = directory + '/' + entry->path().filename().string();
         std::error_code vanished;
         if (entry->is_directory(vanished)) {

@@ -51,12 +51,19 @@ void Layout::add(const FileEntry& entry) {
     }
     if (place_of(entry.path).part != Part::none) {
         bytes_ += entry.size;
-        space_ += (entry.size + block - 1) / block * block + (entry.kind == "data" ? 0 : block);
+        const auto on_disk =
+            (entry.size + block - 1) / block * block + (entry.kind == "data" ? 0 : block);
+        space_ += on_disk;
+        root_space_[root_of(entry.path)] += on_disk;
     } else if (of_the_node && root_of(entry.path) != "data") {
         throw Error(ErrorCode::failed,
                     "the backup contains " + entry.path + ", which this version cannot restore",
                     "Upgrade rabbitmq-hot-backup: this was written by a newer version.");
     }
+}
+
+bool Layout::is_original(const Path& data_directory) const {
+    return data_directory == summary_.data_dir || data_directory == origins_.at("data");
 }
 
 Layout::Place Layout::place_of(const std::string& path) const {

@@ -22,6 +22,10 @@ public:
     std::uint64_t bytes() const noexcept { return bytes_; }
     // What they take on a disk, with a little to spare.
     std::uint64_t space() const noexcept { return space_; }
+    // The share of one root, such as "stream".
+    std::uint64_t space_of(const std::string& root) const { return root_space_.at(root); }
+    // Whether this was the node's data directory.
+    bool is_original(const Path& data_directory) const;
 
     enum class Part { none, data, feature_flags, configuration };
     struct Place {
@@ -38,6 +42,7 @@ private:
 
     Summary summary_;
     std::map<std::string, std::string> origins_;  // of the roots
+    std::map<std::string, std::uint64_t> root_space_;
     std::uint64_t bytes_ = 0;
     std::uint64_t space_ = 0;
 };

@@ -5,11 +5,13 @@
 #include "sidecar/restore/node_repairs.hpp"
 #include "sidecar/restore/salvage.hpp"
 #include "sidecar/restore/staging.hpp"
+#include "sidecar/restore/startup_check.hpp"
 #include "sidecar/storage/file_server.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 
 namespace hot_backup {
@@ -29,17 +31,20 @@ public:
           ownership_(options.owner, target),
           relocation_(layout.relocation(target.name())),
           repairs_(layout.summary().rabbitmq_version, relocation_, callbacks.interrupt),
-          staging_(target) {}
+          staging_(target),
+          disks_(layout, target, options.single_directory || options.renaming) {}
 
     RestoredNode run() {
         refuse_if_occupied();
-        target_.throw_unless_fits(layout_.space());
+        disks_.throw_unless_fits();
+        disks_.stage(staging_.data(), ownership_);
         write_files();
         result_.left_out = repairs_.run(staging_.data(), target_.name(), layout_.summary().node);
         write_origin();
         make_links();
         finish_directories();
         rename_node();
+        finish_disks();
         if (options_.durable) {
             staging_.sync();
         }
@@ -48,7 +53,8 @@ public:
         // It took a while.
         target_.throw_if_in_use();
         refuse_if_occupied();
-        result_.moved_aside = staging_.publish(options_.durable);
+        result_.moved_aside = staging_.publish(options_.durable, disks_, ownership_);
+        note_inner_directories();
         return std::move(result_);
     }
 
@@ -69,6 +75,7 @@ private:
         } else {
             target_.throw_if_occupied();
         }
+        disks_.throw_unless_available(options_.force);
     }
 
     void check_interrupt() const {
@@ -122,6 +129,9 @@ private:
         if (place == staging_.data() / origin_file ||
             place == staging_.data() / restored_identity_file) {
             return;  // of an earlier restore
+        }
+        if (place == staging_.data() / entry.path && disks_.has(entry.path)) {
+            return;  // the disk's directory keeps its owner and mode
         }
         if (entry.kind == "directory") {
             add_directory(place, entry.origin ? entry.origin->mode : 0700);
@@ -236,6 +246,31 @@ private:
         }
     }
 
+    void finish_disks() {
+        for (const Path& path :
+             disks_.finish(staging_.data(), staging_.feature_flags(), ownership_)) {
+            result_.warnings.push_back(
+                path.string() +
+                " is in the backup, but was not restored because it is not this node's data. A "
+                "restore to another directory includes it");
+        }
+    }
+
+    // A directory that was configured within the data directory has moved with it.
+    void note_inner_directories() {
+        const auto known = result_.parts_with_settings();
+        for (const auto& [role, path] : backed_up_storage(result_)) {
+            const Path moved = relocation_.moved(path);
+            if (std::ranges::find(known, role, &MovedPart::role) == known.end() &&
+                is_within(moved.native(), target_.name().native())) {
+                std::error_code error;
+                const bool stays = std::filesystem::equivalent(path, moved, error);
+                (stays ? result_.separate_parts : result_.moved_parts)
+                    .push_back({role, path, stays ? path : moved});
+            }
+        }
+    }
+
     void describe() {
         const Summary& summary = layout_.summary();
         result_.node = options_.renaming ? options_.renaming->node : summary.node;
@@ -246,6 +281,16 @@ private:
         result_.moved_parts = layout_.moved_parts(target_.name());
         if (is_there(staging_.feature_flags())) {
             result_.feature_flags = target_.name().string() + std::string(feature_flags_suffix);
+        }
+        result_.separate_parts = disks_.parts();
+        std::erase_if(result_.moved_parts,
+                      [&](const MovedPart& part) { return disks_.has(part.role); });
+        const auto flags = std::ranges::find(disks_.parts(), "feature_flags", &MovedPart::role);
+        if (flags != disks_.parts().end()) {
+            result_.feature_flags = flags->to;
+        }
+        if (auto warning = plugins_warning(summary.plugins)) {
+            result_.warnings.push_back(std::move(*warning));
         }
         if (is_there(staging_.configuration())) {
             result_.configuration = target_.name().string() + std::string(configuration_suffix);
@@ -262,12 +307,19 @@ private:
     const Relocation relocation_;
     NodeRepairs repairs_;
     Staging staging_;
+    SeparateDisks disks_;  // cleans up while staging_ still holds the lock
     RestoredNode result_;
     std::vector<Directory> directories_;  // parents come first
     std::vector<Link> links_;
 };
 
 }  // namespace
+
+std::vector<MovedPart> RestoredNode::parts_with_settings() const {
+    auto parts = moved_parts;
+    parts.insert(parts.end(), separate_parts.begin(), separate_parts.end());
+    return parts;
+}
 
 RestoredNode restore_node(const Repository& repository, const std::string& backup_id,
                           const RestoreOptions& options, const RestoreCallbacks& callbacks) {

@@ -7,6 +7,8 @@
 //     TARGET                   the data directory, where RABBITMQ_MNESIA_DIR leads
 //     TARGET-feature_flags     where the version keeps it beside the data directory
 //     TARGET-configuration/    rabbitmq.conf, advanced.config, ... as the node had them
+//
+// separate_disks.hpp covers the files that the node kept elsewhere.
 #pragma once
 
 #include "sidecar/definitions/stray_binding.hpp"
@@ -43,6 +45,7 @@ struct RestoreOptions {
     std::optional<std::string> owner = {};
     bool durable = true;  // false: for a directory that is thrown away, nothing is synced
     std::optional<Renaming> renaming = {};
+    bool single_directory = false;  // never write to the node's separate disks
 };
 
 // A file that is not, or not as a whole, in the restored directory (only with `salvage`).
@@ -73,6 +76,11 @@ struct RestoredNode {
     bool owner_refused = false;  // the file system kept another owner than the intended one
     std::vector<LostFile> lost;
     std::vector<StrayBinding> left_out;  // of the metadata, as the node would not start with it
+    std::vector<MovedPart> separate_parts = {};  // restored to their original paths
+    std::vector<std::string> warnings = {};
+
+    // The moved and the separate parts.
+    std::vector<MovedPart> parts_with_settings() const;
 };
 
 struct RestoreCallbacks {

@@ -29,16 +29,6 @@ std::string compact(Timestamp time) {
     return text + "Z";
 }
 
-// A name that nothing has, such as "rabbit@a.before-restore-20261122T073241Z".
-Path aside(const Path& path, const std::string& time) {
-    const Path first = path.string() + ".before-restore-" + time;
-    Path name = first;
-    for (int number = 2; is_there(name); ++number) {
-        name = first.string() + "." + std::to_string(number);
-    }
-    return name;
-}
-
 }  // namespace
 
 Staging::Staging(const Target& target) : target_(target), directory_(target.beside(".restoring~")) {
@@ -124,7 +114,8 @@ void Staging::sync() const {
     }
 }
 
-std::vector<Path> Staging::publish(bool durable) {
+std::vector<Path> Staging::publish(bool durable, const SeparateDisks& disks,
+                                   const Ownership& ownership) {
     const auto synced = [&](const Path& directory) {
         if (durable) {
             sync_target(directory);
@@ -134,10 +125,12 @@ std::vector<Path> Staging::publish(bool durable) {
     std::vector<Path> moved;
     const std::string time = compact(now());
     for (const Path& path : target_.occupied()) {
-        moved.push_back(aside(path, time));
+        moved.push_back(name_aside(path, time));
         renames.rename(path, moved.back());
     }
     synced(target_.parent());
+    // While there is no data directory: a node never finds a mix of old and restored files.
+    std::ranges::move(disks.publish(renames, time, ownership), std::back_inserter(moved));
     // From here on nobody else's files are beside the target.
     open_target(directory_ / publishing_name, O_WRONLY | O_CREAT);
     synced(directory_);

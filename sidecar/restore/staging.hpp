@@ -11,6 +11,7 @@
 // last: until then nothing that boots is at the target, from then on everything is.
 #pragma once
 
+#include "sidecar/restore/separate_disks.hpp"
 #include "sidecar/restore/target.hpp"
 
 namespace hot_backup {
@@ -33,7 +34,7 @@ public:
     void sync() const;
     // Moves aside what is in the way at the target, then gives the parts their names there; all of
     // it, or, when it throws, nothing. Returns where what was in the way is now.
-    std::vector<Path> publish(bool durable);
+    std::vector<Path> publish(bool durable, const SeparateDisks& disks, const Ownership& ownership);
 
 private:
     bool try_lock();

@@ -4,6 +4,7 @@
 #include "sidecar/base/name_services.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/rabbitmq/node_name.hpp"
+#include "sidecar/restore/startup_check.hpp"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -164,6 +165,9 @@ void give_to_service(const RestoredNode& node, std::vector<std::string>& steps) 
     if (node.feature_flags) {
         command += " " + shell_word(*node.feature_flags);
     }
+    for (const MovedPart& part : node.separate_parts) {
+        command += part.to == node.feature_flags ? "" : " " + shell_word(part.to);
+    }
     steps.push_back(command);
 }
 
@@ -178,7 +182,7 @@ std::vector<std::pair<std::string, std::string>> environment_of(const RestoredNo
     if (node.feature_flags) {
         environment.emplace_back("RABBITMQ_FEATURE_FLAGS_FILE", *node.feature_flags);
     }
-    for (const MovedPart& part : node.moved_parts) {
+    for (const MovedPart& part : node.parts_with_settings()) {
         if (part.role == "quorum") {
             environment.emplace_back("RABBITMQ_QUORUM_DIR", part.to);
         } else if (part.role == "stream") {
@@ -212,8 +216,9 @@ StartSteps start_steps(const RestoredNode& node) {
         steps.before.push_back(append("127.0.1.1 " + host, "/etc/hosts"));
     }
     const Service service;
-    if (node.moved_parts.empty() && (node.data_directory == node.original_data_directory ||
-                                     node.data_directory == service.data_directory(node.node))) {
+    if (node.moved_parts.empty() && !lacks_wal_setting(node, machine_storage()) &&
+        (node.data_directory == node.original_data_directory ||
+         node.data_directory == service.data_directory(node.node))) {
         configure(node, service, steps.before);
         steps.command = {"systemctl start rabbitmq-server"};
         return steps;

@@ -202,14 +202,23 @@ void Target::throw_unless_replaceable() const {
     }
 }
 
-void Target::throw_unless_fits(std::uint64_t bytes) const {
-    const auto available = posix_file_system().space(parent()).available;
+void throw_unless_space(const Path& directory, std::uint64_t bytes, const Path& name) {
+    const auto available = posix_file_system().space(directory).available;
     if (available < bytes) {
         throw Error(ErrorCode::failed,
-                    "there is not enough space to restore to " + name_.string() + ": " +
+                    "there is not enough space to restore to " + name.string() + ": " +
                         megabytes(available) + " are free, " + megabytes(bytes) + " are needed",
                     "Free space on this file system, or choose a target on another one.");
     }
+}
+
+Path name_aside(const Path& path, const std::string& time) {
+    const Path first = path.string() + ".before-restore-" + time;
+    Path name = first;
+    for (int number = 2; is_there(name); ++number) {
+        name = first.string() + "." + std::to_string(number);
+    }
+    return name;
 }
 
 Renames::~Renames() {

@@ -31,8 +31,6 @@ public:
     void throw_if_occupied() const;
     // Error usage when what is in the way is not the data directory of a node.
     void throw_unless_replaceable() const;
-    // Error failed: so many bytes do not fit.
-    void throw_unless_fits(std::uint64_t bytes) const;
 
 private:
     void throw_if_it_cannot_be_replaced() const;
@@ -40,6 +38,12 @@ private:
     Path name_;
     Path data_directory_;
 };
+
+// Error failed: the file system of `directory` lacks the space for a restore to `name`.
+void throw_unless_space(const Path& directory, std::uint64_t bytes, const Path& name);
+
+// An unused name for what a restore replaces, such as "rabbit@a.before-restore-20261122T073241Z".
+Path name_aside(const Path& path, const std::string& time);
 
 // Whether it is a directory that has nothing but what a file server added.
 bool is_unused_directory(const Path& path);

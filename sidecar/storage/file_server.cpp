@@ -30,7 +30,8 @@ constexpr auto server_prefixes = std::to_array<std::string_view>(
 }  // namespace
 
 bool is_file_server_entry(std::string_view name) noexcept {
-    return std::ranges::find(server_names, name) != server_names.end() ||
+    return name == restore_work_directory ||
+           std::ranges::find(server_names, name) != server_names.end() ||
            (name.starts_with('.') &&
             std::ranges::any_of(server_prefixes,
                                 [&](std::string_view prefix) { return name.starts_with(prefix); }));

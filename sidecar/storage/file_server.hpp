@@ -6,6 +6,10 @@
 
 namespace hot_backup {
 
+// On a node's separate disk: the files that a restore stages or has replaced. It counts as an entry
+// of the file server, so that it is not mistaken for the node's data.
+inline constexpr std::string_view restore_work_directory = ".hot-backup-restore";
+
 // Whether a directory entry of this name was made by the file system, a file server or its clients:
 // lost+found, .snapshot, @eaDir, .nfs0001, .DS_Store. Neither RabbitMQ nor this program uses such a
 // name, so these are never read, backed up, counted or deleted.

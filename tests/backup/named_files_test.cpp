@@ -48,4 +48,21 @@ TEST_CASE("advanced.config and the environment name files, too") {
     CHECK(named_files("enabled_plugins", "[rabbitmq_management].").empty());
 }
 
+TEST_CASE("Erlang flags in rabbitmq-env.conf name files") {
+    const std::string script = R"(export ERL_INETRC=/etc/inetrc
+# ERL_INETRC=/old
+SERVER_ADDITIONAL_ERL_ARGS="-config /etc/more -args_file /etc/$NAME -kernel inetrc '/etc/rc'
+  -ssl_dist_opt server_certfile /tls/cert.pem server_password /secret")";
+    CHECK(named_files("rabbitmq-env.conf", script) ==
+          std::vector<NamedFile>{{"/etc/inetrc", "ERL_INETRC"},
+                                 {"/etc/more.config", "config"},
+                                 {"/etc/rc", "inetrc"},
+                                 {"/tls/cert.pem", "server_certfile"}});
+}
+
+TEST_CASE("a value in rabbitmq.conf may come from a file") {
+    CHECK(value_files("# a = $(<old)\ndefault_pass = $(< password )\n", "/etc") ==
+          std::vector<NamedFile>{{"/etc/password", "default_pass"}});
+}
+
 }  // namespace named_files_cases

@@ -113,7 +113,7 @@ places_are_described() ->
     ?assertEqual([#{role => <<"quorum">>, path => <<"/data/quorum">>},
                   #{role => <<"stream">>, path => <<"/srv/streams">>}],
                  rabbit_hot_backup_compat:directories()),
-    application:set_env(ra, wal_data_dir, "/fast/wal"),
+    application:set_env(ra, wal_data_dir, '/fast/wal'),
     ?assertEqual([#{role => <<"quorum">>, path => <<"/data/quorum">>},
                   #{role => <<"quorum_wal">>, path => <<"/fast/wal">>},
                   #{role => <<"stream">>, path => <<"/srv/streams">>}],

@@ -18,6 +18,7 @@ add_hot_backup_test(restore.restore
         releases_test.cpp
         restore_test.cpp
         salvage_test.cpp
+        separate_disks_test.cpp
         stray_binding_repair_test.cpp
         stream_repair_test.cpp
         sync_test.cpp
@@ -30,7 +31,7 @@ add_hot_backup_test(restore.recovery_plan LABEL unit SOURCES recovery_plan_test.
 add_hot_backup_test(restore.broker
     LABEL integration
     TIMEOUT 900
-    SOURCES broker_test.cpp index_flush_test.cpp stray_binding_test.cpp stream_hole_test.cpp
+    SOURCES broker_test.cpp index_flush_test.cpp own_configuration_test.cpp stray_binding_test.cpp stream_hole_test.cpp
     LIBRARIES integration_support)
 # Queue indexes of version 1 and stray bindings.
 also_on_debian(restore.broker)

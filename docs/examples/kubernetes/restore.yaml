@@ -63,6 +63,7 @@ spec:
                   capabilities:
                     drop: [ALL]
                 volumeMounts:
+                  # Also mount any separate volumes for quorum queues or streams, as in the rabbitmq container.
                   - name: persistence
                     mountPath: /var/lib/rabbitmq/mnesia
                   - name: hot-backups

@@ -183,7 +183,8 @@ directories() ->
 -spec directory(Role :: binary(), Application :: atom(), Setting :: atom()) -> [place()].
 directory(Role, Application, Setting) ->
     case application:get_env(Application, Setting) of
-        {ok, Path} when is_list(Path); is_binary(Path) ->
+        %% The cluster operator's example for multiple disks uses an atom.
+        {ok, Path} when is_list(Path); is_binary(Path); is_atom(Path), Path =/= undefined ->
             [#{role => Role, path => path(filename:absname(Path))}];
         _ ->
             []

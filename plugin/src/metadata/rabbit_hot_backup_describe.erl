@@ -48,9 +48,34 @@ describe() ->
       disk_free_limit => rabbit_hot_backup_compat:disk_free_limit(),
       directories => rabbit_hot_backup_compat:directories(),
       node_files => rabbit_hot_backup_compat:node_files(),
+      flag_files => flag_files(),
       warnings => rabbit_hot_backup_late_writes:warnings(),
       configuration => [file(Role, Path)
                         || {Role, Path} <- rabbit_hot_backup_compat:configuration_files()]}.
+
+-spec flag_files() -> [rabbit_hot_backup_compat:place()].
+%% The files that the VM's flags and environment name. `erl` removes -args_file from the arguments.
+flag_files() ->
+    Flags = lists:append([flag_files(Flag, Values) || {Flag, Values} <- init:get_arguments()]),
+    Resolver = [{"ERL_INETRC", os:getenv("ERL_INETRC")},
+                {"inetrc", application:get_env(kernel, inetrc, false)}],
+    ArgsFiles = [{"args_file", File}
+                 || Name <- ["ERL_AFLAGS", "ERL_FLAGS", "ERL_ZFLAGS", "RABBITMQ_SERVER_ERL_ARGS",
+                             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "RABBITMQ_SERVER_START_ARGS"],
+                    {match, Matches} <- [re:run(os:getenv(Name, ""), "-args_file\\s+(\\S+)",
+                                                [global, unicode, {capture, [1], list}])],
+                    [File] <- Matches],
+    [#{role => unicode:characters_to_binary(Role),
+       path => rabbit_hot_backup_compat:path(filename:absname(File))}
+     || {Role, [_ | _] = File} <- Flags ++ Resolver ++ ArgsFiles].
+
+-spec flag_files(Flag :: atom(), Values :: [string()]) -> [{string(), string()}].
+flag_files(Flag, Files) when Flag =:= config; Flag =:= ssl_dist_optfile ->
+    [{atom_to_list(Flag), File} || File <- Files];
+flag_files(ssl_dist_opt, [Option, Value | Rest]) ->
+    [{Option, Value} || lists:suffix("file", Option)] ++ flag_files(ssl_dist_opt, Rest);
+flag_files(_, _) ->
+    [].
 
 -spec boot_id() -> binary().
 %% Of the kernel: all containers of a machine have the same. Empty where there is none.

@@ -52,9 +52,9 @@ std::vector<NamedFile> absent_files(const Repository& repository, const std::str
         if (file->path.starts_with(named_files_root)) {
             stored.insert(file->path);
         } else if (file->size <= longest_configuration) {
-            const auto more = named_files(file->path.substr(configuration_root.size()),
-                                          read(repository, backup_id, *file));
-            named.insert(named.end(), more.begin(), more.end());
+            add_new(named_files(file->path.substr(configuration_root.size()),
+                                read(repository, backup_id, *file)),
+                    named);
         }
     }
     std::erase_if(named, [&](const NamedFile& file) { return has(stored, file); });

@@ -6,6 +6,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/restore/layout.hpp"
 #include "sidecar/restore/ownership.hpp"
+#include "sidecar/restore/separate_disks.hpp"
 #include "sidecar/restore/target.hpp"
 
 namespace hot_backup {
@@ -13,7 +14,7 @@ namespace {
 
 // Returns what would be moved aside.
 std::vector<Path> check_target(const Repository& repository, const Layout& layout, const Path& path,
-                               const RestoreArguments& arguments) {
+                               const RestoreArguments& arguments, bool renames) {
     // A cluster restore creates --target-dir, which then holds nothing.
     const bool creates_parent = path != arguments.target_dir && !is_there(arguments.target_dir);
     const Target target(creates_parent ? Path(arguments.target_dir) : path, repository.directory());
@@ -24,8 +25,12 @@ std::vector<Path> check_target(const Repository& repository, const Layout& layou
     } else {
         target.throw_if_occupied();
     }
-    target.throw_unless_fits(layout.space());
-    return target.occupied();
+    const SeparateDisks disks(layout, target, arguments.single_directory || renames);
+    disks.throw_unless_available(arguments.force);
+    disks.throw_unless_fits();
+    auto occupied = target.occupied();
+    std::ranges::move(disks.occupied(), std::back_inserter(occupied));
+    return occupied;
 }
 
 }  // namespace
@@ -38,7 +43,7 @@ OrderedJson dry_run_restore(const Repository& repository, const std::string& id,
     if (renames) {
         check_renaming(repository, id, arguments);
     }
-    const auto occupied = check_target(repository, layout, target, arguments);
+    const auto occupied = check_target(repository, layout, target, arguments, renames);
     const auto directory = absolute_directory(target).string();
     const auto absent = absent_files(repository, id);
 

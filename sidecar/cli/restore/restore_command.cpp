@@ -17,6 +17,7 @@
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "sidecar/restore/start_steps.hpp"
+#include "sidecar/restore/startup_check.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -39,6 +40,7 @@ Restored restore(const Repository& repository, const std::string& id, const std:
     options.target = target;
     options.force = arguments.force;
     options.salvage = arguments.salvage;
+    options.single_directory = arguments.single_directory;
     options.owner = arguments.owner ? arguments.owner : service_owner(target);
     if (!arguments.as_node.empty() && arguments.as_node != repository.node_of(id)) {
         options.renaming = proven_renaming(repository, id, arguments, output);
@@ -57,6 +59,7 @@ Restored restore(const Repository& repository, const std::string& id, const std:
         log_or_warn(repository, cluster,
                     restore_event(node.node, printable(node.data_directory.string())), output);
     }
+    std::ranges::move(storage_warnings(node, machine_storage()), std::back_inserter(node.warnings));
     auto start_here = start_steps(node);
     auto coverage = repository.read_manifest(id).summary().coverage;
     auto transient_command =

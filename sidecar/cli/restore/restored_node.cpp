@@ -43,6 +43,9 @@ void print_places(const Restored& restored, Output& output) {
         output.line("  moved           " + printable(part.from.string()) + " is now " +
                     printable(part.to.string()));
     }
+    for (const MovedPart& part : node.separate_parts) {
+        output.line("  separate path   " + printable(part.to.string()));
+    }
     for (const Path& path : node.moved_aside) {
         output.line("  moved aside     " + printable(path.string()));
     }
@@ -115,6 +118,9 @@ void print(const Restored& restored, Output& output) {
     print_places(restored, output);
     print_named_files(restored, output);
     warn_of_coverage(restored.coverage, output);
+    for (const auto& warning : node.warnings) {
+        output.warning(printable(warning));
+    }
     if (node.owner_refused) {
         output.warning(
             "the file system does not allow changing the owner of the restored files: make sure "
@@ -161,10 +167,15 @@ OrderedJson to_json(const Restored& restored) {
         json["moved"].push_back(
             {{"role", part.role}, {"from", part.from.string()}, {"to", part.to.string()}});
     }
+    json["separate"] = OrderedJson::array();
+    for (const MovedPart& part : node.separate_parts) {
+        json["separate"].push_back({{"role", part.role}, {"path", part.to.string()}});
+    }
     json["moved_aside"] = OrderedJson::array();
     for (const Path& path : node.moved_aside) {
         json["moved_aside"].push_back(path.string());
     }
+    json["warnings"] = node.warnings;
     json["owner_refused"] = node.owner_refused;
     json["lost"] = OrderedJson::array();
     for (const LostFile& lost : node.lost) {
