@@ -34,6 +34,8 @@ TEST_CASE("parts: each one has the definitions and its node's classic queues") {
     auto& filled = filled_cluster();
     const auto definitions = run_in(filled.own(0), {"definitions"}, 0).output;
     CHECK_THAT(definitions, Contains("quorum2"));
+    CHECK_THAT(run_in(filled.own(0), {"history", "--queue", "classic1"}, 0).output,
+               Contains("the part of rabbit@node-b"));
     for (std::size_t node = 0; node < NamedCluster::nodes; ++node) {
         const auto own = filled.own(node);
         const auto queue = "classic" + std::to_string(node);

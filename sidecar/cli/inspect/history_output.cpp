@@ -134,6 +134,17 @@ void print_fall(const QueueHistory& history, const QueueFall& fall, bool with_te
     output.line("  " + printable(command));
 }
 
+void explain_last_unknown_count(const QueueHistory& history, Output& output) {
+    const auto last =
+        std::find_if(history.depths.rbegin(), history.depths.rend(), [](const QueueDepth& depth) {
+            return depth.queue && !messages_of(*depth.queue) &&
+                   !depth.queue->estimate_reason.empty();
+        });
+    if (last != history.depths.rend()) {
+        output.line("The last unknown count: " + printable(last->queue->estimate_reason));
+    }
+}
+
 void print_limits(std::size_t estimated, std::size_t unread, Output& output) {
     if (estimated > 0) {
         output.line("");
@@ -180,6 +191,7 @@ void print_history(const QueueHistory& history, const HistoryArguments& argument
             return depth.queue && !depth.queue->exact;
         }));
     print_limits(estimated, history.unread, output);
+    explain_last_unknown_count(history, output);
     output.summary({{"vhost", history.queue->vhost},
                     {"name", history.queue->name},
                     {"source", to_json(*newest.backup)},
