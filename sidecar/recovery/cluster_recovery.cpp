@@ -155,7 +155,7 @@ private:
         if (coordinator_.empty()) {
             throw Error(ErrorCode::failed, "the stream coordinator is unavailable");
         }
-        return {rpc_, coordinator_, queue, lost_};
+        return {rpc_, coordinator_, queue, lost_, limit_};
     }
 
     static std::string raft_name(const DeclaredQueue& queue) {
@@ -188,7 +188,7 @@ private:
             return;
         }
         if (queue.type == QueueType::stream) {
-            stream_of(queue).unregister(limit_);
+            stream_of(queue).unregister();
         }
         delete_record(rpc_, queue);
     }
@@ -208,7 +208,7 @@ private:
             const std::string cause =
                 keeps_majority(members, lost_) ? "" : "no majority survives, ";
             if (announce(describe(queue.name), cause + "remove " + node_list(gone))) {
-                stream_of(queue).remove_lost(limit_);
+                stream_of(queue).remove_lost();
             }
         }
     }

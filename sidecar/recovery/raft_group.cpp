@@ -5,6 +5,7 @@
 namespace hot_backup::cluster_recovery {
 namespace {
 
+constexpr const char* coordinator_ra_system = "coordination";
 constexpr const char* ra_force_function = "force_shrink_members_to_current_member";
 
 bool is_voter(const Term& peer) {
@@ -16,19 +17,14 @@ bool is_voter(const Term& peer) {
     return membership == nullptr || membership->is_atom("voter");
 }
 
-}  // namespace
-
 bool can_force(ClusterRpc& rpc) {
     return rpc.exports("ra_server_proc", ra_force_function, 1);
 }
 
+}  // namespace
+
 Term RaftGroup::server(const std::string& node) const {
     return erlang::tuple({atom(name_), atom(node)});
-}
-
-Term RaftGroup::ra_system() const {
-    return atom(name_ == khepri_group || name_ == stream_coordinator_group ? "coordination"
-                                                                           : "quorum_queues");
 }
 
 Nodes RaftGroup::members_known_to(const std::string& node) {
@@ -67,12 +63,11 @@ std::vector<ServerView> RaftGroup::views(const Nodes& nodes) {
 }
 
 void RaftGroup::force(const std::string& node) {
-    if (rpc_.attempt(node, "ra_server_proc", ra_force_function, {server(node)}).is_atom("ok")) {
-        return;
+    if (name_ == stream_coordinator_group) {
+        // It crashes if it is re-elected while its earlier actions still run.
+        rpc_.call(node, "ra", "stop_server", {atom(coordinator_ra_system), server(node)});
+        rpc_.call(node, "ra", "restart_server", {atom(coordinator_ra_system), server(node)});
     }
-    // A leader rejects the request, as does a candidate on 3.13. A restarted server is a follower.
-    rpc_.call(node, "ra", "stop_server", {ra_system(), server(node)});
-    rpc_.call(node, "ra", "restart_server", {ra_system(), server(node)});
     rpc_.call(node, "ra_server_proc", ra_force_function, {server(node)});
 }
 
@@ -90,11 +85,19 @@ void RaftGroup::rejoin(const std::string& through, const std::string& node) {
 }
 
 void RaftGroup::apply(const GroupPlan& plan, std::chrono::milliseconds limit) {
-    if (plan.force) {
-        if (!can_force(rpc_)) {
-            throw Error(ErrorCode::failed,
-                        "no majority survives, and this release of RabbitMQ cannot force one");
+    if (plan.force && !can_force(rpc_)) {
+        throw Error(ErrorCode::failed,
+                    "no majority survives, and this release of RabbitMQ cannot force one");
+    }
+    if (name_ == stream_coordinator_group) {
+        // It only adds empty servers, and 3.13 does not delete an expelled one itself. A new leader
+        // starts adding at once, so deleting after forcing could hit the replacement.
+        for (const auto& node : plan.rejoin) {
+            rpc_.attempt(node, "ra", "force_delete_server",
+                         {atom(coordinator_ra_system), server(node)});
         }
+    }
+    if (plan.force) {
         retry_for(limit, [&] { force(plan.newest); });
     }
     for (const auto& node : plan.remove) {
@@ -104,12 +107,6 @@ void RaftGroup::apply(const GroupPlan& plan, std::chrono::milliseconds limit) {
             }
         });
     }
-    if (name_ == stream_coordinator_group) {
-        // It only adds empty servers, and 3.13 does not delete an expelled one itself.
-        for (const auto& node : without(plan.rejoin, members_known_to(plan.newest))) {
-            rpc_.attempt(node, "ra", "force_delete_server", {ra_system(), server(node)});
-        }
-    }
     for (const auto& node : plan.rejoin) {
         retry_for(limit, [&] { rejoin(plan.newest, node); });
     }
@@ -118,7 +115,8 @@ void RaftGroup::apply(const GroupPlan& plan, std::chrono::milliseconds limit) {
 
 void RaftGroup::send(const std::string& node, const Term& command) {
     const auto leader = element_at(rpc_.call(node, "ra", "members", {server(node)}), 2);
-    rpc_.call(node, "ra", "pipeline_command", {leader, command});
+    rpc_.call(text_of(element_at(leader, 1)), "ra", "pipeline_command",
+              {leader, command, atom("no_correlation"), atom("normal")});
 }
 
 std::string RaftGroup::commit(const std::string& node, const Term& command) {

@@ -9,9 +9,6 @@ namespace hot_backup::cluster_recovery {
 inline constexpr const char* khepri_group = "rabbitmq_metadata";
 inline constexpr const char* stream_coordinator_group = "rabbit_stream_coordinator";
 
-// Whether this release of RabbitMQ can force a minority to continue.
-bool can_force(ClusterRpc& rpc);
-
 class RaftGroup {
 public:
     // `name` is the registered name of its servers.
@@ -25,12 +22,11 @@ public:
     void apply(const GroupPlan& plan, std::chrono::milliseconds limit);
     // Through the server on `node`. Returns the leader's node.
     std::string commit(const std::string& node, const Term& command);
-    // For a command that gets no reply.
+    // The same without waiting. Commands stay in order while the leader does not change.
     void send(const std::string& node, const Term& command);
 
 private:
     Term server(const std::string& node) const;
-    Term ra_system() const;
     ServerView view_of(const std::string& node);
     void force(const std::string& node);
     void rejoin(const std::string& through, const std::string& node);

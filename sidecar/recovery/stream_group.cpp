@@ -6,12 +6,13 @@
 namespace hot_backup::cluster_recovery {
 
 StreamGroup::StreamGroup(ClusterRpc& rpc, std::string coordinator, const DeclaredQueue& queue,
-                         Nodes lost)
+                         Nodes lost, std::chrono::milliseconds limit)
     : rpc_(rpc),
       coordinator_(std::move(coordinator)),
       id_(value_at(queue.type_state, "name")),
       declared_(queue.nodes),
-      lost_(std::move(lost)) {}
+      lost_(std::move(lost)),
+      limit_(limit) {}
 
 std::vector<StreamGroup::Member> StreamGroup::read_members() {
     const auto reply =
@@ -34,25 +35,29 @@ Nodes StreamGroup::members() {
     return nodes;
 }
 
-Term StreamGroup::member_command(const char* name, const std::string& node) const {
-    return erlang::tuple({atom(name), id_, erlang::map({{"node", atom(node)}})});
-}
-
-void StreamGroup::submit(const char* name, const std::string& node) {
-    RaftGroup(rpc_, stream_coordinator_group).commit(coordinator_, member_command(name, node));
-}
-
-void StreamGroup::unregister(std::chrono::milliseconds limit) {
-    retry_for(limit, [&] {
-        const auto remaining = members();
-        for (const auto& node : remaining) {
+// The coordinator does not reply while a stream is being declared, or when its last member is
+// removed. So the effect is awaited instead.
+void StreamGroup::change_member(const std::string& node,
+                                std::initializer_list<const char*> commands, bool stays) {
+    retry_for(limit_, [&] {
+        for (const char* command : commands) {
             RaftGroup(rpc_, stream_coordinator_group)
-                .send(coordinator_, member_command("member_deleted", node));
-        }
-        if (!remaining.empty()) {
-            throw Error(ErrorCode::failed, "the stream coordinator did not remove it");
+                .send(coordinator_,
+                      erlang::tuple({atom(command), id_, erlang::map({{"node", atom(node)}})}));
         }
     });
+    retry_for(limit_, [&] {
+        if (members().contains(node) != stays) {
+            throw Error(ErrorCode::failed,
+                        "the stream coordinator did not change its replica on " + node);
+        }
+    });
+}
+
+void StreamGroup::unregister() {
+    for (const auto& node : members()) {
+        change_member(node, {"member_deleted"}, false);
+    }
 }
 
 Term StreamGroup::running_writer() {
@@ -81,16 +86,16 @@ Term StreamGroup::running_writer() {
 void StreamGroup::demote_writer() {
     for (const auto& member : read_members()) {
         if (member.writer && !lost_.contains(member.node)) {
-            submit("member_deleted", member.node);
+            change_member(member.node, {"member_deleted"}, false);
             declared_.insert(member.node);
         }
     }
     for (const auto& node : without(declared_, lost_)) {
-        submit("add_replica", node);
+        change_member(node, {"add_replica"}, true);
     }
 }
 
-void StreamGroup::remove_lost(std::chrono::milliseconds limit) {
+void StreamGroup::remove_lost() {
     auto remaining = members();
     if (remaining.empty()) {
         throw Error(ErrorCode::failed, "the stream coordinator does not know it");
@@ -106,7 +111,7 @@ void StreamGroup::remove_lost(std::chrono::milliseconds limit) {
         if (!keeps_majority(remaining, lost_)) {
             return;
         }
-        retry_for(limit, [&] {
+        retry_for(limit_, [&] {
             auto elected = running_writer();
             if (elected == writer) {
                 throw Error(ErrorCode::failed, "it did not elect a new leader");
@@ -116,8 +121,8 @@ void StreamGroup::remove_lost(std::chrono::milliseconds limit) {
     };
     await_election();
     for (const auto& node : among(remaining, lost_)) {
-        submit("delete_replica", node);
-        submit("member_deleted", node);  // the lost node will never report that
+        // The lost node will never report the deletion itself.
+        change_member(node, {"delete_replica", "member_deleted"}, false);
         remaining.erase(node);
         await_election();
     }

@@ -8,15 +8,16 @@ namespace hot_backup::cluster_recovery {
 
 class StreamGroup {
 public:
-    // `coordinator` is a node with a member of the stream coordinator.
-    StreamGroup(ClusterRpc& rpc, std::string coordinator, const DeclaredQueue& queue, Nodes lost);
+    // `coordinator` is a node with a member of the stream coordinator. `limit` applies to each
+    // step.
+    StreamGroup(ClusterRpc& rpc, std::string coordinator, const DeclaredQueue& queue, Nodes lost,
+                std::chrono::milliseconds limit);
 
     // Empty if the coordinator does not know the stream.
     Nodes members();
-    // `limit` applies to each election.
-    void remove_lost(std::chrono::milliseconds limit);
+    void remove_lost();
     // For a stream without a surviving replica.
-    void unregister(std::chrono::milliseconds limit);
+    void unregister();
     // The leader's pid. Throws Error unless it and all surviving replicas are running.
     Term running_writer();
 
@@ -28,8 +29,8 @@ private:
     };
 
     std::vector<Member> read_members();
-    Term member_command(const char* name, const std::string& node) const;
-    void submit(const char* name, const std::string& node);
+    void change_member(const std::string& node, std::initializer_list<const char*> commands,
+                       bool stays);
     void demote_writer();
 
     ClusterRpc& rpc_;
@@ -37,6 +38,7 @@ private:
     Term id_;
     Nodes declared_;
     Nodes lost_;
+    std::chrono::milliseconds limit_;
 };
 
 }  // namespace hot_backup::cluster_recovery

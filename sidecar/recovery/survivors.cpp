@@ -10,6 +10,9 @@
 namespace hot_backup::cluster_recovery {
 namespace {
 
+// A busy epmd still lists a node that has just ended.
+constexpr std::chrono::seconds epmd_lag{1};
+
 [[noreturn]] void throw_not_started(const std::string& node) {
     throw Error(ErrorCode::failed, "RabbitMQ has not started on " + node,
                 "If it is stopped or paused, restart the node. Then run the command again.");
@@ -84,12 +87,14 @@ Survivors find_survivors(ClusterRpc& rpc, const Nodes& lost) {
 void require_lost(ClusterRpc& rpc, const Nodes& observers, const Nodes& lost) {
     for (const auto& node : lost) {
         const auto sees = [&](const std::string& from) { return can_connect(rpc, from, node); };
-        if (is_listed_by_epmd(rpc, node) || std::ranges::any_of(observers, sees)) {
-            throw Error(ErrorCode::failed, node + " is named as lost, but it is running",
-                        "Omit --lost " + shell_word(node) +
-                            " to keep the node, or stop it. A node that has just failed may "
-                            "appear to run for about a minute.");
-        }
+        retry_for(epmd_lag, [&] {
+            if (is_listed_by_epmd(rpc, node) || std::ranges::any_of(observers, sees)) {
+                throw Error(ErrorCode::failed, node + " is named as lost, but it is running",
+                            "Omit --lost " + shell_word(node) +
+                                " to keep the node, or stop it. A node that has just failed may "
+                                "appear to run for about a minute.");
+            }
+        });
     }
 }
 

@@ -109,8 +109,10 @@ private:
 
 void check_majority_is_not_forced(Disaster& disaster) {
     disaster.restore_and_start(3);
+    // Broker::await() needs all members. The dry run waits until the survivors are reachable.
+    disaster.run(disaster.recovery(3) + " --dry-run");
     for (std::size_t number = 0; number < 3; ++number) {
-        disaster.cluster.at(number).await();
+        disaster.cluster.at(number).call("rabbit", "await_startup", {}, 3min);
     }
     CHECK_THAT(disaster.run(disaster.orphan_restore(), 1),
                Contains(disaster.cluster.at(3).node() + ", which is down"));
