@@ -30,9 +30,11 @@ add_library(erlang_port STATIC
     external_encode.cpp
     external_term.cpp
     frame.cpp
+    hosts.cpp
     node_channel.cpp
     node_connection.cpp
     plugin_error.cpp
+    shared_port.cpp
     stdio_channel.cpp
     tcp.cpp
     term.cpp

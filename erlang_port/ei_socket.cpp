@@ -7,14 +7,16 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
-#include <cstdint>
 
 namespace erlang {
 namespace {
 
-// libei hands a pointer around; ours is the descriptor itself.
+HandshakeSocket& handshake_socket(void* context) {
+    return *static_cast<HandshakeSocket*>(context);
+}
+
 int descriptor(void* context) {
-    return static_cast<int>(reinterpret_cast<std::intptr_t>(context));
+    return handshake_socket(context).fd;
 }
 
 int wait_for(void* context, short events, unsigned timeout) {
@@ -34,12 +36,8 @@ int told(ssize_t result, ssize_t* length) {
 }
 
 int take(void** context, void* setup) {
-    *context = reinterpret_cast<void*>(static_cast<std::intptr_t>(*static_cast<int*>(setup)));
+    *context = setup;
     return 0;
-}
-
-int close_socket(void* context) {
-    return ::close(descriptor(context)) == 0 ? 0 : errno;
 }
 
 int is_connected(void*, void*, int, unsigned) {
@@ -61,13 +59,19 @@ int write_bytes(void* context, const char* bytes, ssize_t* length, unsigned time
 }
 
 int read_bytes(void* context, char* bytes, ssize_t* length, unsigned timeout) {
-    const int error = wait_for(context, POLLIN, timeout);
-    const auto size = static_cast<std::size_t>(*length);
-    return error != 0 ? error : told(::read(descriptor(context), bytes, size), length);
+    if (const int error = wait_for(context, POLLIN, timeout); error != 0) {
+        return error;
+    }
+    const auto count = ::read(descriptor(context), bytes, static_cast<std::size_t>(*length));
+    if (count > 0) {
+        auto& first = handshake_socket(context).first_bytes;
+        first.append(bytes, std::min(static_cast<std::size_t>(count), 2 - first.size()));
+    }
+    return told(count, length);
 }
 
-int header_size(void*, int* size) {
-    *size = 4;
+int header_size(void* context, int* size) {
+    *size = handshake_socket(context).in_tls ? 4 : 2;
     return 0;
 }
 
@@ -87,7 +91,7 @@ ei_socket_callbacks& connected_socket() noexcept {
         ei_socket_callbacks all{};
         all.flags = EI_SCLBK_FLG_FULL_IMPL;
         all.socket = take;
-        all.close = close_socket;
+        all.close = nothing_left;
         all.connect = is_connected;
         all.writev = write_pieces;
         all.write = write_bytes;

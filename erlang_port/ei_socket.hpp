@@ -1,12 +1,23 @@
-// A socket for libei that is connected already, to a node that talks TLS: there the handshake of
-// the distribution has longer headers.
+// Lets libei perform its handshake on a connected socket. Its own sockets support neither IPv6 nor
+// TLS.
 #pragma once
 
 #include <ei.h>
 
+#include <string>
+
 namespace erlang {
 
-// For ei_connect_xinit_ussi(); its setup context points to the descriptor.
+struct HandshakeSocket {
+    int fd = -1;          // libei does not close it
+    bool in_tls = false;  // the handshake then has longer headers
+    std::string first_bytes = {};
+
+    // Whether the peer answered with a TLS alert record.
+    bool received_tls_alert() const { return first_bytes == "\x15\x03"; }
+};
+
+// For ei_connect_xinit_ussi(), whose setup context points to a HandshakeSocket.
 ei_socket_callbacks& connected_socket() noexcept;
 
 }  // namespace erlang

@@ -5,9 +5,7 @@
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
-#include "sidecar/base/name_services.hpp"
 
-#include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -15,7 +13,6 @@
 #include <cerrno>
 #include <charconv>
 #include <cstring>
-#include <memory>
 
 namespace erlang {
 namespace {
@@ -62,10 +59,10 @@ void fail_unless_zero(int error, const std::string& host) {
     }
 }
 
-std::string ask(const std::string& request, const std::string& host, in_addr address,
+std::string ask(const std::string& request, const std::string& host, const Addresses& addresses,
                 const Patience& patience) {
-    const TcpSocket socket;
-    const int error = socket.connect({address, epmd_port()}, patience);
+    TcpSocket socket;
+    const int error = socket.connect({addresses, epmd_port()}, patience);
     if (error == ECONNREFUSED) {
         throw NoEpmd(host);
     }
@@ -93,9 +90,9 @@ std::string ask(const std::string& request, const std::string& host, in_addr add
     return answer;
 }
 
-std::string ask_for_port(const std::string& name, const std::string& host, in_addr address,
-                         const Patience& patience) {
-    auto answer = ask(port_request + name, host, address, patience);
+std::string ask_for_port(const std::string& name, const std::string& host,
+                         const Addresses& addresses, const Patience& patience) {
+    auto answer = ask(port_request + name, host, addresses, patience);
     if (answer.size() < 2 || answer[0] != port_response) {
         fail(host, "the service on that port is not epmd");
     }
@@ -115,30 +112,13 @@ std::string known_nodes(const std::string& answer) {
 
 }  // namespace
 
-in_addr resolve_host(const std::string& host) {
-    hot_backup::use_own_name_services();
-    addrinfo hints{};
-    hints.ai_family = AF_INET;
-    hints.ai_socktype = SOCK_STREAM;
-    addrinfo* found = nullptr;
-    const int error = ::getaddrinfo(host.c_str(), nullptr, &hints, &found);
-    const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, ::freeaddrinfo);
-    if (error != 0) {
-        throw Error(ErrorCode::unreachable,
-                    "cannot resolve host " + host + " to an IPv4 address: " + ::gai_strerror(error),
-                    "Check the host in the node name, after the @ sign.");
-    }
-    sockaddr_in address{};
-    std::memcpy(&address, owner->ai_addr, sizeof address);
-    return address.sin_addr;
-}
-
-std::uint16_t epmd_port_of(const std::string& name, const std::string& host, in_addr address,
-                           Clock::time_point deadline, const std::function<void()>& interrupt) {
+std::uint16_t epmd_port_of(const std::string& name, const std::string& host,
+                           const Addresses& addresses, Clock::time_point deadline,
+                           const std::function<void()>& interrupt) {
     const Patience patience{deadline, interrupt};
-    const auto answer = ask_for_port(name, host, address, patience);
+    const auto answer = ask_for_port(name, host, addresses, patience);
     if (answer[1] != 0) {
-        const auto names = known_nodes(ask({names_request}, host, address, patience));
+        const auto names = known_nodes(ask({names_request}, host, addresses, patience));
         throw Error(ErrorCode::unreachable,
                     "node " + name + " is not running on " + host + ": epmd lists " +
                         (names.empty() ? "no node" : "only " + names),
@@ -150,10 +130,10 @@ std::uint16_t epmd_port_of(const std::string& name, const std::string& host, in_
     return static_cast<std::uint16_t>(hot_backup::load_big_endian<2>(answer.data() + 2));
 }
 
-bool is_registered(const std::string& name, const std::string& host, in_addr address,
+bool is_registered(const std::string& name, const std::string& host, const Addresses& addresses,
                    Clock::time_point deadline, const std::function<void()>& interrupt) {
     try {
-        return ask_for_port(name, host, address, {deadline, interrupt})[1] == 0;
+        return ask_for_port(name, host, addresses, {deadline, interrupt})[1] == 0;
     } catch (const NoEpmd&) {
         return false;
     }

@@ -2,6 +2,7 @@
 
 #include "erlang_port/ei_socket.hpp"
 #include "erlang_port/external_term.hpp"
+#include "erlang_port/shared_port.hpp"
 #include "sidecar/base/error.hpp"
 
 #include <unistd.h>
@@ -73,10 +74,10 @@ OwnName own_name(bool long_names) {
 Endpoint endpoint_of(const NodeOptions& options, const std::string& alive, const std::string& host,
                      Clock::time_point deadline) {
     if (options.loopback_port) {
-        return {{htonl(INADDR_LOOPBACK)}, *options.loopback_port};
+        return {loopback_addresses(options.lookup), *options.loopback_port};
     }
-    const auto address = resolve_host(host);
-    return {address, epmd_port_of(alive, host, address, deadline, options.interrupt)};
+    const auto addresses = resolve_host(host, options.lookup);
+    return {addresses, epmd_port_of(alive, host, addresses, deadline, options.interrupt)};
 }
 
 Term own_pid(ei_cnode& self) {
@@ -88,34 +89,73 @@ Term own_pid(ei_cnode& self) {
     return decode_item({bytes.data(), static_cast<std::size_t>(length)});
 }
 
-[[noreturn]] void fail_connect(const std::string& node, int ei_error, int system_error) {
-    if (ei_error == ETIMEDOUT) {
+[[noreturn]] void fail_connect(const std::string& node, int error) {
+    if (error == ETIMEDOUT) {
         throw Error(ErrorCode::unreachable, "the node " + node + " does not respond",
                     "Check that the broker is not overloaded or suspended (SIGSTOP), and that no "
                     "firewall blocks the connection.");
     }
-    if (system_error == ECONNREFUSED || system_error == EHOSTUNREACH ||
-        system_error == ENETUNREACH) {
-        throw Error(ErrorCode::unreachable,
-                    "cannot connect to the node " + node + ": " + std::strerror(system_error),
-                    "The broker may have just stopped. Otherwise check that its distribution port "
-                    "is reachable.");
+    throw Error(ErrorCode::unreachable,
+                "cannot connect to the node " + node + ": " + std::strerror(error),
+                "The broker may have just stopped. Otherwise check that its distribution port "
+                "is reachable.");
+}
+
+[[noreturn]] void fail_handshake(const std::string& node, const HandshakeSocket& socket,
+                                 int error) {
+    const auto rejected = "the node " + node + " rejected the connection: ";
+    if (socket.received_tls_alert()) {
+        throw Error(ErrorCode::unreachable, rejected + "it requires TLS",
+                    "Set RABBITMQ_CTL_ERL_ARGS as for rabbitmqctl, run the command as a user who "
+                    "can read rabbitmq-env.conf, or pass an -ssl_dist_optfile with --tls.");
+    }
+    if (error == ETIMEDOUT) {
+        fail_connect(node, error);
     }
     throw Error(
-        ErrorCode::unreachable,
-        "the node " + node + " rejected the connection: the Erlang cookie is probably wrong",
+        ErrorCode::unreachable, rejected + "the Erlang cookie is probably wrong",
         "Use the cookie of the broker's user (usually /var/lib/rabbitmq/.erlang.cookie). If the "
         "cookie is correct, check the broker's log. If a node with the same name is already "
-        "connected, try again. If the node uses TLS, pass its -ssl_dist_optfile with --tls.");
+        "connected, try again.");
+}
+
+// Returns our pid.
+Term perform_handshake(const std::string& node, const NodeOptions& options, const OwnName& own,
+                       int fd, Clock::time_point deadline) {
+    static const int initialised = ei_init();
+    // The creation tells our pids from those of an earlier connection of the same name.
+    const auto creation = std::random_device{}() | 1U;
+    ei_cnode self{};
+    const auto full_name = own.alive + "@" + own.host;
+    HandshakeSocket socket{.fd = fd, .in_tls = options.tls.has_value()};
+    if (initialised != 0 || options.cookie.size() > EI_MAX_COOKIE_SIZE ||
+        ei_connect_xinit_ussi(&self, own.host.c_str(), own.alive.c_str(), full_name.c_str(),
+                              nullptr, options.cookie.c_str(), creation, &connected_socket(),
+                              sizeof(ei_socket_callbacks), &socket) < 0) {
+        throw Error(ErrorCode::failed,
+                    "cannot initialize Erlang distribution: the host name or the cookie is too "
+                    "long, or a system resource is exhausted",
+                    "Check the host name, the cookie and the open file limit (`ulimit -n`).");
+    }
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()).count();
+    in_addr unused{};
+    const bool accepted =
+        ei_xconnect_host_port_tmo(&self, &unused, 0,
+                                  static_cast<unsigned>(std::max<long>(left, 1))) >= 0;
+    const int error = erl_errno;
+    if (accepted) {
+        ei_close_connection(fd);  // only makes libei forget the socket
+    }
+    if (options.interrupt) {
+        options.interrupt();
+    }
+    if (!accepted) {
+        fail_handshake(node, socket, error);
+    }
+    return own_pid(self);
 }
 
 }  // namespace
-
-NodeConnection::Socket::~Socket() {
-    if (fd >= 0) {
-        ei_close_connection(fd);
-    }
-}
 
 NodeConnection::NodeConnection(const NodeOptions& options) : interrupt_(options.interrupt) {
     const auto at = options.node.find('@');
@@ -129,63 +169,60 @@ NodeConnection::NodeConnection(const NodeOptions& options) : interrupt_(options.
     }
     node_ = alive + "@" + host;
     const auto deadline = Clock::now() + options.timeout;
-    connect(options, options.long_names || host.find('.') != std::string::npos, host,
-            endpoint_of(options, alive, host, deadline), deadline);
-    frames_.emplace(socket_.fd, socket_.fd, "the node " + node_, frame_cap);
+    if (options.through_port && connect_through_port(deadline)) {
+        return;
+    }
+    const int fd = connect(options, host, endpoint_of(options, alive, host, deadline), deadline);
+    const auto own = own_name(options.long_names || host.find('.') != std::string::npos);
+    self_ = perform_handshake(node_, options, own, fd, deadline);
+    frames_.emplace(fd, fd, "the node " + node_, frame_cap);
 }
 
-void NodeConnection::connect(const NodeOptions& options, bool long_names, const std::string& host,
-                             Endpoint endpoint, Clock::time_point deadline) {
-    static const int initialised = ei_init();
-    const auto own = own_name(long_names);
-    // The creation tells our pids from those of an earlier connection of the same name.
-    const auto creation = std::random_device{}() | 1U;
-    ei_cnode self{};
-    const auto full_name = own.alive + "@" + own.host;
-    int tls_socket = -1;
-    int begun = -1;
+bool NodeConnection::connect_through_port(Clock::time_point deadline) {
+    auto channel = open_port_channel();
+    if (!channel) {
+        return false;
+    }
+    channel->send(tuple({atom("connect"), binary(node_)}), deadline);
+    auto answer = channel->receive(deadline);
+    if (answer.what == Received::What::message) {
+        self_ = std::move(answer.message);
+        port_ = std::move(channel);
+    } else if (answer.what == Received::What::timeout) {
+        fail_connect(node_, ETIMEDOUT);
+    } else if (is_port_owner(node_)) {
+        fail_connect(node_, EPIPE);
+    }
+    return port_ != nullptr;
+}
+
+int NodeConnection::connect(const NodeOptions& options, const std::string& host,
+                            const Endpoint& endpoint, Clock::time_point deadline) {
+    const Patience patience{deadline, options.interrupt};
     if (options.tls) {
-        tls_socket =
-            tunnel_.emplace(*options.tls, host, endpoint, Patience{deadline, options.interrupt})
-                .plain_end();
-        begun =
-            ei_connect_xinit_ussi(&self, own.host.c_str(), own.alive.c_str(), full_name.c_str(),
-                                  nullptr, options.cookie.c_str(), creation, &connected_socket(),
-                                  sizeof(ei_socket_callbacks), &tls_socket);
-    } else {
-        begun = ei_connect_xinit(&self, own.host.c_str(), own.alive.c_str(), full_name.c_str(),
-                                 nullptr, options.cookie.c_str(), creation);
+        return tunnel_.emplace(*options.tls, host, endpoint, patience).plain_end();
     }
-    if (initialised != 0 || options.cookie.size() > EI_MAX_COOKIE_SIZE || begun < 0) {
-        throw Error(ErrorCode::failed,
-                    "cannot initialize Erlang distribution: the host name or the cookie is too "
-                    "long, or a system resource is exhausted",
-                    "Check the host name, the cookie and the open file limit (`ulimit -n`).");
+    if (const int error = socket_.connect(endpoint, patience); error != 0) {
+        fail_connect(node_, error);
     }
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()).count();
-    errno = 0;
-    socket_.fd = ei_xconnect_host_port_tmo(&self, &endpoint.address, endpoint.port,
-                                           static_cast<unsigned>(std::max<long>(left, 1)));
-    const int ei_error = erl_errno;
-    const int system_error = errno;
-    look_for_interrupt();
-    if (socket_.fd < 0) {
-        fail_connect(node_, ei_error, system_error);
-    }
-    self_ = own_pid(self);
+    return socket_.fd();
 }
 
-void NodeConnection::send_control(const Term& control, const Term& message,
-                                  Clock::time_point deadline) {
+void NodeConnection::send(const Term& to, const Term& message, Clock::time_point deadline) {
+    if (port_) {
+        port_->send(tuple({to, message}), deadline);
+        return;
+    }
+    const auto code = [](Operation operation) {
+        return integer(static_cast<std::uint64_t>(operation));
+    };
     std::string bytes(1, pass_through);
-    encode_message(control, bytes);
+    encode_message(to.as<Atom>() != nullptr
+                       ? tuple({code(Operation::reg_send), self_, atom(""), to})
+                       : tuple({code(Operation::send), atom(""), to}),
+                   bytes);
     encode_message(message, bytes);
     frames_->write(bytes, deadline);
-}
-
-void NodeConnection::send(const Term& pid, const Term& message, Clock::time_point deadline) {
-    const auto operation = integer(static_cast<std::uint64_t>(Operation::send));
-    send_control(tuple({operation, atom(""), pid}), message, deadline);
 }
 
 Term NodeConnection::rpc(const std::string& module, const std::string& function,
@@ -197,8 +234,7 @@ Term NodeConnection::rpc(const std::string& module, const std::string& function,
     const auto request = tuple({atom("$gen_call"), tuple({self_, tag}),
                                 tuple({atom("call"), atom(module), atom(function),
                                        list(std::move(arguments)), atom("user")})});
-    const auto operation = integer(static_cast<std::uint64_t>(Operation::reg_send));
-    send_control(tuple({operation, self_, atom(""), atom("rex")}), request, deadline);
+    send(atom("rex"), request, deadline);
     while (true) {
         look_for_interrupt();
         const auto now = Clock::now();
@@ -265,6 +301,9 @@ Received NodeConnection::receive(Clock::time_point deadline) {
 }
 
 Received NodeConnection::receive_from_node(Clock::time_point deadline) {
+    if (port_) {
+        return port_->receive(deadline);
+    }
     while (!closed_) {
         switch (frames_->read(deadline)) {
             case Frames::Status::timeout:

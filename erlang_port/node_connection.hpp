@@ -1,4 +1,4 @@
-// A connection to a running Erlang node as a hidden C node.
+// A connection to a running Erlang node as a hidden C node, or through the plugin's port.
 //
 // libei does what only it knows: the handshake with the cookie. After that the connection carries
 // frames, and they go through the same framing and the same checks as everything else: what the
@@ -27,7 +27,7 @@ struct NodeOptions {
     std::string node;  // `rabbit@broker-1`; without @ a node of this host
     std::string cookie;
     bool long_names = false;  // the cluster's nodes have host names with dots
-    // Where the node listens for other nodes on 127.0.0.1. None: its host's name and epmd tell.
+    // Where the node listens for other nodes on loopback. None: its host's name and epmd tell.
     std::optional<std::uint16_t> loopback_port = {};
     // For nodes that talk over TLS. None: plain connections.
     std::optional<TlsOptions> tls = {};
@@ -37,6 +37,10 @@ struct NodeOptions {
     // the connection lives; throws to end the wait. libei's handshake and the name server are not
     // interrupted: it is called right after them.
     std::function<void()> interrupt = {};
+    HostLookup lookup = {};
+    // Use the shared port, if there is one and the node is in its owner's cluster. Never set it for
+    // a sandbox, whose nodes have the names of the live ones.
+    bool through_port = false;
 };
 
 class NodeConnection {
@@ -58,22 +62,18 @@ public:
     Term call(const std::string& module, const std::string& function, std::vector<Term> arguments,
               std::chrono::milliseconds timeout);
 
-    void send(const Term& pid, const Term& message, Clock::time_point deadline);
+    // `to` is a pid or a registered name.
+    void send(const Term& to, const Term& message, Clock::time_point deadline);
 
     // The next message to us; as Channel::receive(). `closed` also when a process of the node sends
     // us an exit signal. What is sent to a name is not for us, who have only a pid: it is dropped.
     Channel::Received receive(Clock::time_point deadline);
 
 private:
-    // libei knows the descriptor too, so it has to close it.
-    struct Socket {
-        int fd = -1;
-        ~Socket();
-    };
-
-    void connect(const NodeOptions& options, bool long_names, const std::string& host,
-                 Endpoint endpoint, Clock::time_point deadline);
-    void send_control(const Term& control, const Term& message, Clock::time_point deadline);
+    bool connect_through_port(Clock::time_point deadline);
+    // Returns the descriptor that carries the distribution protocol.
+    int connect(const NodeOptions& options, const std::string& host, const Endpoint& endpoint,
+                Clock::time_point deadline);
     std::optional<Channel::Received> read_frame(std::string_view frame);
     Channel::Received receive_from_node(Clock::time_point deadline);
     void keep(Term message);
@@ -83,8 +83,10 @@ private:
 
     std::string node_;
     std::function<void()> interrupt_;
-    std::optional<TlsTunnel> tunnel_;  // outlives the socket
-    Socket socket_;
+    // One of these three is in use.
+    std::unique_ptr<Channel> port_;
+    std::optional<TlsTunnel> tunnel_;
+    TcpSocket socket_;
     Term self_;
     std::optional<Frames> frames_;
     std::deque<Term> early_;  // messages that came while rpc() waited for its answer

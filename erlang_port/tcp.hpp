@@ -2,8 +2,8 @@
 #pragma once
 
 #include "erlang_port/channel.hpp"
-
-#include <netinet/in.h>
+#include "erlang_port/hosts.hpp"
+#include "sidecar/base/descriptor.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -12,7 +12,7 @@ namespace erlang {
 
 // Where something listens.
 struct Endpoint {
-    in_addr address{};
+    Addresses addresses;
     std::uint16_t port = 0;
 };
 
@@ -26,19 +26,23 @@ struct Patience {
 // Its calls return 0 or an errno: ETIMEDOUT when the patience is over.
 class TcpSocket {
 public:
-    TcpSocket();
-    ~TcpSocket();
-    TcpSocket(const TcpSocket&) = delete;
-    TcpSocket& operator=(const TcpSocket&) = delete;
-
     // It does not block.
-    int fd() const noexcept { return fd_; }
-    int connect(const Endpoint& endpoint, const Patience& patience) const;
+    int fd() const noexcept { return socket_.number(); }
+    // Tries the addresses in turn. If all fail, returns the error of the first.
+    int connect(const Endpoint& endpoint, const Patience& patience);
     // Until one of these events of poll() comes.
     int wait(short events, const Patience& patience) const;
 
 private:
-    int fd_;
+    int connect_to(const std::string& address, std::uint16_t port, const Patience& patience);
+
+    hot_backup::Descriptor socket_;
 };
+
+// Whether the address belongs to this machine.
+bool is_local_address(const std::string& address);
+
+// Whether this machine has a route to the address. Sends nothing.
+bool has_route_to(const std::string& address);
 
 }  // namespace erlang

@@ -110,6 +110,7 @@ public:
 
     // Whatever our end was told is carried yet.
     ~Relay() {
+        ::close(plain_end_);
         ::shutdown(far_end_, SHUT_RDWR);
         thread_.join();
         ::close(far_end_);
@@ -143,7 +144,8 @@ private:
         throw Error(ErrorCode::unreachable,
                     "TLS handshake with the node on " + host + " failed: " + cause,
                     "Check that the node uses TLS (`-proto_dist inet_tls`), and that the "
-                    "certificates in its -ssl_dist_optfile are also valid for clients.");
+                    "certificates in its -ssl_dist_optfile or -ssl_dist_opt flags are also valid "
+                    "for clients.");
     }
 
     void shake_hands(const std::string& host, const Patience& patience) {

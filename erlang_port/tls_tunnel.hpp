@@ -31,7 +31,7 @@ public:
     TlsTunnel(const TlsTunnel&) = delete;
     TlsTunnel& operator=(const TlsTunnel&) = delete;
 
-    // Our end, which belongs to the caller.
+    // Our end, which is closed with the tunnel.
     int plain_end() const noexcept;
 
 private:

@@ -1,4 +1,5 @@
 // rabbitmq-hot-backup: the command line, and the port program that the plugin starts.
+#include "erlang_port/shared_port.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/command_line.hpp"
 
@@ -7,6 +8,7 @@
 #include <exception>
 #include <iostream>
 #include <string_view>
+#include <system_error>
 
 namespace hot_backup {
 namespace {
@@ -67,5 +69,11 @@ ExitCode run_command_line(int argc, const char* const* argv) {
 int main(int argc, char** argv) {
     hot_backup::catch_signals();
     hot_backup::interrupt_storage_by(hot_backup::throw_if_interrupted);
-    return hot_backup::run_command_line(argc, argv);
+    try {
+        const erlang::SharedPort port;
+        return hot_backup::run_command_line(argc, argv);
+    } catch (const std::system_error& error) {
+        std::cerr << "error: " << error.what() << '\n';
+        return hot_backup::exit_failed;
+    }
 }

@@ -31,6 +31,7 @@ struct RestoreArguments {
     bool salvage = false;
     bool single_directory = false;
     bool beside_cluster = false;
+    std::vector<std::string> assumed_down = {};
 };
 ExitCode restore_command(const RestoreArguments& arguments, Output& output);
 ExitCode restore_into_command(const RestoreArguments& arguments, Output& output);

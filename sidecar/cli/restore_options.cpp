@@ -114,7 +114,7 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
         "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue: the local node.");
     into->type_name("NODE|URL")->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
-    into->excludes("--beside-cluster")->excludes("--single-directory");
+    into->excludes("--beside-cluster", "--assume-down", "--single-directory");
     const auto with_into = [&](CLI::Option* option) { option->needs(into); };
     // The parser calls this before it checks which options need others.
     const auto take_queues = [&arguments, &restore, into](const std::vector<std::string>& queues) {
@@ -262,6 +262,12 @@ void bind_restore(CLI::App& command, RestoreArguments& arguments) {
     command.add_flag("--single-directory", arguments.single_directory,
                      "Restore everything into --target-dir, even if the node kept quorum queues or "
                      "streams on separate disks.");
+    command
+        .add_option("--assume-down", arguments.assumed_down,
+                    "Restore even if the state of this cluster node cannot be determined, for "
+                    "example because its machine is lost. Can be repeated.")
+        ->type_name("NODE")
+        ->allow_extra_args(false);
     command.add_flag("--beside-cluster", arguments.beside_cluster,
                      "Restore even if other nodes of the cluster are running. A restored node "
                      "that joins them brings back old messages and loses new ones.");
@@ -270,7 +276,8 @@ void bind_restore(CLI::App& command, RestoreArguments& arguments) {
                                        "a test restore under that name first.");
     add_restore_into(command, arguments);
     add_restore_period(command, arguments.period);
-    as_node->type_name("NODE")->excludes("--into", "--salvage", "--part", "--beside-cluster");
+    as_node->type_name("NODE")->excludes("--into", "--salvage", "--part", "--beside-cluster",
+                                         "--assume-down");
 }
 
 void validate_restore(const CLI::App& command, RestoreArguments& arguments) {

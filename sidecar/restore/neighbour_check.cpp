@@ -142,7 +142,8 @@ std::optional<Timestamp> last_restore(const Repository& repository,
 
 NeighbourCheck check_neighbours(const Repository& repository, const std::string& cluster_backup,
                                 const std::vector<NodeToRestore>& nodes,
-                                const NodeCredentials& credentials, bool beside_cluster) {
+                                const NodeCredentials& credentials, bool beside_cluster,
+                                const std::vector<std::string>& assumed_down) {
     const auto others = other_nodes(repository, cluster_backup, nodes);
     if (others.empty()) {
         return {};
@@ -153,6 +154,7 @@ NeighbourCheck check_neighbours(const Repository& repository, const std::string&
     }
     question.cluster_backup = cluster_backup;
     question.restored_before = last_restore(repository, cluster_backup, nodes);
+    question.lookup = host_lookup();
     question.interrupt = throw_if_interrupted;
     try {
         question.tls = tls_options(credentials);
@@ -164,9 +166,9 @@ NeighbourCheck check_neighbours(const Repository& repository, const std::string&
         question.no_cookie = error.what();
     }
     auto neighbours = ask_neighbours({others.begin(), others.end()}, question);
-    const bool member_runs =
-        std::ranges::count(neighbours, Neighbour::State::member, &Neighbour::state) > 0;
-    return {std::move(neighbours), member_runs && !beside_cluster};
+    auto blocking =
+        beside_cluster ? std::vector<Neighbour>() : blocking_neighbours(neighbours, assumed_down);
+    return {std::move(neighbours), std::move(blocking)};
 }
 
 LogEvent restore_event(const std::string& node, const std::string& target) {

@@ -20,7 +20,7 @@ struct NodeToRestore {
 
 struct NeighbourCheck {
     std::vector<Neighbour> neighbours;
-    bool refused = false;  // one of them runs as a member, and `beside_cluster` does not allow that
+    std::vector<Neighbour> blocking;  // those that prevent the restore; none with `beside_cluster`
 };
 
 // Asks the other nodes of the cluster that these were in when they were backed up, or have joined
@@ -28,7 +28,8 @@ struct NeighbourCheck {
 // which they are parts; else empty.
 NeighbourCheck check_neighbours(const Repository& repository, const std::string& cluster_backup,
                                 const std::vector<NodeToRestore>& nodes,
-                                const NodeCredentials& credentials, bool beside_cluster);
+                                const NodeCredentials& credentials, bool beside_cluster,
+                                const std::vector<std::string>& assumed_down);
 
 // The entry in a cluster backup's log from which the next check learns that `node` was restored.
 LogEvent restore_event(const std::string& node, const std::string& target);

@@ -26,7 +26,8 @@ public:
                        .cookie = question.cookie,
                        .tls = question.tls,
                        .timeout = neighbour_timeout,
-                       .interrupt = question.interrupt}) {}
+                       .interrupt = question.interrupt,
+                       .lookup = question.lookup}) {}
 
     bool serves() { return ask("rabbit", "is_running", {}).is_atom("true"); }
 
@@ -125,13 +126,6 @@ State state_of(const std::string& name, const NeighbourQuestion& question) {
                                                                              : State::member;
 }
 
-bool runs(const std::string& node, const NeighbourQuestion& question) {
-    const auto at = node.find('@');
-    const auto host = at == std::string::npos ? std::string() : node.substr(at + 1);
-    return erlang::is_registered(node.substr(0, at), host, erlang::resolve_host(host),
-                                 erlang::Clock::now() + neighbour_timeout, question.interrupt);
-}
-
 // An interrupt is no answer: it is thrown again.
 Neighbour unknown_because(const std::string& node, const Error& error) {
     if (error.code() == ErrorCode::interrupted) {
@@ -153,17 +147,27 @@ Neighbour ask_itself(const std::string& node, const NeighbourQuestion& question)
 }
 
 Neighbour ask(const std::string& node, const NeighbourQuestion& question) {
+    const auto at = node.find('@');
+    const auto host = at == std::string::npos ? std::string() : node.substr(at + 1);
+    erlang::Addresses addresses;
+    const auto is_listed = [&] {
+        return erlang::is_registered(node.substr(0, at), host, addresses,
+                                     erlang::Clock::now() + neighbour_timeout, question.interrupt);
+    };
     try {
-        if (runs(node, question)) {
+        addresses = erlang::resolve_host(host, question.lookup);
+        if (is_listed()) {
             auto neighbour = ask_itself(node, question);
             // The node may have ended meanwhile. A busy epmd also names one that has just ended.
-            if (neighbour.state != State::unknown || runs(node, question)) {
+            if (neighbour.state != State::unknown || is_listed()) {
                 return neighbour;
             }
         }
         return {node, State::down, {}};
     } catch (const Error& error) {
-        return unknown_because(node, error);
+        auto neighbour = unknown_because(node, error);
+        neighbour.is_absent = std::ranges::none_of(addresses, erlang::has_route_to);
+        return neighbour;
     }
 }
 
@@ -194,6 +198,16 @@ std::vector<Neighbour> ask_neighbours(const std::vector<std::string>& nodes,
     for (auto& answer : answers) {
         neighbours.push_back(answer.get());
     }
+    return neighbours;
+}
+
+std::vector<Neighbour> blocking_neighbours(std::vector<Neighbour> neighbours,
+                                           const std::vector<std::string>& assumed_down) {
+    std::erase_if(neighbours, [&](const Neighbour& neighbour) {
+        return neighbour.state == State::unknown
+                   ? neighbour.is_absent || std::ranges::count(assumed_down, neighbour.node) > 0
+                   : neighbour.state != State::member;
+    });
     return neighbours;
 }
 

@@ -24,6 +24,9 @@ struct Neighbour {
     std::string node;
     State state = State::unknown;
     std::string reason;  // of `unknown`
+    // Of `unknown`: the host has no address or no route here, as is usual for a deleted pod or
+    // machine and in an isolated network. A host that is merely silent may be partitioned.
+    bool is_absent = false;
 };
 
 // "down", "unknown", "apart", "restored", "member".
@@ -37,12 +40,17 @@ struct NeighbourQuestion {
     std::string cookie;  // empty: there is none, because of `no_cookie`
     std::string no_cookie;
     std::optional<erlang::TlsOptions> tls;  // none: they talk plainly
+    erlang::HostLookup lookup;
     std::function<void()> interrupt;  // called often, by several threads; throws to end the wait
 };
 
 // All at the same time, in some seconds; the result is in their order.
 std::vector<Neighbour> ask_neighbours(const std::vector<std::string>& nodes,
                                       const NeighbourQuestion& question);
+
+// Those that run as members, or may do so. `assumed_down` applies only to nodes of unknown state.
+std::vector<Neighbour> blocking_neighbours(std::vector<Neighbour> neighbours,
+                                           const std::vector<std::string>& assumed_down);
 
 // The nodes that a file of RabbitMQ lists, `cluster_nodes.config` in a data directory.
 std::vector<std::string> nodes_in(std::string_view erlang_text);

@@ -1,22 +1,21 @@
 #include "sidecar/restore/start_steps.hpp"
 
-#include "erlang_port/epmd.hpp"
+#include "erlang_port/tcp.hpp"
 #include "sidecar/base/name_services.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/broker/node_access.hpp"
 #include "sidecar/rabbitmq/node_name.hpp"
 #include "sidecar/restore/startup_check.hpp"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
 #include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <fstream>
 #include <map>
-#include <memory>
 
 namespace hot_backup {
 namespace {
@@ -36,31 +35,12 @@ std::string this_host() {
 
 // Whether the name leads to this machine, so that the node can listen under it.
 bool leads_here(const std::string& host) {
-    in_addr address{};
     try {
-        address = erlang::resolve_host(host);
+        return std::ranges::any_of(erlang::resolve_host(host, host_lookup()),
+                                   erlang::is_local_address);
     } catch (const Error&) {
         return false;
     }
-    constexpr std::uint32_t loopback = 127;
-    if (ntohl(address.s_addr) >> 24 == loopback) {
-        return true;
-    }
-    ifaddrs* list = nullptr;
-    if (::getifaddrs(&list) != 0) {
-        return true;  // nobody can tell
-    }
-    const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> owner(list, ::freeifaddrs);
-    for (const auto* one = list; one != nullptr; one = one->ifa_next) {
-        if (one->ifa_addr != nullptr && one->ifa_addr->sa_family == AF_INET) {
-            // NOLINTNEXTLINE: this cast is how the socket interface is meant to be used.
-            const auto* own = reinterpret_cast<const sockaddr_in*>(one->ifa_addr);
-            if (own->sin_addr.s_addr == address.s_addr) {
-                return true;
-            }
-        }
-    }
-    return false;
 }
 
 // The node that RabbitMQ's service starts on this machine, by the file that it reads first. What a

@@ -23,7 +23,7 @@ using hot_backup::ErrorCode;
 
 namespace {
 
-const in_addr loopback{htonl(INADDR_LOOPBACK)};
+const erlang::Addresses loopback{"127.0.0.1"};
 
 // Takes connections on the port that ERL_EPMD_PORT names, and never says a word.
 class SilentEpmd {
@@ -32,7 +32,7 @@ public:
         sockaddr_in address{};
         address.sin_family = AF_INET;
         address.sin_port = htons(port_.number());
-        address.sin_addr = loopback;
+        address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
         REQUIRE(::bind(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0);
         REQUIRE(::listen(fd_, 10) == 0);
         ::setenv("ERL_EPMD_PORT", std::to_string(port_.number()).c_str(), 1);

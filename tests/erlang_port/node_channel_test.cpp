@@ -284,8 +284,7 @@ TEST_CASE("what stands between us and a node is told") {
     SECTION("an unknown host") {
         const auto error = connect_error({.node = "rabbit@no-such-host.invalid", .cookie = "c"});
         CHECK(error.code() == ErrorCode::unreachable);
-        CHECK_THAT(error.what(),
-                   Catch::Contains("cannot resolve host no-such-host.invalid to an IPv4 address"));
+        CHECK_THAT(error.what(), Catch::Contains("cannot resolve host no-such-host.invalid: "));
     }
     SECTION("no such node, others are named") {
         const auto other = node().name().substr(0, node().name().find('@'));

@@ -94,7 +94,7 @@ TEST_CASE("a node that talks TLS answers, however long question and answer are")
 
 TEST_CASE("what stands in the way of TLS is said") {
     auto options = node().connect();
-    CHECK_THAT(error_of(options), Catch::Contains("rejected the connection"));
+    CHECK_THAT(error_of(options), Catch::Contains("rejected the connection: it requires TLS"));
 
     SECTION("a certificate of an unknown authority") {
         const Certificates others;

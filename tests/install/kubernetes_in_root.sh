@@ -47,6 +47,8 @@ furnish() {  # POD COOKIE
 running=
 create_cluster() {
     cookie=$(cat /proc/sys/kernel/random/uuid)
+    secrets=$(jq --arg cookie "$cookie" '.["hot-erlang-cookie"] = {".erlang.cookie": $cookie}' /run/secrets.json)
+    printf %s "$secrets" > /run/secrets.json
     for pod in $pods; do
         furnish "$pod" "$cookie"
         initialize "$pod"

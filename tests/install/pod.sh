@@ -42,7 +42,8 @@ mount -o remount,ro,bind /
 mount -o remount,ro,bind /tmp
 
 eval "$(of_container '(.envFrom[]? | $secrets[0][.secretRef.name] | to_entries[] | {name: .key, value}), .env[]? |
-    @sh "export \(.name)=\(.value // {"metadata.name": $pod, "metadata.namespace": "shop"}[.valueFrom.fieldRef.fieldPath])"')"
+    @sh "export \(.name)=\(.value // (.valueFrom.secretKeyRef | values | $secrets[0][.name][.key]) //
+        {"metadata.name": $pod, "metadata.namespace": "shop"}[.valueFrom.fieldRef.fieldPath])"')"
 [ $# -gt 0 ] || eval "set -- $(of_container '.command // [] | @sh')"
 [ $# -gt 0 ] || set -- rabbitmq-server
 exec setpriv --reuid=999 --regid=999 --groups=0 --inh-caps=-all --bounding-set=-all --no-new-privs --pdeathsig=KILL \

@@ -24,7 +24,7 @@ add_hot_backup_test(restore.restore
         sync_test.cpp
     LIBRARIES restore_test_support message_store_double)
 
-add_hot_backup_test(restore.neighbours LABEL unit SOURCES neighbours_test.cpp LIBRARIES hot_backup_backup)
+add_hot_backup_test(restore.neighbours LABEL unit SOURCES distribution_test.cpp neighbours_test.cpp LIBRARIES hot_backup_backup)
 
 add_hot_backup_test(restore.recovery_plan LABEL unit SOURCES recovery_plan_test.cpp LIBRARIES hot_backup_transfer)
 

@@ -82,10 +82,12 @@ TEST_CASE("one node is not restored beside its cluster, and an empty one takes i
 
     // Without the cookie nobody can tell what the others are.
     const auto blind = restore(lost, repository, part, {{"HOME", files / "absent"}});
-    CHECK(states(blind) == Arguments{"unknown", "unknown"});
+    CHECK_THAT(check_one_error(blind, 1), Catch::Contains("cannot determine whether"));
+    CHECK_THAT(std::string(blind.line("error").at("hint")),
+               Catch::Contains("--assume-down " + first.node()));
     const auto for_people = run_cli(
         {"restore", "latest", "--part", lost.node(), "--target-dir", files / "node", "--repository",
-         repository},
+         repository, "--assume-down", first.node(), "--assume-down", cluster.at(1).node()},
         {.environment = {{"HOME", files / "absent"},
                          {"ERL_EPMD_PORT", lost.client_environment().at("ERL_EPMD_PORT")}}});
     CHECK(for_people.exit_code == 0);

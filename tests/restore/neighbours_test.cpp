@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-const in_addr loopback{htonl(INADDR_LOOPBACK)};
+const erlang::Addresses loopback{"127.0.0.1"};
 
 // A name in epmd, for as long as this lives. Nothing listens on its port.
 class Registration {
@@ -59,6 +59,7 @@ TEST_CASE("nobody can tell what a node does that epmd knows and that does not an
     const auto found = ask_neighbours({"a@localhost", "b@localhost"}, question);
     CHECK(to_string(found.at(0).state) == "down");
     CHECK(to_string(found.at(1).state) == "unknown");
+    CHECK(blocking_neighbours(found, {}).size() == 1);
     CHECK_THAT(found.at(1).reason, Catch::Contains("cannot connect to the node b@localhost"));
 }
 

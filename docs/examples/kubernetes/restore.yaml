@@ -42,6 +42,10 @@ spec:
                     valueFrom:
                       fieldRef:
                         fieldPath: metadata.namespace
+                  # To check that pods which are already running were restored from the same backup.
+                  - name: RABBITMQ_ERLANG_COOKIE
+                    valueFrom:
+                      secretKeyRef: {name: hot-erlang-cookie, key: .erlang.cookie}
                   # All pods must restore the same backup. Set an ID if a backup may be created meanwhile,
                   # or if the cluster has run with other data since, which makes latest ambiguous.
                   - name: BACKUP

@@ -61,9 +61,7 @@ cancel(Task) ->
 -spec runs(pid(), OsPid :: term()) -> boolean().
 %% Whether this is the process ID of the task's program.
 runs(Task, OsPid) ->
-    lists:member({os_pid, OsPid}, [erlang:port_info(Port, os_pid)
-                                   || {links, Links} <- [process_info(Task, links)],
-                                      Port <- Links, is_port(Port)]).
+    lists:member(OsPid, rabbit_hot_backup_shared_port:os_pids(Task)).
 
 %% ------------------------------------------------------------------
 

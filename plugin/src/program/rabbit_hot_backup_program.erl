@@ -1,4 +1,4 @@
-%% Runs the program once, for something that it does without the node: listing, verifying, deleting,
+%% Runs the program once, for one command: listing, verifying, deleting,
 %% restoring. What it can do, and what it prints with `--json`, is in docs/json.md.
 %%
 %% A program belongs to the process that started it and ends with it. What it prints is bounded:
@@ -19,6 +19,7 @@
 %% A line that the program printed: `message_type` says what it is.
 
 -record(program, {port :: port(),
+                  relay :: pid(),
                   watch :: reference(),
                   process :: rabbit_hot_backup_os_process:os_process(),
                   line = [] :: iodata(),
@@ -31,9 +32,10 @@
 %% The longest line, and all of a run that is kept, in bytes. `show` of a node with tens of
 %% thousands of queues prints some megabytes in a line.
 -define(LONGEST_LINE, 64 * 1024 * 1024).
--define(LINE_PIECE, 64 * 1024).
 %% How long a killed program may take to be gone.
 -define(DEATH, 5000).
+%% The exit status after SIGKILL.
+-define(KILLED, 137).
 
 -spec check_id(Backup :: binary()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% Whether this may be a backup's ID, `latest`, or the beginning of an ID. Anything else must not
@@ -143,47 +145,47 @@ exited(Code) ->
 
 -spec start([iodata()]) -> {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
 start(Arguments) ->
-    open(Arguments ++ ["--json"], {line, ?LINE_PIECE}).
+    open(Arguments ++ ["--json"], lines).
 
 -spec start_for_bytes([iodata()]) ->
           {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
 %% One whose output is no lines, read with receive_bytes/2.
 start_for_bytes(Arguments) ->
-    open(Arguments, stream).
+    open(Arguments, bytes).
 
--spec open([iodata()], stream | {line, pos_integer()}) ->
+-spec open([iodata()], lines | bytes) ->
           {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
 open(Arguments, How) ->
     Executable = rabbit_hot_backup_settings:executable(),
     Settings = [{args, [unicode:characters_to_binary(Argument) || Argument <- Arguments]},
-                How, binary, exit_status, use_stdio, hide, {cd, "/"},
-                {env, [{"RABBITMQ_ERLANG_COOKIE", atom_to_list(erlang:get_cookie())}
+                use_stdio, hide, {cd, "/"},
+                {env, [{"RABBITMQ_ERLANG_COOKIE", atom_to_list(erlang:get_cookie())},
+                       {"HOT_BACKUP_PORT_NODE", atom_to_list(node())}
                        | rabbit_hot_backup_settings:environment()
                        ++ rabbit_hot_backup_store:variables()
                        ++ rabbit_hot_backup_store:copy_variables()
                        ++ rabbit_hot_backup_compat:variables()]}],
-    try open_port({spawn_executable, Executable}, Settings) of
-        Port -> watched(Port, rabbit_hot_backup_os_process:of_port(Port))
-    catch
-        error:Reason -> {error, rabbit_hot_backup_carrier:cannot_start(Executable, Reason)}
+    case rabbit_hot_backup_shared_port:open(Executable, Settings, How) of
+        {ok, Relay, Port, Process} -> watched(Relay, Port, Process);
+        {error, Reason} -> {error, rabbit_hot_backup_carrier:cannot_start(Executable, Reason)}
     end.
 
--spec watched(port(), rabbit_hot_backup_os_process:os_process()) ->
+-spec watched(pid(), port(), rabbit_hot_backup_os_process:os_process()) ->
           {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
-watched(Port, Process) ->
+watched(Relay, Port, Process) ->
     case rabbit_hot_backup_programs:watch(Process) of
         {ok, Watch} ->
-            {ok, #program{port = Port, watch = Watch, process = Process}};
+            {ok, #program{port = Port, relay = Relay, watch = Watch, process = Process}};
         stopping ->
-            end_at_once(Port, Process),
+            end_at_once(Relay, Port, Process),
             {error, rabbit_hot_backup_protocol:error(cancelled, "the plugin is being stopped")}
     end.
 
--spec end_at_once(port(), rabbit_hot_backup_os_process:os_process()) -> ok.
-end_at_once(Port, Process) ->
+-spec end_at_once(pid(), port(), rabbit_hot_backup_os_process:os_process()) -> ok.
+end_at_once(Relay, Port, Process) ->
     rabbit_hot_backup_os_process:kill(Process),
     _ = rabbit_hot_backup_os_process:wait(Process, ?DEATH),
-    rabbit_hot_backup_os_process:close_port(Port).
+    rabbit_hot_backup_shared_port:close(Relay, Port).
 
 -spec received(term(), program()) ->
           {printed, object(), program()} | {more, program()}
@@ -213,9 +215,10 @@ received({Port, {data, {eol, Piece}}},
 received({Port, {exit_status, Code}}, #program{port = Port, watch = Watch}) ->
     ok = rabbit_hot_backup_programs:forget(Watch),
     {exited, Code};
-received({'EXIT', Port, epipe}, #program{port = Port}) ->
-    {broken, rabbit_hot_backup_protocol:error(failed, "the backup process exited before it received "
-                                                      "the request")};
+received({Port, broken}, #program{port = Port}) ->
+    {broken, rabbit_hot_backup_protocol:error(
+               failed, "the connection to the backup process was lost", [],
+               "See the output of the broker's service for its last messages.")};
 received(_, _) ->
     ignored.
 
@@ -240,10 +243,13 @@ send(#program{port = Port}, Bytes) ->
 -spec receive_bytes(program(), Milliseconds :: non_neg_integer()) ->
           {bytes, binary()} | {exited, Code :: non_neg_integer()} | timeout.
 %% Waits for what it prints next. Only its owner may.
-receive_bytes(#program{port = Port, watch = Watch}, Milliseconds) ->
+receive_bytes(#program{port = Port, watch = Watch} = Program, Milliseconds) ->
     receive
         {Port, {data, Bytes}} ->
             {bytes, Bytes};
+        {Port, broken} ->
+            ok = kill(Program),
+            {exited, ?KILLED};
         {Port, {exit_status, Code}} ->
             ok = rabbit_hot_backup_programs:forget(Watch),
             {exited, Code}
@@ -295,6 +301,6 @@ leave(#program{process = Process} = Program, Milliseconds) ->
 
 -spec kill(program()) -> ok.
 %% Ends it at once. No message of it comes any more.
-kill(#program{port = Port, watch = Watch, process = Process}) ->
-    ok = end_at_once(Port, Process),
+kill(#program{port = Port, relay = Relay, watch = Watch, process = Process}) ->
+    ok = end_at_once(Relay, Port, Process),
     rabbit_hot_backup_programs:forget(Watch).

@@ -1,5 +1,6 @@
 #include "sidecar/cli/restore/neighbour_output.hpp"
 
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 
 namespace hot_backup {
@@ -36,17 +37,34 @@ std::vector<std::string> names_of(const std::vector<Neighbour>& neighbours,
             "first. --beside-cluster overrides this check.");
 }
 
-void warn(const std::vector<Neighbour>& neighbours, Output& output) {
+std::string describe_unknown_nodes(const std::vector<Neighbour>& neighbours) {
     std::vector<std::string> unknown;
     for (const auto& neighbour : neighbours) {
         if (neighbour.state == Neighbour::State::unknown) {
             unknown.push_back(printable(neighbour.node) + " (" + printable(neighbour.reason) + ")");
         }
     }
-    if (!unknown.empty()) {
+    return "cannot determine whether these cluster nodes are still running: " +
+           joined(unknown, "; ");
+}
+
+[[noreturn]] void refuse_unknown_nodes(const std::vector<Neighbour>& unknown) {
+    std::vector<std::string> options;
+    for (const auto& neighbour : unknown) {
+        options.push_back("--assume-down " + printable(shell_word(neighbour.node)));
+    }
+    throw Error(ErrorCode::failed, describe_unknown_nodes(unknown),
+                "A restored node that joins running members brings back deleted messages and loses "
+                "newly confirmed ones. If these nodes are lost or stopped, add `" +
+                    joined(options, " ") +
+                    "`. Otherwise check the network, and specify the cluster's cookie with "
+                    "--cookie-file and its TLS settings with --tls.");
+}
+
+void warn(const std::vector<Neighbour>& neighbours, Output& output) {
+    if (!names_of(neighbours, Neighbour::State::unknown).empty()) {
         output.warning(
-            "cannot determine whether these cluster nodes are still running: " +
-            joined(unknown, "; ") +
+            describe_unknown_nodes(neighbours) +
             ". Check them with `rabbitmqctl cluster_status`, or specify the cluster's cookie with "
             "--cookie-file. If one is running, do not start the restored node: it would bring back "
             "old messages and lose new ones. See docs/restore.md, \"One node of a cluster is "
@@ -65,8 +83,11 @@ void warn(const std::vector<Neighbour>& neighbours, Output& output) {
 
 void report_neighbours(const NeighbourCheck& check, const std::vector<NodeToRestore>& nodes,
                        Output& output) {
-    if (check.refused) {
-        refuse(names_of(check.neighbours, Neighbour::State::member), nodes);
+    if (const auto members = names_of(check.blocking, Neighbour::State::member); !members.empty()) {
+        refuse(members, nodes);
+    }
+    if (!check.blocking.empty()) {
+        refuse_unknown_nodes(check.blocking);
     }
     warn(check.neighbours, output);
 }

@@ -81,7 +81,7 @@ std::vector<Neighbour> checked_neighbours(const Repository& repository, const st
                                           const std::vector<NodeToRestore>& nodes,
                                           const RestoreArguments& arguments, Output& output) {
     const auto check = check_neighbours(repository, cluster, nodes, arguments.target.credentials,
-                                        arguments.beside_cluster);
+                                        arguments.beside_cluster, arguments.assumed_down);
     report_neighbours(check, nodes, output);
     return check.neighbours;
 }
