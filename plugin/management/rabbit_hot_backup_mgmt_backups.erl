@@ -2,7 +2,7 @@
 -module(rabbit_hot_backup_mgmt_backups).
 
 -export([methods/1, answer/3]).
--export([find/3, backups/2, page/2]).
+-export([find/3, find_in_cluster/2, backups/2, page/2]).
 
 -type name() :: backups | timeline | backup | queues | files | configuration | log | findings | definitions
               | protection | messages.
@@ -37,6 +37,11 @@ answer(post, backups, #{actor := Actor, body := Body}) ->
               rabbit_hot_backup:start_backup(Options#{actor => Actor}));
         {error, Error} ->
             {error, Error}
+    end;
+answer(post, messages, #{bindings := #{id := Id}, query := Query} = Request) ->
+    case find_in_cluster(Id, Query) of
+        {ok, Backup} -> of_one(post, messages, Backup, Request);
+        {error, Error} -> {error, Error}
     end;
 answer(Method, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
     Purpose = case Method =:= put orelse Method =:= delete of
@@ -216,6 +221,29 @@ find(Place, <<"latest">>, Query, Purpose) ->
     end;
 find(Place, Id, _, _) ->
     rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> known(Id, Listing) end).
+
+-spec find_in_cluster(Id :: binary(), [{binary(), binary() | true}]) ->
+          {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
+%% If this node's repository has no such backup, a cluster backup that the other nodes have.
+find_in_cluster(Id, Query) ->
+    case {find(repository, Id, Query), nodes(), rabbit_hot_backup_program:check_id(Id)} of
+        {{error, #{code := not_found}} = Absent, [_ | _], ok} ->
+            Selector = case {Id, moment(rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>))} of
+                           {<<"latest">>, {ok, Seconds}} ->
+                               %% The program rejects a time in the future.
+                               Time = min(round(Seconds * 1000), os:system_time(millisecond)),
+                               ["--at=", calendar:system_time_to_rfc3339(Time, [{unit, millisecond}, {offset, "Z"}])];
+                           _ -> Id
+                       end,
+            %% A backup that is listed here was passed over on purpose.
+            case [Other || Other <- rabbit_hot_backup_contents:resolve(Selector),
+                           find(repository, Other, []) =/= {ok, Other}] of
+                [Backup] when Id =:= Backup; Id =:= <<"latest">> -> {ok, Backup};
+                _ -> Absent
+            end;
+        {Found, _, _} ->
+            Found
+    end.
 
 -spec eligible(read | change, Backups) -> Backups when Backups :: [rabbit_hot_backup_program:object()].
 eligible(change, Backups) ->

@@ -24,7 +24,11 @@ answer(Method, job, #{bindings := #{job := Text}} = Request) ->
         {error, Error} -> {error, Error}
     end;
 answer(post, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
-    case rabbit_hot_backup_mgmt_backups:find(repository, Id, Query) of
+    Found = case Name of
+                verification -> rabbit_hot_backup_mgmt_backups:find(repository, Id, Query);
+                _ -> rabbit_hot_backup_mgmt_backups:find_in_cluster(Id, Query)
+            end,
+    case Found of
         {ok, Backup} -> of_backup(Name, Backup, Request);
         {error, Error} -> {error, Error}
     end.

@@ -72,8 +72,13 @@ std::unique_ptr<RelaySession> connect_to_owner(const Path& path, const NodeArgum
                                                const std::set<std::string>& owners,
                                                Output& output) {
     for (const auto& node : owners.empty() ? std::set{named.name, default_node()} : owners) {
+        bool owner_runs = false;
         try {
             auto access = local_node_access(named.credentials, node);
+            owner_runs = access && !owners.empty();
+            if (owner_runs) {
+                access->timeout = erlang::NodeOptions().timeout;  // worth waiting for
+            }
             if (!access && (node == default_node() || (node == named.name && !owners.empty()))) {
                 access = node_access(named.credentials, node);  // its host name is an alias
             }
@@ -88,7 +93,9 @@ std::unique_ptr<RelaySession> connect_to_owner(const Path& path, const NodeArgum
             output.detail("the other nodes are not read: " + node + " uses another repository");
         } catch (const Error& error) {
             throw_if_interrupted();
-            output.detail("cannot read the other nodes through " + node + ": " + error.what());
+            const auto text =
+                printable("cannot read the other nodes through " + node + ": " + error.what());
+            owner_runs ? output.warning(text) : output.detail(text);
         }
     }
     return nullptr;

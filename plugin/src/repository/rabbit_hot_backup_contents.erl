@@ -2,7 +2,7 @@
 %% that has it. A part in no repository of this node is looked into by the node whose part it is.
 -module(rabbit_hot_backup_contents).
 
--export([show/1, list/4, definitions/1, unverified/1]).
+-export([resolve/1, show/1, list/4, definitions/1, unverified/1]).
 
 %% For the other nodes.
 -export([verdict/1]).
@@ -17,6 +17,15 @@
 
 %% How long another node may take, in milliseconds.
 -define(PATIENCE, 60000).
+
+-spec resolve(Selector :: iodata()) -> [Backup :: binary()].
+%% The backup, if any, that the program selects by an ID, `latest` or `--at=TIME`. It also searches
+%% the repositories of the other nodes.
+resolve(Selector) ->
+    Arguments = ["show", Selector, "--list=log", "--repository", rabbit_hot_backup_settings:repository()],
+    Result = rabbit_hot_backup_read_limiter:pass(fun() -> rabbit_hot_backup_program:run(Arguments, ?PATIENCE) end),
+    [Backup || {ok, Objects} <- [Result],
+               #{<<"message_type">> := <<"summary">>, <<"backup">> := Backup} <- Objects].
 
 -spec show(Backup :: binary()) -> {ok, object()} | {error, rabbit_hot_backup_protocol:error()}.
 %% What `show` prints of it, without what may be long. The parts are where they are for this node.

@@ -25,7 +25,8 @@ void add_part_to_set(BackupSet& whole, const std::vector<Repository>& repositori
     const auto what = "the part of " + part.node + " in cluster backup " + whole.id;
     Error reason(ErrorCode::not_found, what + " is not in this repository",
                  "It was created in " + part.path + " on host " + part.host +
-                     ". Mount or copy that repository here, and specify it with --with.");
+                     ". Mount or copy that repository here, and specify it with --with. If that "
+                     "node is running, run the command as root on any member instead.");
     for (const auto& repository : repositories) {
         bool expected = repository.id() == part.repository;
         try {

@@ -1,0 +1,113 @@
+// With a repository on each node, any node reads the other parts through their nodes.
+#include "tests/harness/amqp_client.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/management/split_backup.hpp"
+
+#include <algorithm>
+#include <csignal>
+
+namespace other_parts_cases {
+
+using namespace management_tests;
+using Catch::Contains;
+
+// The latest backup has classic queues on node b. Commands run on node a.
+struct RemoteQueue : SplitBackup {
+    RemoteQueue() {
+        harness::AmqpClient client(b.amqp_port());
+        client.declare_queue("relayed");
+        client.publish("", "relayed", "from afar");
+        client.declare_queue("relayed.slow");
+        client.publish("", "relayed.slow", std::string(300'000, 'x'));
+        id = make_backup(api_a);
+        wait_until_idle(api_b);
+        client.delete_queue("relayed");
+        client.delete_queue("relayed.slow");
+    }
+
+    harness::ProcessOptions options() const {
+        auto environment = a.client_environment();
+        environment["RABBITMQ_NODENAME"] = a.node();
+        environment["RABBITMQ_ERLANG_COOKIE"] = a.cookie();
+        return {environment};
+    }
+    bool has_remote_mark(const std::string& text) const {
+        return std::ranges::any_of(
+            std::filesystem::directory_iterator(files / "b" / "marks"), [&](const auto& mark) {
+                return mark.path().filename().native().find(text) != std::string::npos;
+            });
+    }
+    harness::CliResult run(const std::vector<std::string>& arguments, int status = 0) const {
+        auto result = harness::run_cli(arguments, options());
+        INFO(arguments.front() << ": " << result.output << result.error_output);
+        CHECK(result.exit_code == status);
+        return result;
+    }
+    void check_restore(const std::string& backup) const {
+        const auto job =
+            run_job(api_a, "/backups/" + backup + "/restore", {{"queues", {"//relayed"}}});
+        INFO(job.dump());
+        CHECK(job.at("state") == "done");
+        harness::AmqpClient(a.amqp_port()).delete_queue("relayed");
+    }
+};
+
+TEST_CASE_METHOD(RemoteQueue, "other parts: commands and the API read them without --with") {
+    const auto messages = run({"messages", "latest", "--queue", "relayed"});
+    CHECK_THAT(messages.output, Contains("from afar"));
+    CHECK_THAT(messages.error_output, !Contains("WARNING"));
+    CHECK_THAT(run({"search", "afar", "--queue", "relayed"}).output, Contains("1 message found"));
+    CHECK(run({"show", id, "--part", b.node(), "--json"}).line("summary")["node"] == b.node());
+    check_restore(id);
+    CHECK_FALSE(has_remote_mark("pin_"));
+
+    std::filesystem::copy(files / "a", files / "copy", std::filesystem::copy_options::recursive);
+    run({"show", id, "--part", b.node(), "-r", files / "copy"}, 10);
+
+    b.eval("supervisor:terminate_child(rabbit_hot_backup_sup, rabbit_hot_backup_relay).");
+    CHECK_THAT(run({"show", id}).error_output, Contains(b.node() + ": its plugin is not running"));
+    b.eval("supervisor:restart_child(rabbit_hot_backup_sup, rabbit_hot_backup_relay).");
+}
+
+TEST_CASE_METHOD(RemoteQueue,
+                 "other parts: a node that has lost its repository finds the backups") {
+    std::filesystem::rename(files / "a", files / "lost");
+    CHECK_THAT(run({"messages", "--queue", "relayed"}).output, Contains("from afar"));
+    CHECK_THAT(run({"definitions", id}).output, Contains("relayed"));
+    CHECK_THAT(run({"history", "--queue", "relayed"}).output, Contains(id));
+    run({"diff", id, "latest"});
+    run({"show", "1999"}, 10);
+    call(api_a, "POST", "/backups/1999/restore", 404, {{"all", true}});
+    call(api_a, "POST", "/backups/latest/messages?at=2099-01-01T00:00:00Z", 200,
+         {{"queue", "//relayed"}});
+    check_restore("latest");
+    CHECK_FALSE(std::filesystem::exists(files / "a"));
+}
+
+TEST_CASE_METHOD(RemoteQueue,
+                 "other parts: an unfinished restore pins them until it is discarded") {
+    const auto journal = files / "journal";
+    {
+        harness::Process restore(harness::cli_path(),
+                                 {"restore", id, "--queue", "relayed", "--queue", "relayed.slow",
+                                  "--rate-limit", "1000", "--journal", journal},
+                                 options());
+        harness::wait_for("a restored message", std::chrono::minutes(1), [&] {
+            return a.eval(
+                        "case rabbit_amqqueue:lookup(rabbit_misc:r(<<$/>>, queue, "
+                        "<<\"relayed\">>)) of "
+                        "{ok, Q} -> element(2, rabbit_amqqueue:stat(Q)); _ -> 0 end.")
+                       .as_unsigned()
+                       .value_or(0) > 0;
+        });
+        restore.signal(SIGKILL);
+        harness::wait_for("its end", std::chrono::minutes(1), [&] { return !restore.running(); });
+    }
+    CHECK(on("b", {"delete", id}).exit_code == 13);
+    run({"journals", "--discard", journal});
+    CHECK_FALSE(has_remote_mark("pin_"));
+    harness::AmqpClient(a.amqp_port()).delete_queue("relayed");
+    harness::AmqpClient(a.amqp_port()).delete_queue("relayed.slow");
+}
+
+}  // namespace other_parts_cases
