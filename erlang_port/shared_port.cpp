@@ -147,6 +147,8 @@ public:
                 break;
             }
         }
+        // The broker may have been killed, and then nothing else would end the command.
+        ::kill(::getpid(), SIGTERM);
         ::shutdown(input_.command.number(), SHUT_RDWR);
         const std::lock_guard lock(mutex_);
         ended_ = true;
