@@ -343,6 +343,16 @@ void AmqpClient::purge_queue(const std::string& name) {
     call(AMQP_QUEUE_PURGE_METHOD, &request, AMQP_QUEUE_PURGE_OK_METHOD);
 }
 
+std::uint32_t AmqpClient::queue_length(const std::string& name) {
+    amqp_connection_state_t state = connection_->state;
+    const auto* declared = amqp_queue_declare(state, channel, amqp_cstring_bytes(name.c_str()), 1,
+                                              0, 0, 0, amqp_empty_table);
+    check(amqp_get_rpc_reply(state), "queue.declare");
+    const std::uint32_t length = declared->message_count;
+    amqp_maybe_release_buffers(state);
+    return length;
+}
+
 void AmqpClient::delete_exchange(const std::string& name) {
     amqp_exchange_delete_t request{};
     request.exchange = bytes_of(name);

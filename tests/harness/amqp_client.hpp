@@ -118,6 +118,8 @@ public:
                        const std::string& routing_key, const AmqpTable& arguments = {});
     void delete_queue(const std::string& name);
     void purge_queue(const std::string& name);
+    // Its ready messages, by a passive declaration.
+    std::uint32_t queue_length(const std::string& name);
     void delete_exchange(const std::string& name);
 
     // How long the broker may take to answer or confirm: two minutes at first. Then Error is

@@ -249,6 +249,10 @@ void Broker::kill9() {
     process_->wait(60s);
 }
 
+void Broker::power_off() {
+    process_.reset();
+}
+
 const std::filesystem::path& Broker::engine() const {
     return options_.engine.empty() ? cli_path() : options_.engine;
 }
@@ -310,6 +314,12 @@ Result Broker::tool(const std::string& name, const std::vector<std::string>& arg
     environment.merge(node_environment());
     return run(home_ / "sbin" / name, all, {environment, files_.path(), {}, options_.launcher},
                timeout);
+}
+
+Result Broker::shell(const std::string& line, std::chrono::milliseconds timeout) const {
+    return run("sh",
+               {"-c", "PATH=$1:$2:$PATH; " + line, "sh", cli_path().parent_path(), home_ / "sbin"},
+               {node_environment(), files_.path(), {}, options_.launcher}, timeout);
 }
 
 std::string Broker::command(const std::string& name, const std::vector<std::string>& arguments,

@@ -55,6 +55,8 @@ struct BrokerOptions {
     // Where it runs in place of this machine, with long names; it outlives the broker. Not together
     // with a launcher.
     const NetworkHost* host = nullptr;
+    // The plugin's repository, such as a bucket. Empty: a directory of the node's own.
+    std::filesystem::path repository = {};
 };
 
 class Broker {
@@ -66,6 +68,8 @@ public:
     void stop();
     // Ends the node as a power cut would, but for the page cache.
     void kill9();
+    // Also kills the programs that it has started, which would otherwise clean up.
+    void power_off();
     // After stop() or kill9(): on the same data, ports and name.
     void start();
     // Returns once it serves. Throws Error with the end of its log when it does not.
@@ -85,7 +89,9 @@ public:
     std::filesystem::path data_directory() const { return data_ / node_; }
     // Where backups go that the node asks for; it is the default repository in the plugin's
     // settings.
-    std::filesystem::path repository() const { return files_ / "repository"; }
+    std::filesystem::path repository() const {
+        return options_.repository.empty() ? files_ / "repository" : options_.repository;
+    }
 
     // Of its server.
     hot_backup::RabbitmqVersion version() const noexcept { return version_; }
@@ -112,6 +118,9 @@ public:
     Result tool(const std::string& name, const std::vector<std::string>& arguments,
                 Environment environment = {},
                 std::chrono::milliseconds timeout = std::chrono::minutes(2)) const;
+    // Runs a command line as on the node's machine: RabbitMQ's commands and this build's program
+    // are in PATH, and find the node and its configuration without options.
+    Result shell(const std::string& line, std::chrono::milliseconds timeout) const;
 
     // What a client on this machine needs around it to find the node: its epmd and a HOME with the
     // cookie.

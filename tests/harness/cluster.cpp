@@ -25,6 +25,15 @@ void join(const Broker& node, const std::string& member) {
               60s);
 }
 
+std::size_t running_members(const Broker& node) {
+    const auto running = node.eval(
+        "length(case erlang:function_exported(rabbit_nodes, list_running, 0) of "
+        "true -> rabbit_nodes:list_running(); "
+        "false -> rabbit_mnesia:cluster_nodes(running) end).",
+        2min);
+    return running.as_unsigned().value();
+}
+
 Cluster::Cluster(std::size_t nodes, BrokerOptions options) : options_(std::move(options)) {
     options_.cookie = common_cookie();
     start(std::vector<NodeImage>(nodes));
@@ -73,13 +82,8 @@ void Cluster::join(Broker& node) const {
 
 void Cluster::wait_until_whole() const {
     for (const auto& node : nodes_) {
-        wait_for("all nodes of the cluster at " + node->node(), 60s, [&] {
-            const auto running = node->eval(
-                "length(case erlang:function_exported(rabbit_nodes, list_running, 0) of "
-                "true -> rabbit_nodes:list_running(); "
-                "false -> rabbit_mnesia:cluster_nodes(running) end).");
-            return running.as_unsigned() == nodes_.size();
-        });
+        wait_for("all nodes of the cluster at " + node->node(), 60s,
+                 [&] { return running_members(*node) == nodes_.size(); });
     }
 }
 

@@ -21,6 +21,8 @@ struct NodeImage {
 // Makes a node a member of another one's cluster, as three calls of rabbitmqctl would, which take
 // seconds each.
 void join(const Broker& node, const std::string& member);
+// How many members of its cluster the node sees running, including itself.
+std::size_t running_members(const Broker& node);
 
 class Cluster {
 public:

@@ -39,8 +39,9 @@ bool S3Server::is_installed(S3Product product) {
                                        : find_weed().has_value();
 }
 
-S3Server::S3Server(S3Product product, const std::filesystem::path& contents)
-    : product_(product), contents_(contents.empty() ? files_ / "data" : contents) {
+S3Server::S3Server(S3Product product, const std::filesystem::path& contents,
+                   const NetworkHost* host)
+    : product_(product), host_(host), contents_(contents.empty() ? files_ / "data" : contents) {
     make_certificates();
     std::filesystem::create_directory(files_ / "data");
     start();
@@ -59,6 +60,10 @@ S3Server::~S3Server() {
     }
 }
 
+std::vector<std::string> S3Server::launcher() const {
+    return host_ != nullptr ? host_->launcher() : std::vector<std::string>{};
+}
+
 void S3Server::make_certificates() {
     const std::string key = files_ / "server.key";
     const std::string request = files_ / "server.csr";
@@ -66,8 +71,8 @@ void S3Server::make_certificates() {
     openssl({"req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj",
              "/CN=an authority of this test", "-keyout", ca_key, "-out", ca_file_});
     openssl({"req", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=localhost", "-addext",
-             "subjectAltName=DNS:localhost,IP:127.0.0.1,IP:::ffff:127.0.0.1", "-keyout", key,
-             "-out", request});
+             "subjectAltName=DNS:localhost,IP:" + address() + ",IP:::ffff:127.0.0.1", "-keyout",
+             key, "-out", request});
     openssl({"x509", "-req", "-in", request, "-CA", ca_file_, "-CAkey", ca_key, "-CAcreateserial",
              "-days", "2", "-copy_extensions", "copy", "-out", files_ / "server.pem"});
 }
@@ -120,6 +125,7 @@ void S3Server::start() {
             throw hot_backup::Error(hot_backup::ErrorCode::failed,
                                     name + " ended: " + process_->error_output());
         }
+        const Visit visit(host_);
         return accepts_connections(port()) && make_bucket();
     });
 }
@@ -166,7 +172,8 @@ void S3Server::start_minio() {
     process_.emplace(
         *find_minio(),
         std::vector<std::string>{"server", "--quiet", "--certs-dir", certificates, "--address",
-                                 "127.0.0.1:" + std::to_string(port()), contents_},
+                                 (host_ != nullptr ? ":" : "127.0.0.1:") + std::to_string(port()),
+                                 contents_},
         ProcessOptions{
             .environment = {{"MINIO_ROOT_USER", access_key},
                             {"MINIO_ROOT_PASSWORD", secret_key},
@@ -175,18 +182,20 @@ void S3Server::start_minio() {
                             {"MINIO_CALLHOME_ENABLE", "off"},
                             {"MINIO_BROWSER", "off"},
                             {"HOME", files_.path()}},
-            .directory = files_.path()});
+            .directory = files_.path(),
+            .launcher = launcher()});
 }
 
 std::string S3Server::administer(const std::vector<std::string>& arguments) const {
-    const std::string address = "https://" + std::string(access_key) + ':' + secret_key +
-                                "@127.0.0.1:" + std::to_string(port());
+    const std::string url = "https://" + std::string(access_key) + ':' + secret_key + '@' +
+                            address() + ':' + std::to_string(port());
     const Result result = run(minio_client(), arguments,
-                              {.environment = {{"MC_HOST_store", address},
+                              {.environment = {{"MC_HOST_store", url},
                                                {"MC_CONFIG_DIR", files_ / "mc"},
                                                {"MC_UPDATE", "off"},
                                                {"SSL_CERT_FILE", ca_file_},
-                                               {"HOME", files_.path()}}});
+                                               {"HOME", files_.path()}},
+                               .launcher = launcher()});
     if (result.exit_code != 0) {
         throw hot_backup::Error(hot_backup::ErrorCode::failed,
                                 "mc: " + result.output + result.error_output);

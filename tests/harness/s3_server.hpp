@@ -8,6 +8,7 @@
 // wait. So the test cases of a suite should share one.
 #pragma once
 
+#include "tests/harness/network.hpp"
 #include "tests/harness/port.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/skip.hpp"
@@ -40,12 +41,17 @@ public:
 
     // Ready when the constructor returns. Throws Error when it does not become so.
     // `contents`: a directory for the bytes of objects, in the place of its own.
-    explicit S3Server(S3Product product, const std::filesystem::path& contents = {});
+    // `host`, for MinIO only: it runs there instead of on loopback. The host outlives the server.
+    explicit S3Server(S3Product product, const std::filesystem::path& contents = {},
+                      const NetworkHost* host = nullptr);
     explicit S3Server(const std::filesystem::path& contents = {})
         : S3Server(S3Product::seaweedfs, contents) {}
     ~S3Server();
 
-    std::string endpoint() const { return "https://localhost:" + std::to_string(port()); }
+    std::string endpoint() const {
+        return "https://" + (host_ != nullptr ? address() : "localhost") + ":" +
+               std::to_string(port());
+    }
     std::uint16_t port() const { return ports_.front().number(); }
     const std::filesystem::path& ca_file() const noexcept { return ca_file_; }
     static constexpr const char* bucket = "backups";
@@ -76,12 +82,15 @@ public:
     void start();
 
 private:
+    std::string address() const { return host_ != nullptr ? host_->address() : "127.0.0.1"; }
+    std::vector<std::string> launcher() const;
     void make_certificates();
     void start_seaweedfs();
     void start_minio();
     bool make_bucket() const;
 
     const S3Product product_;
+    const NetworkHost* host_;
     TempDir files_;
     std::filesystem::path ca_file_ = files_ / "ca.pem";
     std::filesystem::path contents_;

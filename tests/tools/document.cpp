@@ -46,15 +46,17 @@ std::vector<std::vector<std::string>> commands_below(const std::string& document
     std::vector<std::vector<std::string>> blocks;
     bool below = false;
     bool within = false;
+    bool wanted = false;
     for (std::string line; std::getline(text, line);) {
         if (line.starts_with("```")) {
             within = !within;
-            if (below && within) {
+            wanted = below && within && line != "```text";
+            if (wanted) {
                 blocks.emplace_back();
             }
         } else if (!within && line.starts_with("#")) {
             below = line.ends_with("# " + heading);
-        } else if (below && within && !line.empty()) {
+        } else if (wanted && !line.empty()) {
             blocks.back().push_back(with_names(without_comment(line), names));
         }
     }

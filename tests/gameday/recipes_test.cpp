@@ -1,0 +1,76 @@
+// Game days: chains of disasters on one cluster. The output is the operator's transcript.
+//
+// By default a sample runs. HOT_BACKUP_SOAK=1 runs every disaster with every kind of repository,
+// and HOT_BACKUP_CASE=REGEX those whose name matches, such as "bucket: (partition|rollback)".
+#include "sidecar/base/environment.hpp"
+#include "tests/gameday/disasters.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <regex>
+
+namespace recipes_cases {
+
+using namespace gameday;
+using hot_backup::environment_value;
+
+namespace {
+
+struct Setup {
+    std::string name;
+    Storage storage;
+};
+
+struct Disaster {
+    const char* name;
+    void (*play)(GameDay&);
+};
+
+constexpr Disaster disasters[] = {
+    {"purge", [](GameDay& day) { day.purge_queues(); }},
+    {"partition", [](GameDay& day) { day.partition_network(); }},
+    {"one node", [](GameDay& day) { day.lose_one_node(); }},
+    {"rollback", [](GameDay& day) { day.roll_back(); }},
+    {"whole cluster", [](GameDay& day) { day.lose_whole_cluster(); }},
+    {"two survivors", [](GameDay& day) { day.lose_most_of_cluster({node_c}); }},
+    {"one survivor",
+     [](GameDay& day) {
+         day.lose_most_of_cluster({node_c, node_b});
+     }},
+};
+
+bool is_selected(const std::string& name) {
+    const std::string usual =
+        environment_value("HOT_BACKUP_SOAK") ? "" : "per-node: (purge|two survivors)";
+    return std::regex_search(name,
+                             std::regex(environment_value("HOT_BACKUP_CASE").value_or(usual)));
+}
+
+}  // namespace
+
+TEST_CASE("a cluster recovers from disasters with the recipes of the manual") {
+    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
+        harness::skip("game days need RabbitMQ 3.13 or later");
+    }
+    const auto setup = GENERATE(Setup{"per-node", Storage::per_node},
+                                Setup{"encrypted", Storage::per_node_encrypted},
+                                Setup{"bucket", Storage::shared_bucket});
+    std::optional<GameDay> day;
+    for (const auto& disaster : disasters) {
+        const auto name = setup.name + ": " + disaster.name;
+        if (!is_selected(name)) {
+            continue;
+        }
+        INFO(name);
+        if (!day) {
+            day.emplace(setup.storage);
+        }
+        narrate("=== " + name);
+        disaster.play(*day);
+    }
+    if (day) {
+        day->await_schedule();
+    }
+}
+
+}  // namespace recipes_cases
