@@ -2,6 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/choose_repository.hpp"
+#include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/given_keys.hpp"
@@ -41,6 +42,22 @@ ExitCode run_in_node_repository(const Invocation& invocation, Output& output) {
     }
 }
 
+// A repository given by name may be the node's own, or a copy of it. Any other is opened as if the
+// node had no key.
+void use_node_key_if_it_opens(const std::string& location) {
+    KeySource node_key;
+    node_key.key_file = configured_repository().key_file;
+    if (!node_key.is_given()) {
+        return;
+    }
+    try {
+        Repository::open(storage_of(location), absolute_directory(location), node_key);
+        keys_at_hand().key_file = node_key.key_file;
+    } catch (const Error&) {
+        throw_if_interrupted();  // the command itself reports any other problem
+    }
+}
+
 ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
     const auto& traits = invocation.traits;
     const auto& repository = *invocation.repository;
@@ -62,6 +79,9 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
     }
     if (traits.setup == RepositorySetup::locate && !repository.given) {
         return run_in_node_repository(invocation, output);
+    }
+    if (traits.setup == RepositorySetup::locate && !keys_at_hand().is_given()) {
+        use_node_key_if_it_opens(repository.path);
     }
     return invocation.run(output);
 }

@@ -84,6 +84,7 @@ TEST_CASE("a node that is told a key makes encrypted backups, and the commands f
     run_beside(broker, {"verify", "--all"});
     run_beside(broker, {"verify", "--boot"});
     run_beside(broker, {"copy", "--to", files / "copies"});
+    run_beside(broker, {"show", "--repository", files / "copies"});
     run_beside(broker, {"delete", first});
     run_beside(broker, {"prune", "--keep-last", "1"});
 

@@ -3,7 +3,7 @@
 
 -include_lib("eunit/include/eunit.hrl").
 
--import(rabbit_hot_backup_repositories, [known/1, remember/2]).
+-import(rabbit_hot_backup_repositories, [known/1, remember_copies/2]).
 
 repositories_test_() ->
     {foreach,
@@ -15,7 +15,17 @@ repositories_test_() ->
      fun hot_backup_harness:remove/1,
      [fun(Directory) -> fun() -> Test(Directory) end end
       || Test <- [fun the_latest_of_each_path_is_known/1, fun what_cannot_be_read_is_not_known/1,
-                  fun what_cannot_be_written_is_an_error/1, fun old_ones_are_forgotten/1]]}.
+                  fun what_cannot_be_written_is_an_error/1, fun old_ones_are_forgotten/1,
+                  fun copies_do_not_become_the_last_repository/1]]}.
+
+remember(Path, Id) ->
+    rabbit_hot_backup_repositories:remember(Path, Id, none).
+
+copies_do_not_become_the_last_repository(Directory) ->
+    ok = remember(<<"/a">>, <<"1">>),
+    ok = remember_copies(<<"/copies">>, <<"2">>),
+    [File] = filelib:wildcard(filename:join(Directory, "rabbit@node-*")),
+    ?assertEqual({ok, [{<<"/a">>, <<"1">>}, {<<"/copies">>, <<"2">>}]}, file:consult(File)).
 
 the_latest_of_each_path_is_known(_) ->
     ?assertEqual(none, known(<<"/a">>)),

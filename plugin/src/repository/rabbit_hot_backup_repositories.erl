@@ -7,7 +7,7 @@
 %% feature flags, too.
 -module(rabbit_hot_backup_repositories).
 
--export([known/1, master_key/1, remember/2, remember/3]).
+-export([known/1, master_key/1, remember/3, remember_copies/2]).
 
 -type id() :: binary().
 
@@ -32,15 +32,22 @@ master_key(Path) ->
         false -> none
     end.
 
--spec remember(Path :: binary(), id()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
-remember(Path, Id) ->
-    remember(Path, Id, none).
-
 -spec remember(Path :: binary(), id(), master_key()) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
-%% The master key is a term of its own, which earlier versions skip.
 remember(Path, Id, MasterKey) ->
-    Known = lists:sublist([{Path, Id, MasterKey} | lists:keydelete(Path, 1, read())], ?KEPT),
+    write([{Path, Id, MasterKey} | lists:keydelete(Path, 1, read())]).
+
+-spec remember_copies(Path :: binary(), id()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% The first entry stays first: `restore` takes it for the repository of the last backup.
+remember_copies(Path, Id) ->
+    Others = lists:keydelete(Path, 1, read()),
+    {First, Rest} = lists:split(min(1, length(Others)), Others),
+    write(First ++ [{Path, Id, none} | Rest]).
+
+-spec write([{binary(), id(), master_key()}]) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% The master key is a term of its own, which earlier versions skip.
+write(Entries) ->
+    Known = lists:sublist(Entries, ?KEPT),
     Terms = [{Place, Uuid} || {Place, Uuid, _} <- Known]
         ++ [{master_key, Place, Key} || {Place, _, Key} <- Known, Key =/= none],
     case rabbit_hot_backup_term_file:write(file(), Terms) of

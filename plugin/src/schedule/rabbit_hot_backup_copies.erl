@@ -190,7 +190,7 @@ copy(Directory, Backup) ->
 remember(_, Id, {ok, Id}) ->
     ok;
 remember(Directory, Id, _) ->
-    case rabbit_hot_backup_repositories:remember(Directory, Id) of
+    case rabbit_hot_backup_repositories:remember_copies(Directory, Id) of
         ok ->
             ok;
         {error, Error} ->

@@ -41,10 +41,12 @@ OrderedJson depth_json(const char* message_type, const BackupOrigin& backup,
     return json;
 }
 
-// The target is a node of the `newest` backup: others may have left since.
+// The target is a node of the `newest` backup: others may have left since. The local one is
+// preferred, because another may have just been lost.
 std::string restore_command_line(const BackupOrigin& backup, const BackupOrigin& newest,
                                  const StoredQueue& queue, const HistoryArguments& arguments) {
-    const auto& node = newest.nodes.begin()->first;
+    const auto local = default_node();
+    const auto& node = newest.nodes.contains(local) ? local : newest.nodes.begin()->first;
     std::string command = "rabbitmq-hot-backup restore " + backup.id;
     const auto add = [&](const char* option, const std::string& value) {
         if (!value.empty()) {
