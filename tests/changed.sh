@@ -76,7 +76,7 @@ tests_of() {
         docs/grafana/* | docs/prometheus-alerts.yml) echo 'schedule[.](metrics|alerts)' ;;
         docs/monitoring.md) echo 'schedule[.](metrics|alerts)' 'install[.]documents' ;;
         docs/settings.md) echo 'plugin[.]settings_reference' 'install[.]documents' ;;
-        docs/restore.md) echo 'restore[.]beside_cluster' 'install[.]documents' ;;
+        docs/restore.md) echo 'restore[.]beside_cluster' 'gameday[.]recipes' 'install[.]documents' ;;
         docs/man/*) echo 'cli[.]help' 'install[.](layout|package)' ;;
         *.md) echo 'install[.]documents' ;;
         *) echo harness 'plugin[.]xref' 'integration[.]backup' ;;

@@ -9,7 +9,7 @@ usage: sh tests/run.sh [--changed | --fast | --soak | --matrix] [--strict] [-R R
 
   --changed  only the tests that your change can touch, by folder
   --fast     only the unit tests, with sanitizers
-  --soak     the tests of exactness and the repository's model with many more rounds, for hours
+  --soak     the tests of exactness and the repository's model with many more rounds, and all game days, for hours
   --matrix   instead: what needs a broker on the other RabbitMQ releases of conda-forge and Debian; and ARM64
   --strict   fail if anything is left out: the default RabbitMQ, or a case that runs on no broker
   -R REGEX   only tests whose names match

@@ -14,21 +14,19 @@ using namespace std::chrono_literals;
 
 namespace {
 
-std::string repository_option(const Site& site, Node node, Location location) {
-    return location == Location::copies ? " --repository " + site.copies(node) : "";
-}
-
 // One node for each of their repositories.
 Nodes repository_owners(const Site& site, const Nodes& nodes) {
     return site.shares_repository() ? Nodes{nodes.back()} : nodes;
 }
 
-// Oldest first. The repository may not exist yet.
+// Oldest first. The repository may not exist yet, and retention may be deleting from it.
 std::vector<Backup> list_backups(Site& site, Node node, Location location) {
     std::vector<Backup> backups;
     for (const auto& line :
-         site.query(node, "list" + repository_option(site, node, location) + " || [ $? = 10 ]")) {
-        backups.push_back(parse_backup(line));
+         site.query(node, "list" + site.repository_option(node, location) + " || true")) {
+        if (!line.contains("unreadable")) {
+            backups.push_back(parse_backup(line));
+        }
     }
     return backups;
 }
@@ -151,7 +149,7 @@ void await_retention(Site& site) {
 void check_kept(Site& site, const Nodes& nodes, const Backup& backup, Location location) {
     for (const Node node : repository_owners(site, nodes)) {
         CHECK(site.attempt(node, "rabbitmq-hot-backup verify " + backup.id +
-                                     repository_option(site, node, location))
+                                     site.repository_option(node, location))
                   .exit_code == 0);
     }
 }

@@ -20,8 +20,6 @@ struct Backup {
 // From the summary of `list` or `show`.
 Backup parse_backup(const nlohmann::json& line);
 
-enum class Location { repository, copies };
-
 // The newest backup of all three nodes that each of `nodes` lists.
 Backup last_complete_backup(Site& site, const Nodes& nodes,
                             Location location = Location::repository);

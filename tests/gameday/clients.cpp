@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <set>
+
 namespace gameday {
 
 using namespace harness;
@@ -14,6 +16,7 @@ using hot_backup::now;
 namespace {
 
 constexpr auto publishing_interval = 500ms;
+constexpr auto retry_interval = 2s;
 
 }  // namespace
 
@@ -43,16 +46,12 @@ std::unique_ptr<AmqpClient> Client::connect(Node node) const {
     return std::make_unique<AmqpClient>(site_.at(node).amqp_port());
 }
 
-void Client::declare(AmqpClient& connection) const {
-    connection.declare_queue(workload_.queue, {.arguments = {{"x-queue-type", {workload_.type}}}});
-}
-
 void Client::start() {
     const auto connection = connect(workload_.home);
     if (!is_replicated()) {
         connection->delete_queue(workload_.queue);
     }
-    declare(*connection);
+    connection->declare_queue(workload_.queue, {.arguments = {{"x-queue-type", {workload_.type}}}});
     // A node confirms and drops the messages for a queue that it does not know yet.
     wait_for("rabbit@a to know " + workload_.queue, time_limit, [&] {
         return site_.at(node_a)
@@ -69,7 +68,7 @@ void Client::launch(bool queue_is_empty) {
             try {
                 publish(stop, first && queue_is_empty);
             } catch (const hot_backup::Error&) {
-                std::this_thread::sleep_for(publishing_interval);
+                std::this_thread::sleep_for(retry_interval);
             }
         }
     });
@@ -79,6 +78,7 @@ void Client::launch(bool queue_is_empty) {
 // queue holds nothing but the messages of this connection.
 void Client::publish(const std::stop_token& stop, bool queue_is_empty) {
     const auto connection = connect(is_replicated() ? node_a : workload_.home);
+    connection->queue_length(workload_.queue);  // throws if the queue is not available
     if (!workload_.confirms) {
         connection->disable_confirms();
     }
@@ -103,36 +103,48 @@ void Client::publish(const std::stop_token& stop, bool queue_is_empty) {
     }
 }
 
-std::vector<std::size_t> Client::read_through(AmqpClient& connection, std::size_t last) const {
-    std::vector<std::size_t> contents;
+// Publishes a last message, and reads the queue up to it.
+void Client::read_into(std::vector<std::size_t>& contents) {
+    const auto connection = connect(node_a);
+    connection->queue_length(workload_.queue);
+    const auto last = ledger_.sending(now());
+    connection->publish("", workload_.queue, std::to_string(last));
+    ledger_.accepted(last, now());
     if (workload_.type != "stream") {
-        while (const auto body = connection.get(workload_.queue)) {
+        while (const auto body = connection->get(workload_.queue)) {
             contents.push_back(std::stoul(*body));
         }
-        return contents;
+        return;
     }
-    connection.consume(workload_.queue, 1000,
-                       {.arguments = {{"x-stream-offset", {std::string("first")}}}});
-    while (contents.empty() || contents.back() != last) {
-        const auto delivery = connection.next_delivery(time_limit);
+    connection->consume(workload_.queue, 1000,
+                        {.arguments = {{"x-stream-offset", {std::string("first")}}}});
+    std::set<std::size_t> distinct;  // a change of leader may repeat messages
+    while (!distinct.contains(last)) {
+        const auto delivery = connection->next_delivery(1min);
         if (!delivery) {
-            break;
+            throw hot_backup::Error(hot_backup::ErrorCode::failed, "the stream ends too early");
         }
-        contents.push_back(std::stoul(delivery->body));
-        connection.acknowledge(delivery->tag);
+        distinct.insert(std::stoul(delivery->body));
+        connection->acknowledge(delivery->tag);
     }
-    return contents;
+    contents.assign(distinct.begin(), distinct.end());
 }
 
 void Client::audit() {
     INFO("queue " << workload_.queue);
     stop();
-    const auto connection = connect(node_a);
-    declare(*connection);
-    const auto last = ledger_.sending(now());
-    connection->publish("", workload_.queue, std::to_string(last));
-    ledger_.accepted(last, now());
-    const auto contents = read_through(*connection, last);
+    std::vector<std::size_t> contents;
+    // The queue may still be electing a leader.
+    wait_for("the queue to serve", time_limit, [&] {
+        try {
+            read_into(contents);
+            return true;
+        } catch (const hot_backup::Error& error) {
+            narrate(error.what());
+            std::this_thread::sleep_for(retry_interval);
+            return false;
+        }
+    });
     narrate(workload_.queue + " has " + std::to_string(contents.size()) + " messages");
     CHECK(ledger_.audit(contents, workload_.type != "stream") == std::vector<std::string>{});
 }

@@ -38,15 +38,13 @@ public:
     void resume() { launch(false); }
     void purge() { connect(node_a)->purge_queue(workload_.queue); }
     // Stops publishing, and checks that the queue accepts a message and agrees with the ledger.
-    // Like an application that reconnects, it declares the queue first.
     void audit();
 
 private:
     std::unique_ptr<harness::AmqpClient> connect(Node node) const;
-    void declare(harness::AmqpClient& connection) const;
     void launch(bool queue_is_empty);
     void publish(const std::stop_token& stop, bool queue_is_empty);
-    std::vector<std::size_t> read_through(harness::AmqpClient& connection, std::size_t last) const;
+    void read_into(std::vector<std::size_t>& contents);
 
     Site& site_;
     Workload workload_;

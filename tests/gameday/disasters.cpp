@@ -82,7 +82,7 @@ void GameDay::purge_queues() {
     for (const Client* client : purged) {
         const auto& queue = client->workload().queue;
         // "If the queue was emptied before the latest backup, use the ID that history prints."
-        const auto falls = site_.query(node_a, "history --queue " + queue, "fall");
+        const auto falls = site_.query(node_a, "history --exact --queue " + queue, "fall");
         REQUIRE_FALSE(falls.empty());
         const std::string id = falls.back().at("restore_from");
         const auto steps = site_.recipe("A queue was purged or deleted", node_a,
@@ -151,7 +151,7 @@ void GameDay::lose_one_node() {
     orders.stop();
     next_backup(site_, survivors);
     const auto before = last_complete_backup(site_, {node_a});
-    const auto location = site_.shares_repository() ? Location::repository : Location::copies;
+    const auto location = site_.safe_location();
     const auto with_orders = last_complete_backup(site_, {node_c}, location);
     orders.ledger().allow_loss_since(with_orders.started);
 
@@ -164,11 +164,9 @@ void GameDay::lose_one_node() {
     replace_node();
     // A slow operator: retention has run before the classic queue is restored.
     await_retention(site_);
-    const auto falls =
-        site_.query(node_a,
-                    "history --queue orders" +
-                        (site_.shares_repository() ? "" : " --repository " + site_.copies(node_c)),
-                    "fall");
+    const auto falls = site_.query(
+        node_a, "history --exact --queue orders" + site_.repository_option(node_c, location),
+        "fall");
     REQUIRE_FALSE(falls.empty());
     site_.run(node_a, falls.back().at("command"));
     audit();
@@ -218,8 +216,21 @@ void GameDay::roll_back() {
     check_kept(site_, all_nodes, backup);
 }
 
+// From the bucket, or from the off-site copy of its node. That copy may lag behind `backup`, or be
+// ahead of it.
+void GameDay::restore_lost_queue(Client& client, const Backup& backup) {
+    const Node home = client.workload().home;
+    const auto location = site_.safe_location();
+    const auto last = last_complete_backup(site_, {home}, location);
+    const auto& source = last.id < backup.id ? last : backup;
+    client.ledger().allow_loss_since(source.started);
+    const auto steps = site_.recipe(one_node_recipe, node_a,
+                                    {{"orders", client.workload().queue}, {"latest", source.id}});
+    site_.run(node_a, steps.at(3).at(0) + site_.repository_option(home, location));
+}
+
 void GameDay::lose_most_of_cluster(const Nodes& lost) {
-    const auto earlier = begin();
+    const auto earlier = begin(site_.safe_location());
     next_backup(site_, all_nodes);
     Nodes survivors;
     for (const Node node : all_nodes) {
@@ -233,9 +244,7 @@ void GameDay::lose_most_of_cluster(const Nodes& lost) {
     const auto backup = last_complete_backup(site_, survivors);
     expect_state_of(backup);
     for (Client& client : clients_) {
-        if (!client.is_replicated() && includes_node(lost, client.workload().home)) {
-            client.ledger().allow_loss_since({});
-        } else if (client.is_replicated() && survivors.size() == 1) {
+        if (client.is_replicated() && survivors.size() == 1) {
             // A single member may lag behind the majority.
             client.ledger().allow_loss_since(earlier.started);
         }
@@ -250,8 +259,14 @@ void GameDay::lose_most_of_cluster(const Nodes& lost) {
     }
     const auto names =
         includes_node(lost, node_b) ? tools::Names{} : tools::Names{{" --lost rabbit@b", ""}};
-    site_.run_all(node_a, site_.recipe(heading, node_a, names).at(1));
+    // On a busy machine, a boot can take longer than the default.
+    site_.run(node_a, site_.recipe(heading, node_a, names).at(1).at(0) + " --wait 5min");
     site_.await(survivors);
+    for (Client& client : clients_) {
+        if (!client.is_replicated() && includes_node(lost, client.workload().home)) {
+            restore_lost_queue(client, backup);
+        }
+    }
     audit();
     await_retention(site_);
     check_kept(site_, survivors, backup);

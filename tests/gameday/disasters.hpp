@@ -30,6 +30,7 @@ private:
     void replace_node();
     void restore_cluster(const Backup& backup);
     void expect_state_of(const Backup& backup);
+    void restore_lost_queue(Client& client, const Backup& backup);
     void audit();
 
     Site site_;

@@ -21,6 +21,15 @@ std::string setting_line(const std::string& name, const std::string& value) {
     return "hot_backup." + name + " = " + value + "\n";
 }
 
+// A program that was just killed may still add a file.
+void erase_directory(const fs::path& directory) {
+    wait_for("the removal of " + directory.string(), time_limit, [&] {
+        std::error_code error;
+        fs::remove_all(directory, error);
+        return !error;
+    });
+}
+
 }  // namespace
 
 void narrate(const std::string& text) {
@@ -29,8 +38,7 @@ void narrate(const std::string& text) {
 
 Site::Site(Storage storage) {
     BrokerOptions options{.cookie = "GAMEDAY", .await = false};
-    auto common = setting_line("schedule", "* * * * *") +
-                  setting_line("schedule.allow_missing", "true") +
+    auto common = setting_line("schedule.allow_missing", "true") +
                   setting_line("retention.keep_last", std::to_string(kept_backups)) +
                   setting_line("copy_to.retention.keep_last", std::to_string(kept_backups));
     if (storage == Storage::per_node_encrypted) {
@@ -55,12 +63,23 @@ Site::Site(Storage storage) {
         join(at(node), at(node_c).node());
     }
     await(all_nodes);
+    // Only now, so that no backup races with the joins. A replacement node finds it in its file.
+    const std::string schedule = "* * * * *";
+    run(node_a, "rabbitmqctl set_hot_backup schedule '" + schedule + "'");
+    for (const Node node : all_nodes) {
+        const auto file = at(node).directory() / "rabbitmq.conf";
+        write_file(file, read_file(file) + setting_line("schedule", schedule));
+    }
 }
 
 Nodes Site::running() {
     Nodes nodes = all_nodes;
     std::erase_if(nodes, [this](Node node) { return !at(node).running(); });
     return nodes;
+}
+
+std::string Site::repository_option(Node node, Location location) const {
+    return location == Location::copies ? " --repository " + copies(node) : "";
 }
 
 std::string Site::copies(Node node) const {
@@ -90,10 +109,9 @@ Result Site::attempt(Node node, const std::string& command) {
     return result;
 }
 
-std::string Site::run(Node node, const std::string& command) {
-    const auto result = attempt(node, command);
-    REQUIRE(result.exit_code == 0);
-    return result.output;
+void Site::run(Node node, const std::string& command) {
+    INFO(command);
+    REQUIRE(attempt(node, command).exit_code == 0);
 }
 
 void Site::run_all(Node node, const Commands& commands) {
@@ -131,14 +149,14 @@ void Site::lose_disk(Node node) {
     Broker& broker = at(node);
     narrate(broker.node() + " loses its data");
     broker.power_off();
-    fs::remove_all(broker.data_base());
+    erase_directory(broker.data_base());
     fs::create_directories(broker.data_directory());
 }
 
 void Site::lose_machine(Node node) {
     lose_disk(node);
     if (!shares_repository()) {
-        fs::remove_all(at(node).repository());
+        erase_directory(at(node).repository());
     }
 }
 

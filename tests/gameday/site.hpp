@@ -24,6 +24,7 @@ using Nodes = std::vector<Node>;
 inline const Nodes all_nodes{node_c, node_b, node_a};
 
 enum class Storage { per_node, per_node_encrypted, shared_bucket };
+enum class Location { repository, copies };
 
 // Of every wait and command. Backups run at the lowest priority, and the machine may be busy.
 constexpr std::chrono::minutes time_limit{8};
@@ -40,15 +41,18 @@ public:
     // In the order of their real names.
     Nodes running();
     bool shares_repository() const { return bucket_.has_value(); }
-    std::string copies(Node node) const;
+    // Where a node's backups outlive its machine.
+    Location safe_location() const { return bucket_ ? Location::repository : Location::copies; }
+    // To append to a command. Empty for the node's own repository.
+    std::string repository_option(Node node, Location location) const;
 
     // The blocks of commands below a heading of restore.md, for the machine of `node`. `names`
     // are replaced before those of the nodes.
     std::vector<Commands> recipe(const std::string& heading, Node node, tools::Names names = {});
     // `systemctl start` returns at once; see await().
     harness::Result attempt(Node node, const std::string& command);
-    // The command must succeed. Returns its output.
-    std::string run(Node node, const std::string& command);
+    // The command must succeed.
+    void run(Node node, const std::string& command);
     void run_all(Node node, const Commands& commands);
     // The lines of one type that `rabbitmq-hot-backup ARGUMENTS --json` prints. It must succeed.
     std::vector<nlohmann::json> query(Node node, const std::string& arguments,
@@ -65,6 +69,8 @@ public:
     void reconnect() { network_.repair(); }
 
 private:
+    std::string copies(Node node) const;
+
     harness::TempDir offsite_;
     harness::Network network_{all_nodes.size() + 1};
     std::optional<harness::S3Server> bucket_;
