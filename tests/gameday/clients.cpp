@@ -78,7 +78,9 @@ void Client::launch(bool queue_is_empty) {
 // queue holds nothing but the messages of this connection.
 void Client::publish(const std::stop_token& stop, bool queue_is_empty) {
     const auto connection = connect(is_replicated() ? node_a : workload_.home);
-    connection->queue_length(workload_.queue);  // throws if the queue is not available
+    // Throws if the queue is not available. With Mnesia, a stream that has had no leader since the
+    // boot is unroutable, so its messages would be confirmed and dropped.
+    connection->queue_length(workload_.queue);
     if (!workload_.confirms) {
         connection->disable_confirms();
     }

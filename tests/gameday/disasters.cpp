@@ -126,6 +126,7 @@ void GameDay::partition_network() {
 
 // Joins an empty rabbit@c, after the cluster has forgotten the old one.
 void GameDay::replace_node() {
+    site_.reconnect();
     const auto joining = site_.recipe(one_node_recipe, node_c).at(1);
     for (const auto& command : joining) {
         site_.run(node_c, command);
@@ -233,9 +234,12 @@ void GameDay::lose_most_of_cluster(const Nodes& lost) {
     const auto earlier = begin(site_.safe_location());
     next_backup(site_, all_nodes);
     Nodes survivors;
+    std::string force = "--force";
     for (const Node node : all_nodes) {
         if (includes_node(lost, node)) {
             site_.lose_machine(node);
+            force +=
+                site_.lost_machines_time_out() ? " --assume-down " + site_.at(node).node() : "";
         } else {
             site_.lose_disk(node);
             survivors.push_back(node);
@@ -253,7 +257,8 @@ void GameDay::lose_most_of_cluster(const Nodes& lost) {
     for (const Node node : survivors) {
         site_.run_all(node, site_
                                 .recipe(heading, node,
-                                        {{" ID ", " " + backup.id + " "},
+                                        {{"--force", force},
+                                         {" ID ", " " + backup.id + " "},
                                          {"rabbit@a", site_.at(node).node()}})
                                 .at(0));
     }

@@ -12,7 +12,7 @@ namespace gameday {
 
 class GameDay {
 public:
-    explicit GameDay(Storage storage) : site_(storage) {}
+    GameDay(Storage storage, LostMachines lost_machines) : site_(storage, lost_machines) {}
 
     void purge_queues();
     void partition_network();

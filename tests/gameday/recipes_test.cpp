@@ -19,6 +19,7 @@ namespace {
 struct Setup {
     std::string name;
     Storage storage;
+    LostMachines lost_machines;
 };
 
 struct Disaster {
@@ -52,9 +53,10 @@ TEST_CASE("a cluster recovers from disasters with the recipes of the manual") {
     if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
         harness::skip("game days need RabbitMQ 3.13 or later");
     }
-    const auto setup = GENERATE(Setup{"per-node", Storage::per_node},
-                                Setup{"encrypted", Storage::per_node_encrypted},
-                                Setup{"bucket", Storage::shared_bucket});
+    const auto setup =
+        GENERATE(Setup{"per-node", Storage::per_node, LostMachines::reject},
+                 Setup{"encrypted", Storage::per_node_encrypted, LostMachines::time_out},
+                 Setup{"bucket", Storage::shared_bucket, LostMachines::reject});
     std::optional<GameDay> day;
     for (const auto& disaster : disasters) {
         const auto name = setup.name + ": " + disaster.name;
@@ -63,7 +65,7 @@ TEST_CASE("a cluster recovers from disasters with the recipes of the manual") {
         }
         INFO(name);
         if (!day) {
-            day.emplace(setup.storage);
+            day.emplace(setup.storage, setup.lost_machines);
         }
         narrate("=== " + name);
         disaster.play(*day);

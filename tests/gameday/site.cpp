@@ -36,7 +36,7 @@ void narrate(const std::string& text) {
     std::cout << hot_backup::to_text(hot_backup::now()) << ' ' << text << std::endl;
 }
 
-Site::Site(Storage storage) {
+Site::Site(Storage storage, LostMachines lost_machines) : lost_machines_(lost_machines) {
     BrokerOptions options{.cookie = "GAMEDAY", .await = false};
     auto common = setting_line("schedule.allow_missing", "true") +
                   setting_line("retention.keep_last", std::to_string(kept_backups)) +
@@ -154,6 +154,9 @@ void Site::lose_disk(Node node) {
 }
 
 void Site::lose_machine(Node node) {
+    if (lost_machines_time_out()) {
+        isolate(node);
+    }
     lose_disk(node);
     if (!shares_repository()) {
         erase_directory(at(node).repository());

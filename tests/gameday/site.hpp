@@ -24,6 +24,8 @@ using Nodes = std::vector<Node>;
 inline const Nodes all_nodes{node_c, node_b, node_a};
 
 enum class Storage { per_node, per_node_encrypted, shared_bucket };
+// Whether a lost machine rejects connections, or lets them time out.
+enum class LostMachines { reject, time_out };
 enum class Location { repository, copies };
 
 // Of every wait and command. Backups run at the lowest priority, and the machine may be busy.
@@ -35,11 +37,12 @@ using Commands = std::vector<std::string>;
 
 class Site {
 public:
-    explicit Site(Storage storage);
+    Site(Storage storage, LostMachines lost_machines);
 
     harness::Broker& at(Node node) { return *nodes_.at(node); }
     // In the order of their real names.
     Nodes running();
+    bool lost_machines_time_out() const { return lost_machines_ == LostMachines::time_out; }
     bool shares_repository() const { return bucket_.has_value(); }
     // Where a node's backups outlive its machine.
     Location safe_location() const { return bucket_ ? Location::repository : Location::copies; }
@@ -71,6 +74,7 @@ public:
 private:
     std::string copies(Node node) const;
 
+    LostMachines lost_machines_;
     harness::TempDir offsite_;
     harness::Network network_{all_nodes.size() + 1};
     std::optional<harness::S3Server> bucket_;
