@@ -8,7 +8,6 @@
 namespace hot_backup::cluster_recovery {
 namespace {
 
-constexpr std::chrono::milliseconds rpc_time_limit{30'000};
 constexpr std::chrono::milliseconds rpc_retry_interval{100};
 
 template <class Pointer>
@@ -23,11 +22,11 @@ auto expected_part(const Pointer& part, const Term& whole) {
 }  // namespace
 
 Term ClusterRpc::attempt(const std::string& node, const char* module, const char* function,
-                         Terms arguments) {
+                         Terms arguments, std::chrono::milliseconds limit) {
     return connection_.rpc("rpc", "call",
                            {atom(node), atom(module), atom(function),
-                            erlang::list(std::move(arguments)), Term(rpc_time_limit.count())},
-                           2 * rpc_time_limit);
+                            erlang::list(std::move(arguments)), Term(limit.count())},
+                           limit + rpc_time_limit);
 }
 
 Term ClusterRpc::call(const std::string& node, const char* module, const char* function,

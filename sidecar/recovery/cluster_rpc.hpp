@@ -11,6 +11,8 @@ using erlang::atom;
 using erlang::Term;
 using Terms = std::vector<Term>;
 
+inline constexpr std::chrono::milliseconds rpc_time_limit{30'000};
+
 class ClusterRpc {
 public:
     explicit ClusterRpc(const erlang::NodeOptions& options) : connection_(options) {}
@@ -20,7 +22,7 @@ public:
 
     // Returns {badrpc, Reason} if the call fails. Error unreachable: the connection is lost.
     Term attempt(const std::string& node, const char* module, const char* function,
-                 Terms arguments = {});
+                 Terms arguments = {}, std::chrono::milliseconds limit = rpc_time_limit);
     // The same, but {badrpc, _}, {error, _} and {timeout, _} are Error failed.
     Term call(const std::string& node, const char* module, const char* function,
               Terms arguments = {});

@@ -12,6 +12,8 @@ namespace {
 
 // A busy epmd still lists a node that has just ended.
 constexpr std::chrono::seconds epmd_lag{1};
+// A lost machine may never answer, and the survivors' boot gives up after five minutes.
+constexpr std::chrono::seconds epmd_time_limit{4};
 
 [[noreturn]] void throw_not_started(const std::string& node) {
     throw Error(ErrorCode::failed, "RabbitMQ has not started on " + node,
@@ -39,7 +41,8 @@ bool can_connect(ClusterRpc& rpc, const std::string& from, const std::string& no
 
 // This also finds a node with another cookie.
 bool is_listed_by_epmd(ClusterRpc& rpc, const std::string& node) {
-    const auto reply = rpc.attempt(rpc.entry(), "net_adm", "names", {atom(host_of(node))});
+    const auto reply =
+        rpc.attempt(rpc.entry(), "net_adm", "names", {atom(host_of(node))}, epmd_time_limit);
     const auto name = rpc.local("erlang", "atom_to_list", {atom(node.substr(0, node.find('@')))});
     return element_at(reply, 0).is_atom("ok") &&
            std::ranges::any_of(elements_of(element_at(reply, 1)),
