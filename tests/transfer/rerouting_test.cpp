@@ -136,7 +136,8 @@ TEST_CASE("--to-origin returns each dead letter to its queue, and to no other") 
         client.declare_queue("origin." + type, options);
         client.bind_queue("origin." + type, "origin", "");
     }
-    client.publish("origin", "key", "job");
+    const std::string job(1000, 'j');
+    client.publish("origin", "key", job);
     std::size_t dead = 0;
     for (const auto& type : types) {
         harness::AmqpClient consumer(scene.broker.amqp_port());
@@ -155,11 +156,24 @@ TEST_CASE("--to-origin returns each dead letter to its queue, and to no other") 
         scene.restore(0, "origin.dead", {"--to-origin", "--missing", "--message", "1-2"});
     }
     for (const auto& type : types) {
-        CHECK(scene.take("origin." + type) == Words{"origin key job"});
+        CHECK(scene.take("origin." + type) == Words{"origin key " + job});
     }
     scene.into = "amqp://guest:guest@127.0.0.1:" + std::to_string(scene.broker.amqp_port());
     scene.restore(0, "origin.dead", {"--to-origin", "--message", "2"});
-    CHECK(scene.take("origin.quorum") == Words{" origin.quorum job"});
+    CHECK(scene.take("origin.quorum") == Words{" origin.quorum " + job});
+
+    // The hint names the backup's number, not the position among one destination's messages.
+    const auto set_size_limit = [&](const std::string& bytes) {
+        return scene.broker.eval("New = " + bytes +
+                                 ", {ok, Old} = application:get_env(rabbit, max_message_size), "
+                                 "application:set_env(rabbit, max_message_size, New), "
+                                 "persistent_term:put(max_message_size, New), Old.");
+    };
+    const auto size_limit = set_size_limit("500");
+    const auto refused = scene.restore(1, "origin.dead", {"--to-origin", "--message", "2-3"});
+    set_size_limit(std::to_string(*size_limit.as<std::int64_t>()));
+    CHECK_THAT(refused.output, Catch::Contains("all but message 2 of the backup"));
+
     scene.restore(2, "origin.dead", {"--via-exchange"});
     CHECK(count(scene.broker, "/", "origin.dead") == 3);
     for (const auto* queue : {"origin.classic", "origin.quorum", "origin.dead"}) {

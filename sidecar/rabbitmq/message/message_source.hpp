@@ -19,6 +19,8 @@ public:
     virtual std::optional<Message> next() = 0;
     // Passes over up to `count` messages if that is cheaper than reading them. Returns how many.
     virtual std::uint64_t skip(std::uint64_t /*count*/) { return 0; }
+    // Of a source that omits messages: the number of the last one in the whole queue.
+    virtual std::optional<std::uint64_t> number_in_queue() const { return std::nullopt; }
 };
 
 }  // namespace hot_backup

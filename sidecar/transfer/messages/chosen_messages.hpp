@@ -17,7 +17,7 @@ public:
     // Throws like the reader and ContentFilter.
     std::optional<Message> next() override;
     // The position of the last message that was read, selected or not.
-    std::uint64_t number() const noexcept { return number_; }
+    std::uint64_t number() const { return reader_.number_in_queue().value_or(number_); }
     const FilterCaveats& caveats() const noexcept { return caveats_; }
 
 private:

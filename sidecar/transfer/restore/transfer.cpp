@@ -121,6 +121,7 @@ private:
         const auto& to = queue.move.to;
         delivery.entry().from_files = source.kind() != QueueSource::Kind::sandbox;
         const auto reader = source.open(queue.move.from, [this] { poll(); });
+        outcome_.chosen |= reader->number_in_queue().has_value();
         ChosenMessages chosen(*reader, choice_, [this] { poll(); });
         MessageSource* messages = &chosen;
         std::optional<MissingMessages> missing;

@@ -32,6 +32,8 @@ public:
         return message;
     }
 
+    std::optional<std::uint64_t> number_in_queue() const override { return chosen_.number(); }
+
 private:
     std::unique_ptr<MessageSource> all_;
     ChosenMessages chosen_;
