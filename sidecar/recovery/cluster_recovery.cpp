@@ -105,7 +105,8 @@ private:
                               const Nodes& nodes) {
         RaftGroup group(rpc_, name);
         GroupPlan plan;
-        retry_for(limit_, [&] { plan = plan_group(group.views(nodes), lost_); });
+        retry_for(limit_,
+                  [&] { plan = plan_group(group.views(nodes), lost_, group.emptied(nodes)); });
         if (const auto text = plan_text(plan); !text.empty() && announce(subject, text)) {
             group.apply(plan, limit_);
         }

@@ -62,6 +62,16 @@ std::vector<ServerView> RaftGroup::views(const Nodes& nodes) {
     return found;
 }
 
+Nodes RaftGroup::emptied(Nodes nodes) {
+    std::erase_if(nodes, [&](const std::string& node) {
+        return name_ != stream_coordinator_group || rpc_.is_registered(node, name_) ||
+               !rpc_.attempt(node, "ra_directory", "uid_of",
+                             {atom(coordinator_ra_system), atom(name_)})
+                    .is_atom("undefined");
+    });
+    return nodes;
+}
+
 void RaftGroup::force(const std::string& node) {
     if (name_ == stream_coordinator_group) {
         // It crashes if it is re-elected while its earlier actions still run.

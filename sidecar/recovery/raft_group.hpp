@@ -18,6 +18,8 @@ public:
     Nodes members_known_to(const std::string& node);
     // Of those nodes that run a server.
     std::vector<ServerView> views(const Nodes& nodes);
+    // Those of the booted nodes whose server apply() has deleted in an interrupted run.
+    Nodes emptied(Nodes nodes);
     // `limit` applies to each step.
     void apply(const GroupPlan& plan, std::chrono::milliseconds limit);
     // Through the server on `node`. Returns the leader's node.

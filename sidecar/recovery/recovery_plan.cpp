@@ -57,7 +57,8 @@ void require_survivors(const Nodes& members, const Nodes& running, const Nodes& 
     }
 }
 
-GroupPlan plan_group(const std::vector<ServerView>& views, const Nodes& lost) {
+GroupPlan plan_group(const std::vector<ServerView>& views, const Nodes& lost,
+                     const Nodes& emptied) {
     if (views.empty()) {
         throw Error(ErrorCode::failed, "no member is running");
     }
@@ -70,13 +71,16 @@ GroupPlan plan_group(const std::vector<ServerView>& views, const Nodes& lost) {
             plan.rejoin.insert(view.node);
         }
     }
-    require_survivors(newest.members, running, lost);
+    auto absent = lost;
+    absent.insert(emptied.begin(), emptied.end());
+    require_survivors(newest.members, running, absent);
     reject_split(views, newest);
-    plan.force = !keeps_majority(without(newest.members, newest.non_voters), lost);
+    plan.force = !keeps_majority(without(newest.members, newest.non_voters), absent);
     if (plan.force) {
         plan.rejoin.merge(without(newest.members, lost));
     } else {
-        plan.remove = among(newest.members, lost);
+        plan.remove = among(newest.members, absent);
+        plan.rejoin.merge(among(newest.members, emptied));
     }
     plan.rejoin.erase(newest.node);
     return plan;

@@ -44,7 +44,9 @@ struct GroupPlan {
 };
 
 // Throws Error if a surviving member has no view, or the group has already split in two.
-GroupPlan plan_group(const std::vector<ServerView>& views, const Nodes& lost);
+// `emptied`: survivors without a server or its files. They cannot vote, and rejoin as new members.
+GroupPlan plan_group(const std::vector<ServerView>& views, const Nodes& lost,
+                     const Nodes& emptied = {});
 // Empty if there is nothing to do.
 std::string plan_text(const GroupPlan& plan);
 

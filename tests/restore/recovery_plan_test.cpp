@@ -63,6 +63,14 @@ TEST_CASE("only a group without a majority is forced, on its most advanced survi
     }
 }
 
+TEST_CASE("a survivor whose server was deleted has no vote, and rejoins") {
+    CHECK(plan_text(plan_group({view("a", "abcd")}, nodes("cd"), nodes("b"))) ==
+          "no majority survives, force a to lead, then rejoin b");
+    CHECK(plan_text(plan_group({view("a", "abc"), view("b", "abc")}, nodes("d"), nodes("c"))) ==
+          "remove c, then rejoin c");
+    CHECK(plan_text(plan_group({view("a", "a")}, nodes("c"), nodes("b"))).empty());
+}
+
 TEST_CASE("a group with a missing survivor or two histories gets no plan") {
     const std::vector<Row> rows{
         {"no server", {}, "c", "no member is running"},
