@@ -66,10 +66,9 @@ TEST_CASE_METHOD(SplitBackup, "all nodes: nothing is deleted unless every node a
 TEST_CASE_METHOD(SplitBackup, "all nodes: a part that is out of reach is named") {
     std::filesystem::rename(files / "b", files / "unmounted");
     for (auto command :
-         std::vector<std::vector<std::string>>{{"protect", id},
-                                               {"unprotect", id},
-                                               {"verify", id, "--all-nodes"},
-                                               {"delete", id, "--all-nodes", "--dry-run"}}) {
+         std::vector<std::vector<std::string>>{{"verify", id, "--all-nodes"},
+                                               {"delete", id, "--all-nodes", "--dry-run"},
+                                               {"protect", id}}) {
         CAPTURE(command);
         const auto failed = on("a", command);
         CHECK(failed.exit_code == 1);
@@ -78,6 +77,10 @@ TEST_CASE_METHOD(SplitBackup, "all nodes: a part that is out of reach is named")
         CHECK(on("a", command).exit_code == 12);
         command.back() = "--allow-missing=" + b.node();
         CHECK(on("a", command).exit_code == 0);
+    }
+    for (const auto& warned : {on("a", {"unprotect", id}), on("a", {"tag", id, "--add=x"})}) {
+        CHECK(warned.exit_code == 0);
+        CHECK_THAT(warned.line("warning").dump(), Contains(b.node()));
     }
     std::filesystem::rename(files / "unmounted", files / "b");
 

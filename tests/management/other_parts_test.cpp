@@ -59,6 +59,9 @@ TEST_CASE_METHOD(RemoteQueue, "other parts: commands and the API read them witho
     CHECK_THAT(run({"search", "afar", "--queue", "relayed"}).output, Contains("1 message found"));
     CHECK(run({"show", id, "--part", b.node(), "--json"}).line("summary")["node"] == b.node());
     check_restore(id);
+    CHECK(ctl({"restore_queue", "relayed", "--backup", id}) == 0);
+    CHECK(harness::AmqpClient(a.amqp_port()).get("relayed") == "from afar");
+    harness::AmqpClient(a.amqp_port()).delete_queue("relayed");
     CHECK_FALSE(has_remote_mark("pin_"));
 
     std::filesystem::copy(files / "a", files / "copy", std::filesystem::copy_options::recursive);

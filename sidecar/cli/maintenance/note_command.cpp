@@ -23,9 +23,7 @@ ExitCode note_command(const NoteArguments& arguments, Output& output) {
                        summary);
     }
     // Not a failure: no backup depends on a note, and a retry would add it twice.
-    if (const auto error = peers.failure("the note was not added on all nodes")) {
-        output.warning(error->what());
-    }
+    peers.warn_if_failed("the note was not added on all nodes");
     output.summary(std::move(summary));
     return exit_done;
 }

@@ -203,6 +203,12 @@ std::optional<Error> PeerRepositories::failure(const std::string& what) const {
                  failures_.front().hint());
 }
 
+void PeerRepositories::warn_if_failed(const std::string& what) const {
+    if (const auto error = failure(what)) {
+        output_.warning(printable(error->what()));
+    }
+}
+
 void PeerRepositories::throw_if_failed(const std::string& what) const {
     if (const auto error = failure(what)) {
         throw Error(*error);

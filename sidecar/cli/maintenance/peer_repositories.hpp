@@ -42,11 +42,12 @@ public:
     // change in a copy never reaches the originals.
     void annotate(const std::string& id, const PeerCommand& command, OrderedJson& summary);
 
-    // All failures so far, after `what`, such as "not protected on all nodes".
-    std::optional<Error> failure(const std::string& what) const;
+    // Both report all failures so far, after `what`, such as "not protected on all nodes".
+    void warn_if_failed(const std::string& what) const;
     void throw_if_failed(const std::string& what) const;
 
 private:
+    std::optional<Error> failure(const std::string& what) const;
     erlang::NodeOptions entry_node() const;
 
     const Repository& repository_;

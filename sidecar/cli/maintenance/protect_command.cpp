@@ -55,7 +55,7 @@ ExitCode unprotect_command(const UnprotectArguments& arguments, Output& output) 
         peers.annotate(id, {{"unprotect", id}}, summary);
         output.summary(std::move(summary));
     }
-    peers.throw_if_failed("unprotected here, but not on all nodes");
+    peers.warn_if_failed("unprotected here, but not on all nodes");
     return exit_done;
 }
 

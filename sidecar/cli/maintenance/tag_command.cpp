@@ -42,7 +42,7 @@ ExitCode tag_command(const TagArguments& arguments, Output& output) {
         peers.annotate(id, peer_tag_command(arguments, id), summary);
         output.summary(std::move(summary));
     }
-    peers.throw_if_failed("tags changed here, but not on all nodes");
+    peers.warn_if_failed("tags changed here, but not on all nodes");
     return exit_done;
 }
 
