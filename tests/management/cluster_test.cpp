@@ -52,6 +52,11 @@ TEST_CASE("a backup asked for by the API is one of all nodes, and known on each 
             "rabbit_hot_backup_listing:of_node(Backups)),"
             " {ok, Pause} = rabbit_hot_backup_listing:pause_us(Newest), Pause.");
         CHECK(pause.as_unsigned().value_or(0) > 0);
+        // A scheduled drill accepts a backup that has parts on other nodes.
+        CHECK(cluster.at(node)
+                  .eval("{Backups, _} = rabbit_hot_backup_catalogue:list(), "
+                        "rabbit_hot_backup_listing:to_drill(Backups) =/= none.")
+                  .is_atom("true"));
     }
 }
 

@@ -23,12 +23,11 @@ related(Relations, Backups) ->
     [Backup || #{<<"relation">> := Relation} = Backup <- Backups, lists:member(Relation, Relations)].
 
 -spec bootable([backup()]) -> [backup()].
-%% Those of the node that can be booted here: of a cluster's backup all parts have to be in this
-%% repository.
+%% Those of the node that can be booted here. Parts in other repositories are read through their nodes.
 bootable(Backups) ->
     [Backup || Backup <- of_node(Backups),
                maps:get(<<"bootable">>, Backup, true),
-               lists:all(fun(#{<<"state">> := State}) -> State =:= <<"here">> end,
+               lists:all(fun(#{<<"state">> := State}) -> State =/= <<"missing">> end,
                          maps:get(<<"parts">>, Backup, []))].
 
 -spec newest([backup()]) -> {ok, backup()} | none.

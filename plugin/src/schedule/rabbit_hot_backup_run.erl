@@ -336,8 +336,7 @@ order_backup(Deadline) ->
 drill(none) ->
     {failed, drill, rabbit_hot_backup_protocol:error(
                       not_found, "there is no verified backup of this node to boot", [],
-                      "Create a backup, or run `rabbitmq-hot-backup verify latest`. A "
-                      "drill of a cluster backup needs all its parts in one repository."), none};
+                      "Create a backup, or run `rabbitmq-hot-backup verify latest`."), none};
 drill(Backup) ->
     check(drill, fun rabbit_hot_backup:start_drill/2, Backup, infinity).
 

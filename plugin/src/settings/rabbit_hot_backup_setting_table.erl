@@ -32,7 +32,7 @@ rows() ->
        {"schedule.scope", {one_of, [cluster, node]}, cluster, runtime,
         "`cluster`: one backup of all nodes. `node`: this node only"},
        {"schedule.allow_missing", ?BOOLEAN, false, runtime,
-        "Back up a cluster even if some nodes cannot take part"},
+        "Back up a cluster even if some nodes cannot take part. Recommended for clusters"},
        {"drill.schedule", schedule, none, runtime,
         "When to run a [restore drill](verify.md#restore-drill), a test restore of the newest verified backup"},
        {"time_zone", zone, local, runtime,
