@@ -5,6 +5,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/setting_table.hpp"
+#include "sidecar/broker/shell_variables.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/store_address.hpp"
 #include "sidecar/storage/store_settings.hpp"
@@ -308,27 +309,6 @@ std::string value_in_terms(const std::string& advanced_config, const std::string
                                                           : found;
         }
         before = token;
-    }
-    return found;
-}
-
-std::string assigned(const std::string& script, const std::string& variable) {
-    std::string found;
-    std::istringstream lines(script);
-    for (std::string line; std::getline(lines, line);) {
-        line = std::string(trimmed(line));
-        if (line.starts_with("export ")) {
-            line = trimmed(line.substr(7));
-        }
-        const auto equals = line.find('=');
-        const auto name = line.substr(0, equals);
-        if (equals == std::string::npos || (name != variable && name != "RABBITMQ_" + variable)) {
-            continue;
-        }
-        const auto value = line.substr(equals + 1);
-        const bool quoted = value.starts_with('"') || value.starts_with('\'');
-        found = quoted ? value.substr(1, value.find(value.front(), 1) - 1)
-                       : value.substr(0, value.find_first_of(" \t;#"));
     }
     return found;
 }

@@ -43,7 +43,5 @@ std::string last_repository(std::filesystem::path data_directory);
 std::string value_in_settings(const std::string& rabbitmq_conf, const std::string& name);
 // The same of {rabbitmq_hot_backup, [{repository, "..."}]}.
 std::string value_in_terms(const std::string& advanced_config, const std::string& name);
-// What a script assigns to a variable, with RABBITMQ_ before its name or not; empty: nothing.
-std::string assigned(const std::string& script, const std::string& variable);
 
 }  // namespace hot_backup

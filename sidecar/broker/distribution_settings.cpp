@@ -94,14 +94,16 @@ DistributionSettings distribution_settings(std::string_view script) {
     const auto protocol = combined.value("-proto_dist");
     // The certificate of one must not be paired with the key of the other.
     const auto& tls_source =
-        ctl.value("-ssl_dist_optfile").empty() && ctl.value("-ssl_dist_opt").empty() ? combined : ctl;
+        ctl.value("-ssl_dist_optfile").empty() && ctl.value("-ssl_dist_opt").empty() ? combined
+                                                                                     : ctl;
     const std::string inetrc(trimmed(combined.pairs("-kernel")["inetrc"], "\\\"'"));
     return {.ipv6 = protocol.starts_with("inet6_"),
             .tls = protocol.ends_with("_tls"),
             .tls_file = tls_source.value("-ssl_dist_optfile"),
             .tls_flags = tls_source.pairs("-ssl_dist_opt"),
-            .inetrc = inetrc.empty() ? environment_value("ERL_INETRC").value_or(in_script["ERL_INETRC"])
-                                     : inetrc};
+            .inetrc = inetrc.empty()
+                          ? environment_value("ERL_INETRC").value_or(in_script["ERL_INETRC"])
+                          : inetrc};
 }
 
 }  // namespace hot_backup

@@ -75,7 +75,8 @@ erlang::HostLookup parse_inetrc(std::string_view text) {
             for (const auto& name : strings) {
                 lookup.hosts[to_ascii_lower(name)].push_back(address_of_tuple(elements));
             }
-        } else if (!strings.empty() && (skeleton == "{hosts_file,}" || skeleton == "{file,hosts,}")) {
+        } else if (!strings.empty() &&
+                   (skeleton == "{hosts_file,}" || skeleton == "{file,hosts,}")) {
             add_hosts_file(strings.front(), lookup);
         } else if (skeleton.starts_with("{lookup,")) {
             lookup.hosts_first = skeleton.starts_with("{lookup,[file");

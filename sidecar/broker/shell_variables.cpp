@@ -8,9 +8,15 @@
 namespace hot_backup {
 namespace {
 
+// Linux passes no longer variable to a program. Repeated references would grow exponentially.
+constexpr std::size_t longest_shell_word = std::size_t{128} << 10;
+
+enum class ShellReferences { expand, keep };
+
 class AssignmentScanner {
 public:
-    explicit AssignmentScanner(std::string_view script) : rest_(script) {}
+    AssignmentScanner(std::string_view script, ShellReferences references)
+        : rest_(script), references_(references) {}
 
     std::map<std::string, std::string> scan() {
         while (!rest_.empty()) {
@@ -68,15 +74,17 @@ private:
     std::string take_word() {
         std::string word;
         for (bool in_quotes = false; !rest_.empty();) {
+            word.resize(std::min(word.size(), longest_shell_word));
             if (skip("\\")) {
                 word += skip("\n") ? "" : take(1);
             } else if (skip("\"")) {
                 in_quotes = !in_quotes;
-            } else if (skip("$")) {
+            } else if (references_ == ShellReferences::expand && skip("$")) {
                 word += take_reference();
             } else if (!in_quotes && skip("'")) {
                 word += take_through('\'');
-            } else if (const auto next = take(1); in_quotes || next.find_first_of(" \t\r\n;&|") != 0) {
+            } else if (const auto next = take(1);
+                       in_quotes || next.find_first_of(" \t\r\n;&|") != 0) {
                 word += next;
             } else {
                 break;
@@ -86,13 +94,20 @@ private:
     }
 
     std::string_view rest_;
+    ShellReferences references_;
     std::map<std::string, std::string> variables_;
 };
 
 }  // namespace
 
 std::map<std::string, std::string> shell_variables(std::string_view script) {
-    return AssignmentScanner(script).scan();
+    return AssignmentScanner(script, ShellReferences::expand).scan();
+}
+
+std::string assigned(std::string_view script, const std::string& variable) {
+    auto variables = AssignmentScanner(script, ShellReferences::keep).scan();
+    const auto& prefixed = variables["RABBITMQ_" + variable];
+    return prefixed.empty() ? variables[variable] : prefixed;
 }
 
 }  // namespace hot_backup

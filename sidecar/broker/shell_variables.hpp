@@ -10,7 +10,12 @@
 
 namespace hot_backup {
 
-// References to variables that the script has not assigned use this process's environment.
+// Expands references. Those to variables that the script has not assigned use this process's
+// environment.
 std::map<std::string, std::string> shell_variables(std::string_view script);
+
+// The value of RABBITMQ_`variable`, or else of `variable`; empty if neither is assigned. References
+// stay as they are written, because the node's environment may differ from this one.
+std::string assigned(std::string_view script, const std::string& variable);
 
 }  // namespace hot_backup

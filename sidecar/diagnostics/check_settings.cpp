@@ -5,6 +5,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/configured_repository.hpp"
+#include "sidecar/broker/shell_variables.hpp"
 #include "sidecar/sandbox/child_process.hpp"
 #include "sidecar/sandbox/rabbitmq_installation.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"

@@ -3,7 +3,9 @@
 #include "erlang_port/tcp.hpp"
 #include "sidecar/base/name_services.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/node_access.hpp"
+#include "sidecar/broker/shell_variables.hpp"
 #include "sidecar/rabbitmq/node_name.hpp"
 #include "sidecar/restore/startup_check.hpp"
 
@@ -14,8 +16,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
-#include <fstream>
-#include <map>
 
 namespace hot_backup {
 namespace {
@@ -47,26 +47,7 @@ bool leads_here(const std::string& host) {
 // shell would have to work out in there is taken for something else.
 class Service {
 public:
-    Service() {
-        std::ifstream file(environment_file);
-        for (std::string line; std::getline(file, line);) {
-            const auto equals = line.find('=');
-            auto name = line.substr(0, equals);
-            name.erase(0, name.find_first_not_of(" \t"));
-            if (equals == std::string::npos || name.starts_with('#')) {
-                continue;
-            }
-            constexpr std::string_view prefix = "RABBITMQ_";
-            auto value = line.substr(equals + 1);
-            std::erase_if(value, [](char c) { return c == '"' || c == '\''; });
-            settings_[name.starts_with(prefix) ? name.substr(prefix.size()) : name] = value;
-        }
-    }
-
-    std::string setting(const std::string& name) const {
-        const auto found = settings_.find(name);
-        return found == settings_.end() ? std::string() : found->second;
-    }
+    std::string setting(const std::string& name) const { return assigned(script_, name); }
 
     bool has_long_names() const { return setting("USE_LONGNAME") == "true"; }
 
@@ -91,7 +72,7 @@ public:
     }
 
 private:
-    std::map<std::string, std::string> settings_;
+    std::string script_ = read_optional_file(environment_file).value_or("");
 };
 
 std::string append(const std::string& line, const std::string& file) {

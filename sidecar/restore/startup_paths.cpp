@@ -3,6 +3,7 @@
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/configured_repository.hpp"
+#include "sidecar/broker/shell_variables.hpp"
 
 #include <algorithm>
 #include <array>

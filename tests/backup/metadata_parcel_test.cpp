@@ -27,7 +27,8 @@ TEST_CASE("a parcel above its limit is not sent") {
     MetadataParcel parcel(16);
     parcel.append("first");
     parcel.append("second");
-    CHECK(std::move(parcel).seal().empty());
+    const auto sealed = std::move(parcel).seal();
+    CHECK(sealed.empty());
 }
 
 }  // namespace metadata_parcel_cases

@@ -1,6 +1,7 @@
 // Which repository a command works in that was told none, by the configuration files of RabbitMQ:
 // no node runs here.
 #include "sidecar/broker/configured_repository.hpp"
+#include "sidecar/broker/shell_variables.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"

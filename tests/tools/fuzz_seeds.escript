@@ -9,7 +9,8 @@ main([Directory]) ->
                {fuzz_stored_form, stored_forms()}, {fuzz_stream_queue, streams()},
                {fuzz_cloud_settings, cloud_settings()}, {fuzz_external_term, external_terms()},
                {fuzz_json_value, json_texts()}, {fuzz_message_input, json_texts()},
-               {fuzz_content_filter, encoded_messages()}, {fuzz_xml, xml_documents()}],
+               {fuzz_content_filter, encoded_messages()}, {fuzz_xml, xml_documents()},
+               {fuzz_node_configuration, configuration_files()}],
     [write(filename:join([Directory, Target, integer_to_list(erlang:phash2(Seed))]), Seed)
      || {Target, Seeds} <- Targets, Seed <- Seeds],
     ok.
@@ -24,6 +25,14 @@ cloud_settings() ->
     ["DefaultEndpointsProtocol=https;AccountName=a;AccountKey=a2V5;EndpointSuffix=example",
      "BlobEndpoint=http://127.0.0.1/a;SharedAccessSignature=sv=1&sig=a%2B", "?sv=1&sp=rw&sig=a%2B",
      json("{'access_token': 't', 'expires_in': 3600}"), "s3://bucket/a/b", "gs://bucket"].
+
+configuration_files() ->
+    ["A='-proto_dist inet6_tls' # x\nexport CTL_ERL_ARGS=\"$A ${B:--ssl_dist_opt} \\\n client_verify a\"",
+     lists:duplicate(64, "A=x$A$A\n"),
+     "QUORUM_DIR=/q; SERVER_START_ARGS=\"-config /a -ra wal_data_dir '/w'\"",
+     "{host, {16#fd00,0,0,0,0,0,0,1}, [\"a\"]}.\n{lookup, [file]}. % x",
+     "[{ra, [{wal_data_dir, \"/w\"}, {certfile, <<\"/c\">>}]}].",
+     "raft.data_dir = /q\ndefault_pass = $(<secret)\nssl_options.keyfile = /k\n"].
 
 external_terms() ->
     [term_to_binary(Term) || Term <- [state(9), stored_terms(), [-1, 0.5, "text" | tail]]].
