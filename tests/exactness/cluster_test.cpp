@@ -74,7 +74,8 @@ std::vector<tools::Image> restore(const Cluster& cluster, const std::string& bac
                                   const fs::path& base) {
     std::vector<tools::Image> images;
     for (const auto* node : nodes_of(cluster)) {
-        run({"restore", backup, "--target-dir", base, "--repository", node->repository(), "--json"},
+        run({"restore", backup, "--beside-cluster", "--target-dir", base, "--repository",
+             node->repository(), "--json"},
             {});
         images.push_back({base, node->node()});
     }
@@ -102,8 +103,8 @@ tools::Image image_of(const harness::Broker& node, const fs::path& base) {
     run({"create", "--this-node", "--node", node.node(), "--cookie-file", node.cookie_file(),
          "--repository", node.repository(), "--json"},
         {.environment = node.client_environment()});
-    run({"restore", "latest", "--target-dir", base / node.node(), "--repository", node.repository(),
-         "--json"},
+    run({"restore", "latest", "--beside-cluster", "--target-dir", base / node.node(),
+         "--repository", node.repository(), "--json"},
         {});
     return {base, node.node()};
 }

@@ -252,8 +252,9 @@ TEST_CASE("a cluster is one backup, and starts again from it") {
         verify(node.repository(), id);
         CHECK_THAT(run_cli({"definitions", id, "--repository", node.repository()}).output,
                    Catch::Contains("quorum2"));
-        const CliResult restored = run_cli({"restore", id, "--target-dir", files / "nodes",
-                                            "--repository", node.repository(), "--json"});
+        const CliResult restored =
+            run_cli({"restore", id, "--target-dir", files / "nodes", "--beside-cluster",
+                     "--repository", node.repository(), "--json"});
         INFO(restored.output << restored.error_output);
         REQUIRE(restored.exit_code == 0);
         images.push_back({files / "nodes", node.node()});

@@ -80,7 +80,7 @@ TEST_CASE_METHOD(SplitBackup, "all nodes: a part that is out of reach is named")
     }
     for (const auto& warned : {on("a", {"unprotect", id}), on("a", {"tag", id, "--add=x"})}) {
         CHECK(warned.exit_code == 0);
-        CHECK_THAT(warned.line("warning").dump(), Contains(b.node()));
+        CHECK_THAT(warned.error_output, Contains(b.node()));
     }
     std::filesystem::rename(files / "unmounted", files / "b");
 
