@@ -80,7 +80,9 @@ TEST_CASE_METHOD(SplitBackup, "all nodes: a part that is out of reach is named")
     }
     for (const auto& warned : {on("a", {"unprotect", id}), on("a", {"tag", id, "--add=x"})}) {
         CHECK(warned.exit_code == 0);
-        CHECK_THAT(warned.error_output, Contains(b.node()));
+        const Json other = warned.line("summary").at("other_nodes").at(0);
+        CHECK(other.at("node") == b.node());
+        CHECK(other.at("done") == false);
     }
     std::filesystem::rename(files / "unmounted", files / "b");
 
