@@ -150,7 +150,15 @@ TEST_CASE("a majority, half of a cluster and a single node continue without the 
     disaster.cluster.at(1).kill9();
     wait_for("the loss to be noticed", 2min,
              [&] { return first.eval("nodes() =:= [].").is_atom("true"); });
-    disaster.run(disaster.recovery(1));
+    // A step that cannot be printed is not taken.
+    const auto command = disaster.recovery(1);
+    const auto unprinted = harness::run(
+        "/bin/sh",
+        {"-c", "exec \"$0\"" + command.substr(command.find(' ')) + " > /dev/full", cli_path()},
+        {.environment = first.client_environment()});
+    CHECK(unprinted.exit_code == 1);
+    CHECK_THAT(unprinted.error_output, Contains("cannot write to standard output"));
+    CHECK_THAT(disaster.run(command), Contains("forget"));
     disaster.check_serves(1);
 }
 

@@ -47,8 +47,9 @@ OrderedJson report_lost_queues(const std::vector<QueueName>& queues, const std::
         return entries;
     }
     output.line(plural(queues.size(), "queue", "queues") +
-                " existed only on the lost nodes. If you have their parts of a backup, run this, "
-                "with the backup's ID if it is no longer the latest:");
+                " existed only on the lost nodes. If you have their parts of a backup, run this. "
+                "For their off-site copies, add --repository. If the latest backup lacks those "
+                "nodes, `history --queue NAME` finds the right one:");
     for (const auto& queue : queues) {
         const auto command = "rabbitmq-hot-backup restore latest --into " + shell_word(node) +
                              " --queue " + shell_word(queue_argument(queue));
@@ -66,6 +67,7 @@ ExitCode recover_command(const RecoverArguments& arguments, Output& output) {
     const auto step = [&](const std::string& subject, const std::string& action) {
         output.line(printable(subject + ": " + action));
         output.message({{"message_type", "step"}, {"subject", subject}, {"action", action}});
+        output.finish();  // so that a killed run has named every change
     };
     const auto note = [&](const std::string& text) { output.note(printable(text)); };
     const auto outcome = cluster_recovery::recover(
