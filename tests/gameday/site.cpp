@@ -33,7 +33,7 @@ void erase_directory(const fs::path& directory) {
 }  // namespace
 
 void narrate(const std::string& text) {
-    std::cout << hot_backup::to_text(hot_backup::now()) << ' ' << text << std::endl;
+    std::cout << hot_backup::to_text(hot_backup::now()) << ' ' << text << '\n' << std::flush;
 }
 
 Site::Site(Storage storage, LostMachines lost_machines) : lost_machines_(lost_machines) {
