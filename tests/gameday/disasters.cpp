@@ -155,6 +155,12 @@ void GameDay::lose_one_node() {
     const auto location = site_.safe_location();
     const auto with_orders = last_complete_backup(site_, {node_c}, location);
     orders.ledger().allow_loss_since(with_orders.started);
+    if (site_.shares_repository()) {
+        const auto too_late =
+            site_.attempt(node_a, "rabbitmq-hot-backup restore latest --queue orders");
+        CHECK(too_late.exit_code == 1);
+        CHECK_THAT(too_late.error_output, Catch::Contains("restore " + with_orders.id));
+    }
 
     wait_for("new leaders", time_limit, [&] {
         const auto listed = site_.attempt(node_a, "rabbitmqctl list_queues name leader");

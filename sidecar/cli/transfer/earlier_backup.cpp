@@ -114,18 +114,19 @@ Error EarlierBackupSearch::explain(const Error& error) const {
     return error;
 }
 
-std::vector<std::string> EarlierBackupSearch::warnings(const std::vector<QueueName>& empty) const {
+std::vector<std::string> EarlierBackupSearch::warnings(const std::vector<QueueName>& queues,
+                                                       const std::string& state) const {
     const auto& selection = arguments.request.scope.selection;
     std::vector<QueueMeanings> named;
     for (const auto& argument : selection.queues) {
         const auto names = meanings_in(selection, argument);
-        if (const auto queue = std::ranges::find_first_of(names, empty); queue != names.end()) {
+        if (const auto queue = std::ranges::find_first_of(names, queues); queue != names.end()) {
             named.push_back({*queue});
         }
     }
     auto advice = search_earlier_backups(*this, std::move(named));
     for (auto& text : advice) {
-        text.insert(0, "a selected queue is empty in backup " + backup + ". ");
+        text.insert(0, "a selected queue is " + state + " in backup " + backup + ". ");
     }
     return advice;
 }

@@ -1,5 +1,5 @@
-// Earlier backup: where a queue's messages are, if the chosen backup lacks the queue or has it
-// empty.
+// Earlier backup: where a queue's messages are, if the chosen backup lacks the queue, has it
+// empty or cannot read it.
 //
 // With a frequent schedule, `latest` is usually from after the accident. The search covers only the
 // history of the chosen backup, and only the first few queues that were selected by name. It takes
@@ -17,8 +17,10 @@ struct EarlierBackupSearch {
 
     // The error of a failed plan, with a better hint if an earlier backup has a missing queue.
     Error explain(const Error& error) const;
-    // A warning for each of these empty queues that has messages in an earlier backup.
-    std::vector<std::string> warnings(const std::vector<QueueName>& empty) const;
+    // A warning for each of these queues that has messages in an earlier backup. `state` describes
+    // them in the chosen one, such as "empty".
+    std::vector<std::string> warnings(const std::vector<QueueName>& queues,
+                                      const std::string& state) const;
 };
 
 }  // namespace hot_backup

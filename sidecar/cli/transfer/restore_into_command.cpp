@@ -88,6 +88,9 @@ public:
                 empty_queues_.push_back(queue);
             }
         }
+        for (const auto& entry : survey.unreadable) {
+            unreadable_queues_.push_back(entry.first);
+        }
         for (const auto& [queue, reason] : survey.to_boot) {
             print_fallback(queue, reason, output_);
         }
@@ -149,6 +152,7 @@ public:
     // Empty until the job has started.
     const std::string& backup() const { return backup_; }
     const std::vector<QueueName>& empty_queues() const { return empty_queues_; }
+    const std::vector<QueueName>& unreadable_queues() const { return unreadable_queues_; }
 
     void print_summary(const RestoreResult& result) {
         output_.summary({{"backup", result.origin.id},
@@ -202,6 +206,7 @@ private:
     std::string node_;
     std::string backup_;
     std::vector<QueueName> empty_queues_;
+    std::vector<QueueName> unreadable_queues_;
     std::optional<std::string> stream_warning_;
 };
 
@@ -212,7 +217,10 @@ RestoreResult restore_with_advice(const RestoreArguments& arguments, const Resto
     };
     try {
         auto result = restore_queues(request, environment, printer);
-        for (const auto& text : earlier().warnings(printer.empty_queues())) {
+        for (const auto& text : earlier().warnings(printer.empty_queues(), "empty")) {
+            printer.warning(text);
+        }
+        for (const auto& text : earlier().warnings(printer.unreadable_queues(), "unreadable")) {
             printer.warning(text);
         }
         return result;
