@@ -131,9 +131,10 @@ if [ "$changed" = yes ]; then
     [ -n "$filter" ] || { echo "Nothing changed that a test could notice."; exit 0; }
     echo "Tests that the change can touch: $filter"
 elif [ -z "$filter" ]; then
-    # Beside the first build: alone they keep only one core busy.
+    # Beside the first build: alone they keep only one core busy. They outlast a cached build, and would then
+    # starve the unit tests if they had a higher priority (tests/watched.sh).
     mkdir -p build
-    { sh tests/lint.sh > build/lint.log 2>&1 && took "the linters"; } &
+    { nice -n 8 sh tests/lint.sh > build/lint.log 2>&1 && took "the linters"; } &
     linters=$!
     trap wait EXIT
 fi
