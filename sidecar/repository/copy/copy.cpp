@@ -153,6 +153,15 @@ void BackupCopy::repair() {
     for (const std::string& pack : AnnotationIndex(target_).damaged_packs()) {
         housekeeping_.attempt([&] { repair_from_source(pack); });
     }
+    repair_revealed();
+}
+
+// A repaired file list names extents that the first pass could not know. Their packs have kept
+// their damage records.
+void BackupCopy::repair_revealed() {
+    if (std::exchange(has_repaired_, false)) {
+        repair();
+    }
 }
 
 void BackupCopy::repair_missing(const std::string& backup_id) {
@@ -181,6 +190,7 @@ void BackupCopy::repair_missing(const std::string& backup_id) {
             inspect(use.pack, pack_header_size + use.bytes);
         }
     }
+    repair_revealed();
 }
 
 void BackupCopy::repair_from_source(const std::string& pack) {
@@ -213,6 +223,7 @@ void BackupCopy::repair_from_source(const std::string& pack) {
         }
         result.left = read_damage_record(target_, pack).value_or(std::vector<Piece>()).size();
     }
+    has_repaired_ = has_repaired_ || (result.repaired > 0 && !repairs_.contains(pack));
     if (result.repaired + result.left > 0) {
         repairs_[pack] = {repairs_[pack].repaired + result.repaired, result.left};
     }

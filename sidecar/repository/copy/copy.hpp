@@ -77,6 +77,7 @@ private:
     bool mark_what_is_there(const std::string& manifest_id, const std::string& node,
                             PiecesByPack& packs) const;
     void repair_from_source(const std::string& pack);
+    void repair_revealed();
     // Takes `done` from pieces that the target names, but does not have intact.
     void distrust_damaged(PiecesByPack& packs);
     void copy_pack(PackEditor& editor, const std::string& pack, std::vector<Piece> pieces,
@@ -98,6 +99,7 @@ private:
     CopyCallbacks callbacks_;
     Housekeeping housekeeping_;
     std::map<std::string, RepairResult> repairs_;
+    bool has_repaired_ = false;                           // another pack, since repair_revealed()
     std::set<std::string> inspected_;                     // packs, by repair_missing()
     std::map<std::string, std::set<std::string>> known_;  // manifests in the target, by node
 };
