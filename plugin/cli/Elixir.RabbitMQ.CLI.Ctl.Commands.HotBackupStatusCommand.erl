@@ -161,6 +161,8 @@ standby(#{state := State, problems := Problems} = Standby) ->
         ++ [["Standby stopped: ", Reason] || #{reason := <<Reason/binary>>} <- [Standby]]
         ++ [["Standby failure: ", rabbit_hot_backup_protocol:format_error(Error)]
             || #{error := #{} = Error} <- [Standby]]
+        ++ [["Standby blocked: ", Alarm, " alarm"] || Alarm <- maps:get(alarms, Standby, [])]
+        ++ [["Standby warning: ", Notice] || Notice <- maps:get(notices, Standby, [])]
         ++ [["Standby problem: ", Problem] || Problem <- Problems].
 
 -spec program(map()) -> iodata().

@@ -17,6 +17,8 @@ dispatcher() ->
      resource("/hot-backup/identity/acknowledge", node, acknowledge),
      resource("/hot-backup/succession/review", node, review),
      resource("/hot-backup/succession/confirm", node, confirm),
+     resource("/hot-backup/standby/promote", node, promote),
+     resource("/hot-backup/standby/resume", node, resume),
      resource("/hot-backup/settings", settings, settings),
      resource("/hot-backup/settings/check", settings, check),
      resource("/hot-backup/prune", node, prune),

@@ -1,10 +1,10 @@
 %% Resources of the API: what is to be known of the node, that its last failure has been seen, its
-%% health check, successions, and the retention.
+%% health check, successions, failover, and the retention.
 -module(rabbit_hot_backup_mgmt_node).
 
 -export([methods/1, answer/3]).
 
--type name() :: status | seen | acknowledge | review | confirm | prune | last_verified.
+-type name() :: status | seen | acknowledge | review | confirm | promote | resume | prune | last_verified.
 
 -type reply() :: rabbit_hot_backup_mgmt_reply:answer().
 
@@ -33,6 +33,10 @@ answer(post, confirm, #{body := Body, actor := Actor}) ->
         {ok, _} -> {error, rabbit_hot_backup_protocol:error(usage, "the field \"token\" is required")};
         {error, Error} -> {error, Error}
     end;
+answer(post, promote, Request) ->
+    fail_over(promote, #{dry_run => boolean, as_is => boolean, at => text}, Request);
+answer(post, resume, Request) ->
+    fail_over(resume, #{new_source => boolean}, Request);
 answer(post, prune, #{body := Body, actor := Actor}) ->
     Rules = maps:from_list([{Rule, positive} || Rule <- rabbit_hot_backup_setting_table:rules()]),
     case rabbit_hot_backup_mgmt_body:fields(Body, Rules#{keep_within := text, keep_tag := text,
@@ -49,6 +53,13 @@ answer(post, prune, #{body := Body, actor := Actor}) ->
 answer(get, last_verified, #{bindings := #{within := Within, unit := Unit}}) ->
     case seconds(Within, Unit) of
         {ok, Seconds} -> health(rabbit_hot_backup_health:last_verified(Seconds));
+        {error, Error} -> {error, Error}
+    end.
+
+-spec fail_over(promote | resume, #{atom() => boolean | text}, rabbit_hot_backup_mgmt_resource:request()) -> reply().
+fail_over(Action, Types, #{body := Body, actor := Actor}) ->
+    case rabbit_hot_backup_mgmt_body:fields(Body, Types) of
+        {ok, Options} -> rabbit_hot_backup_failover:run(Action, Options, Actor);
         {error, Error} -> {error, Error}
     end.
 

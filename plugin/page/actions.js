@@ -141,6 +141,26 @@ var actions = {
     close_succession: function() {
         page.succession = undefined;
     },
+    rehearse_promotion: function(button) {
+        var as_is = button.hasAttribute('data-as-is');
+        return send('POST', '/standby/promote', {dry_run: true, as_is: as_is}).then(function(answer) {
+            page.promotion = answer.ok ? Object.assign(answer.body, {as_is: as_is}) : undefined;
+        });
+    },
+    promote: function() {
+        if (!confirm('Promote this standby? That cannot be undone. Make sure that the primary accepts ' +
+                     'no more messages.')) return undefined;
+        return send('POST', '/standby/promote', {as_is: page.promotion.as_is}).then(function(answer) {
+            page.promotion = answer.ok ? answer.body : undefined;
+        });
+    },
+    close_promotion: function() {
+        page.promotion = undefined;
+    },
+    resume_standby: function() {
+        return confirm('Resume following? Messages that clients have published to this standby are discarded.') ?
+            send('POST', '/standby/resume', {}) : undefined;
+    },
     toggle: function(button) {
         var key = button.getAttribute('data-key');
         page.open = page.open || {};

@@ -142,6 +142,7 @@ function load_list(list) {
             timeline: list.timeline.backups, range: list.range,
             prune: list.prune, pruned: list.pruned, deleted: list.deleted, copies: list.copies,
             settings: answers[0].settings, checked: list.checked, succession: list.succession,
+            promotion: list.promotion,
             settings_notice: list.settings_notice
         });
     });

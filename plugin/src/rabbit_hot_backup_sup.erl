@@ -44,6 +44,7 @@ init([]) ->
                 worker(rabbit_hot_backup_part),
                 supervisor(rabbit_hot_backup_cluster_sup, {rabbit_hot_backup_conductor, []}),
                 worker(rabbit_hot_backup_monitor, [rabbit_hot_backup_prometheus]),
+                worker(rabbit_hot_backup_queue_watch),
                 worker(rabbit_hot_backup_standby_runner),
                 worker(rabbit_hot_backup_copies),
                 worker(rabbit_hot_backup_schedule)],

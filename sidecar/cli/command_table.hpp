@@ -270,7 +270,7 @@ constexpr std::tuple command_table{
         .bind = bind_standby,
         // A standby remembers the repository that it follows, which is not its own.
         .traits = [](const auto& arguments) -> CommandTraits {
-            return {.prints_data = arguments.action == "status",
+            return {.prints_data = arguments.action == "status" || arguments.dry_run,
                     .setup = RepositorySetup::validate};
         },
         .run = standby_command,

@@ -17,6 +17,9 @@ struct StandbyArguments {
     std::optional<std::chrono::milliseconds> check_interval;
     std::optional<Timestamp> at;
     Exclusion exclusion;
+    std::string local_copy;
+    std::vector<std::string> own_repositories;
+    bool dry_run = false;
     bool quorum = false;  // --queue-type quorum
     bool once = false;
     bool as_is = false;

@@ -9,7 +9,8 @@ void check_standby(const CLI::App& standby, const std::string& action) {
     static const std::vector<std::pair<const char*, std::string>> owners{
         {"--queue-type", "follow"}, {"--delay", "follow"},         {"--check-interval", "follow"},
         {"--once", "follow"},       {"--at", "promote"},           {"--as-is", "promote"},
-        {"--new-source", "resume"}, {"--exclude-queue", "follow"}, {"--exclude-vhost", "follow"}};
+        {"--new-source", "resume"}, {"--exclude-queue", "follow"}, {"--exclude-vhost", "follow"},
+        {"--vhost", "follow"},      {"--dry-run", "promote"}};
     for (const auto& [option, owner] : owners) {
         if (standby.count(option) > 0 && owner != action) {
             throw Error(ErrorCode::usage,
@@ -65,12 +66,29 @@ void bind_standby(CLI::App& command, StandbyArguments& arguments) {
         command, "--check-interval", {1s, 0s, 24h * 30, "0s to 30d", "1h or 1d"},
         [&arguments](std::chrono::milliseconds time) { arguments.check_interval = time; },
         "How often every message is compared with the backup. Default: 6h.");
+    command
+        .add_option("--vhost", arguments.exclusion.only_vhosts,
+                    "Follow only this vhost or shell pattern. May be repeated.")
+        ->type_name("VHOST")
+        ->expected(1)
+        ->take_all();
     add_exclusion(command, arguments.exclusion);
+    command
+        .add_option("--local-copy", arguments.local_copy,
+                    "The directory for the standby's own copy of the backup. Default: the previous "
+                    "one, initially beside the node's data directory.")
+        ->type_name("DIR");
+    // Hidden: the plugin passes it.
+    command.add_option("--own-repository", arguments.own_repositories)->group("");
+    command.add_flag(
+        "--dry-run", arguments.dry_run,
+        "promote: only show the point in time, what would be missing, and the expected duration.");
     command.add_flag("--once", arguments.once, "Apply the backup that is due, and exit.");
     auto* at = add_time(command, "--at", arguments.at,
                         "promote: use the last backup at or before this time, such as 14:05.");
     command
-        .add_flag("--as-is", arguments.as_is, "promote: apply nothing more. Needs no repository.")
+        .add_flag("--as-is", arguments.as_is,
+                  "promote: apply no newer backup, and keep what clients have changed.")
         ->excludes(at);
     command.add_flag(
         "--new-source", arguments.new_source,

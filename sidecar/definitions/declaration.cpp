@@ -21,6 +21,7 @@ constexpr std::size_t declared_type_at = 3;
 constexpr std::size_t declared_auto_delete_at = 4;
 constexpr std::size_t declared_arguments_at = 5;
 // And in `{parameter, VHost, Component, Name, Value}`.
+constexpr std::size_t declared_parameter_name_at = 3;
 constexpr std::size_t declared_value_at = 4;
 
 Term boolean_atom(bool value) {
@@ -128,6 +129,24 @@ void erase_keys(Term& list, const std::function<bool(const std::string& key)>& r
     });
 }
 
+// The value of a key in a map or a property list. An absent key is added.
+Term& property_value(Term& properties, const Term& key) {
+    if (auto* map = std::get_if<erlang::Map>(&properties.value())) {
+        const auto pair = std::ranges::find(map->pairs, key, &std::pair<Term, Term>::first);
+        return pair != map->pairs.end() ? pair->second
+                                        : map->pairs.emplace_back(key, erlang::list({})).second;
+    }
+    auto& rows = std::get<erlang::List>(properties.value()).elements;
+    const auto row =
+        std::ranges::find_if(rows, [&](Term& one) { return tuple_field(one, 0) == key; });
+    return tuple_field(row != rows.end() ? *row : rows.emplace_back(tuple({key, erlang::list({})})),
+                       1);
+}
+
+Term& policy_property(Term& declaration, std::string_view name) {
+    return property_value(tuple_field(declaration, declared_value_at), binary(name));
+}
+
 }  // namespace
 
 Term declaration_of(Category category, const Term& record) {
@@ -153,21 +172,22 @@ void leave_out(Term& declaration, const std::function<bool(const std::string& ke
         erase_keys(tuple_field(declaration, declared_arguments_at), refused);
         return;
     }
-    // A policy is a property list or a map, and so is what it defines.
-    auto& policy = tuple_field(declaration, declared_value_at).value();
-    if (auto* map = std::get_if<erlang::Map>(&policy)) {
-        for (auto& [key, value] : map->pairs) {
-            if (key == binary("definition")) {
-                erase_keys(value, refused);
-            }
-        }
-        return;
-    }
-    for (auto& property : std::get<erlang::List>(policy).elements) {
-        if (tuple_field(property, 0) == binary("definition")) {
-            erase_keys(tuple_field(property, 1), refused);
-        }
-    }
+    erase_keys(policy_property(declaration, "definition"), refused);
+}
+
+void rename_policy(Term& declaration, std::string_view name, std::int64_t priority) {
+    tuple_field(declaration, declared_parameter_name_at) = binary(name);
+    policy_property(declaration, "priority") = Term(priority);
+}
+
+void set_policy_key(Term& declaration, std::string_view key, Term value) {
+    property_value(policy_property(declaration, "definition"), binary(key)) = std::move(value);
+}
+
+void set_default_queue_type(Term& declaration, QueueType type) {
+    constexpr std::size_t metadata_at = 2;
+    property_value(tuple_field(declaration, metadata_at), atom("default_queue_type")) =
+        binary(queue_type_name(type));
 }
 
 void make_quorum(Term& declaration) {

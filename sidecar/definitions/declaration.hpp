@@ -22,6 +22,11 @@ void rename_queue(erlang::Term& declaration, std::string_view name);
 // Of a queue, or of a policy: takes the arguments, or the keys, out that are refused.
 void leave_out(erlang::Term& declaration,
                const std::function<bool(const std::string& key)>& refused);
+// Of a policy or an operator policy.
+void rename_policy(erlang::Term& declaration, std::string_view name, std::int64_t priority);
+void set_policy_key(erlang::Term& declaration, std::string_view key, erlang::Term value);
+// Of a vhost.
+void set_default_queue_type(erlang::Term& declaration, QueueType type);
 // Of a queue. Its type may be among its arguments as well. Only classic queues can be deleted
 // automatically.
 void make_quorum(erlang::Term& declaration);

@@ -152,7 +152,7 @@ private:
             return;
         }
         // A standby's state describes that broker alone.
-        if (parameter.name == "hot_backup_standby") {
+        if (parameter.name.starts_with("hot_backup_standby")) {
             return;
         }
         has_backup_settings_ = has_backup_settings_ || parameter.name == "hot_backup";

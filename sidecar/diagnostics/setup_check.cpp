@@ -10,6 +10,7 @@
 #include "sidecar/diagnostics/check_cluster.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
+#include "sidecar/diagnostics/check_standby.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -65,9 +66,10 @@ public:
         if (!node_) {
             return needs("the node");
         }
-        const Broker broker = connect();
+        Broker broker = connect();
         has_plugin_ = true;
         is_clustered_ = broker.identity().members.size() > 1;
+        standby_ = find_active_standby(broker);
         if (const auto error = node_->background_error()) {
             throw Error(*error);
         }
@@ -226,7 +228,9 @@ public:
         if (!repository_ && !is_new_) {
             return needs(exists_ ? "the key" : "the repository");
         }
-        if (is_configured_ && !settings_.value("standby.repository").empty() && !request_.max_age) {
+        const bool follows =
+            has_plugin_ ? is_standby() : !settings_.value("standby.repository").empty();
+        if (is_configured_ && follows && !request_.max_age) {
             return {CheckResult::skipped, "the node is a standby"};
         }
         CheckResult result;
@@ -271,6 +275,12 @@ public:
         return check_member_setup(setup);
     }
 
+    CheckResult standby() const {
+        Broker broker = connect();
+        return check_active_standby(broker, *standby_, max_age());
+    }
+
+    bool is_standby() const { return standby_.has_value(); }
     bool is_clustered() const { return is_clustered_; }
 
 private:
@@ -368,6 +378,7 @@ private:
     std::optional<NodeInquiry> node_;
     bool has_plugin_ = false;
     bool is_clustered_ = false;
+    std::optional<StandbyView> standby_;
     EffectiveSettings settings_;
     std::optional<Path> location_;
     bool is_configured_ = false;  // it is the node's own repository
@@ -405,6 +416,9 @@ void check_setup(const CheckRequest& request,
     run("space", [&] { return check.space(); });
     run("backup", [&] { return check.backup(); });
     run("messages", [&] { return check.messages(); });
+    if (check.is_standby()) {
+        run("standby", [&] { return check.standby(); });
+    }
     if (check.is_clustered()) {
         run("cluster", [&] { return check.cluster(); });
     }

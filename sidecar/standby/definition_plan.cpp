@@ -89,14 +89,11 @@ private:
         return !limits.empty() && limits != part_of(ours.text, "limits");
     }
 
-    // Where the backup names no default queue type, the standby has its node's. A standby that
-    // converts queues may have `quorum` instead of `classic`, as its clients will need.
+    // Where the backup names no default queue type, the standby has its node's.
     void compare_vhost(const DefinitionKey& key, const Definition& ours, const Definition& theirs) {
         const auto type = default_queue_type_of(ours);
         const auto their_type = default_queue_type_of(theirs);
-        const bool keeps_type =
-            type.name().empty() || type == their_type ||
-            (wishes_.quorum && type == QueueType::classic && their_type == QueueType::quorum);
+        const bool keeps_type = type.name().empty() || type == their_type;
         if (keeps_type && are_equivalent(key.category, ours, theirs)) {
             return;
         }
@@ -239,7 +236,7 @@ DefinitionPlan plan_definitions(const BrokerMetadata& backup, const BrokerMetada
     return DefinitionPlanner(backup, standby, rules, wishes).run();
 }
 
-std::vector<std::string> find_occupants(const BrokerMetadata& broker, const StandbyRules& rules) {
+std::vector<DefinitionKey> find_occupants(const BrokerMetadata& broker, const StandbyRules& rules) {
     std::vector<DefinitionKey> keys;
     for (const auto& [key, definition] : broker.definitions) {
         keys.push_back(key);
@@ -247,13 +244,13 @@ std::vector<std::string> find_occupants(const BrokerMetadata& broker, const Stan
     for (const auto& record : broker.skipped) {
         keys.push_back({record.category, record.vhost, record.name});
     }
-    std::vector<std::string> occupants;
+    std::vector<DefinitionKey> occupants;
     for (const auto category : {Category::queues, Category::exchanges, Category::bindings,
                                 Category::policies, Category::parameters}) {
         for (const auto& key : keys) {
             if (key.category == category && !key.is_parameter("vhost-limits") &&
                 !rules.configured.contains(key)) {
-                occupants.push_back(describe(key));
+                occupants.push_back(key);
             }
         }
     }

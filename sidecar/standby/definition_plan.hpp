@@ -36,7 +36,7 @@ struct DefinitionPlan {
 DefinitionPlan plan_definitions(const BrokerMetadata& backup, const BrokerMetadata& standby,
                                 const StandbyRules& rules, const StandbyWishes& wishes);
 
-// The definitions that keep a broker from becoming a standby, described.
-std::vector<std::string> find_occupants(const BrokerMetadata& broker, const StandbyRules& rules);
+// The definitions that a new broker does not have.
+std::vector<DefinitionKey> find_occupants(const BrokerMetadata& broker, const StandbyRules& rules);
 
 }  // namespace hot_backup

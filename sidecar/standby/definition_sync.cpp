@@ -18,24 +18,6 @@ constexpr std::chrono::seconds standby_rules_time{30};
 // By definition, the standby's reason.
 using RefusedChanges = std::map<DefinitionKey, std::string>;
 
-StandbyRules read_standby_rules(PluginTarget& target) {
-    StandbyRules rules{target.definition_rules()};
-    const auto result = target.plugin()->call("standby_rules", make_map({}), standby_rules_time);
-    const MapFields fields("answer to standby_rules", result);
-    for (const auto& component : fields.texts("parameter_components")) {
-        rules.parameter_components.insert(component);
-    }
-    for (const auto& user : fields.texts("default_users")) {
-        rules.configured.insert({Category::users, {}, user});
-    }
-    for (const auto& parameter : fields.maps("default_parameters")) {
-        const auto component = parameter.text("component");
-        rules.configured.insert({Category::parameters, parameter.text("vhost"),
-                                 component + ' ' + parameter.text("name"), component});
-    }
-    return rules;
-}
-
 // The standby as it is now, and what is left to do there.
 struct StandbyComparison {
     BrokerMetadata standby;
@@ -103,22 +85,22 @@ std::set<QueueName> declare_planned(PluginTarget& target, const DefinitionPlan& 
     return queues;
 }
 
-std::map<QueueName, StandbyQueue> queues_in_place(const StandbyComparison& now) {
-    // From RabbitMQ 4.0 on, every quorum queue has priorities.
-    const bool quorum_priorities =
-        RabbitmqVersion::of(now.standby.rabbitmq_version) >= RabbitmqVersion{4, 0, 0};
+std::map<QueueName, StandbyQueue> wanted_standby_queues(const DefinitionSet& wanted,
+                                                        const std::string& rabbitmq_version) {
+    const QueuePolicies policies(wanted);
     std::map<QueueName, StandbyQueue> queues;
-    for (const auto& [key, definition] : now.plan.wanted.definitions) {
-        if (key.category == Category::queues && now.standby.definitions.contains(key)) {
-            const auto type = queue_type_of(definition);
-            const bool prioritized =
-                type == QueueType::quorum
-                    ? quorum_priorities
-                    : type == QueueType::classic &&
-                          part_of(definition.text, "arguments").contains("x-max-priority");
-            queues[key.resource()] = {type, prioritized};
-        }
+    for (const auto& [key, definition] : in_category(wanted, Category::queues)) {
+        queues[key.resource()] =
+            StandbyQueue::of(key.resource(), definition, policies, rabbitmq_version);
     }
+    return queues;
+}
+
+std::map<QueueName, StandbyQueue> queues_in_place(const StandbyComparison& now) {
+    auto queues = wanted_standby_queues(now.plan.wanted.definitions, now.standby.rabbitmq_version);
+    std::erase_if(queues, [&](const auto& queue) {
+        return !now.standby.definitions.contains(queue_key(queue.first));
+    });
     for (const auto& change : now.plan.changes) {
         if (change.key.category == Category::queues) {
             queues.erase(change.key.resource());
@@ -158,28 +140,6 @@ void report_outcome(const std::vector<PlannedChange>& planned,
     }
 }
 
-// They are in no queue, and the standby would publish them when they are due.
-void report_delayed_messages(const BrokerMetadata& backup, Snapshot& snapshot,
-                             std::vector<std::string>& problems) {
-    std::vector<DelayedMessages> delayed;
-    for (const auto& [key, definition] : in_category(backup.definitions, Category::exchanges)) {
-        if (text_of(definition.text, "type") == delayed_exchange_type) {
-            delayed.push_back({.exchange = {key.resource(), key.resource()}});
-        }
-    }
-    count_in_metadata(delayed, snapshot, backup.rabbitmq_version);
-    for (const auto& waiting : delayed) {
-        if (waiting.messages != std::uint64_t{0}) {
-            problems.push_back(
-                describe_exchange(waiting.exchange.from) + ": its delayed messages (" +
-                (waiting.messages ? std::to_string(*waiting.messages) : "number unknown") +
-                ") are not copied to a standby; after the promotion, `restore --into "
-                "--delayed-only` delivers "
-                "them");
-        }
-    }
-}
-
 // The state of a standby holds them, and has to stay small.
 void cap_report(std::vector<std::string>& lines) {
     constexpr std::size_t most = 50;
@@ -192,38 +152,22 @@ void cap_report(std::vector<std::string>& lines) {
 
 }  // namespace
 
-OwnDefinitions survey_empty_broker(PluginTarget& target) {
-    BrokerSnapshot stored(*target.plugin());
-    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    const auto broker = read_broker_metadata(snapshot, target.identity().rabbitmq_version);
-    const auto rules = read_standby_rules(target);
-    auto occupants = find_occupants(broker, rules);
-    snapshot.for_each(Category::queues, [&](const erlang::Term& record) {
-        if (const auto queue = queue_of(record); !queue.is_lasting()) {
-            occupants.push_back(
-                "transient " +
-                describe(DefinitionKey{Category::queues, std::string(queue.resource.vhost),
-                                       std::string(queue.resource.name)}));
-        }
-    });
-    if (!occupants.empty()) {
-        throw Error(ErrorCode::usage,
-                    target.identity().node + " is not empty: it has " + abridged(occupants),
-                    "Nothing was changed. A standby deletes whatever the backup does not have, so "
-                    "start it on a new broker.");
+StandbyRules read_standby_rules(PluginTarget& target) {
+    StandbyRules rules{target.definition_rules()};
+    const auto result = target.plugin()->call("standby_rules", make_map({}), standby_rules_time);
+    const MapFields fields("answer to standby_rules", result);
+    for (const auto& component : fields.texts("parameter_components")) {
+        rules.parameter_components.insert(component);
     }
-    OwnDefinitions own;
-    for (const auto& [key, definition] : broker.definitions) {
-        if (key.category == Category::users) {
-            own.users.insert(key.name);
-        } else if (key.category == Category::vhosts) {
-            own.vhosts.insert(key.name);
-        } else if (key.category == Category::global_parameters &&
-                   !belongs_to_standby(key, rules, {})) {
-            own.global_parameters.insert(key.name);
-        }
+    for (const auto& user : fields.texts("default_users")) {
+        rules.configured.insert({Category::users, {}, user});
     }
-    return own;
+    for (const auto& parameter : fields.maps("default_parameters")) {
+        const auto component = parameter.text("component");
+        rules.configured.insert({Category::parameters, parameter.text("vhost"),
+                                 component + ' ' + parameter.text("name"), component});
+    }
+    return rules;
 }
 
 DefinitionSync::DefinitionSync(PluginTarget& target, OwnDefinitions own, bool quorum,
@@ -236,23 +180,72 @@ DefinitionChanges DefinitionSync::apply(Snapshot& backup, const std::string& rab
     auto metadata = read_broker_metadata(backup, rabbitmq_version);
     metadata.remove(wishes_.exclusion);
     DefinitionChanges changes;
-    if (mode == Mode::follow && settled_ && !wishes_.promoted && metadata == backup_) {
+    if (mode == Mode::follow && settled_ && metadata == backup_) {
         changes = *settled_;
     } else {
         settled_.reset();
         backup_ = std::move(metadata);
-        wishes_.promoted = mode == Mode::promote;
-        if (converge(before_change, changes)) {
+        if (mode == Mode::inspect) {
+            auto wanted = plan_from_scratch(false).wanted;
+            queues_ =
+                wanted_standby_queues(wanted.definitions, target_.identity().rabbitmq_version);
+            changes.problems = std::move(wanted.problems);
+            changes.notices = std::move(wanted.notices);
+        } else if (converge(before_change, changes)) {
             settled_.emplace();
             settled_->held_back = changes.held_back;
             settled_->problems = changes.problems;
             settled_->notices = changes.notices;
         }
     }
-    report_delayed_messages(backup_, backup, changes.problems);
     cap_report(changes.problems);
     cap_report(changes.notices);
     return changes;
+}
+
+DefinitionPlan DefinitionSync::plan_from_scratch(bool promoted) const {
+    auto wishes = wishes_;
+    wishes.promoted = promoted;
+    return plan_definitions(backup_, {target_.identity().rabbitmq_version},
+                            read_standby_rules(target_), wishes);
+}
+
+std::vector<std::string> DefinitionSync::release(HeldBack kind) {
+    settled_.reset();
+    const auto before = plan_from_scratch(false).wanted;
+    RefusedChanges refused;
+    declare_planned(
+        target_, plan_from_scratch(true),
+        [&](const DefinitionKey& key) {
+            return before.held_back.contains(key) &&
+                   key.is_policy() == (kind == HeldBack::policies);
+        },
+        refused);
+    std::vector<std::string> problems;
+    for (const auto& [key, reason] : refused) {
+        problems.push_back(describe(key) + ": missing on the standby: " + reason);
+    }
+    ChangeBatch stand_ins;
+    for (const auto& [key, definition] : before.definitions) {
+        if (kind == HeldBack::policies && is_stand_in(key)) {
+            stand_ins.add(key, definition.declaration);
+        }
+    }
+    stand_ins.submit(target_, "standby_remove", refused);
+    cap_report(problems);
+    return problems;
+}
+
+bool DefinitionSync::may_have_delayed_messages(Snapshot& backup) const {
+    std::vector<DelayedMessages> delayed;
+    for (const auto& [key, definition] : in_category(backup_.definitions, Category::exchanges)) {
+        if (text_of(definition.text, "type") == delayed_exchange_type) {
+            delayed.push_back({.exchange = {key.resource(), key.resource()}});
+        }
+    }
+    count_in_metadata(delayed, backup, backup_.rabbitmq_version);
+    return std::ranges::any_of(
+        delayed, [](const auto& waiting) { return waiting.messages != std::uint64_t{0}; });
 }
 
 bool DefinitionSync::converge(const std::function<void()>& before_change,
@@ -276,7 +269,7 @@ bool DefinitionSync::converge(const std::function<void()>& before_change,
     queues_ = queues_in_place(now);
     std::erase_if(changes.empty_queues,
                   [&](const QueueName& queue) { return !queues_.contains(queue); });
-    changes.held_back = now.plan.wanted.held_back;
+    changes.held_back = now.plan.wanted.held_back.size();
     changes.problems = std::move(now.plan.wanted.problems);
     changes.notices = std::move(now.plan.wanted.notices);
     report_outcome(planned, now.plan.changes, refused, changes);

@@ -3,6 +3,7 @@
 
 #include "sidecar/rabbitmq/queue_type.hpp"
 #include "sidecar/standby/definition_plan.hpp"
+#include "sidecar/standby/inert_rules.hpp"
 #include "sidecar/standby/standby_state.hpp"
 #include "sidecar/transfer/target/plugin_target.hpp"
 
@@ -10,14 +11,7 @@
 
 namespace hot_backup {
 
-// Error usage: the broker is not empty; names what it has.
-OwnDefinitions survey_empty_broker(PluginTarget& target);
-
-// A queue of the backup, as the standby has it.
-struct StandbyQueue {
-    AnyQueueType type;
-    bool prioritized = false;  // it may deliver messages of a higher priority first
-};
+StandbyRules read_standby_rules(PluginTarget& target);
 
 struct DefinitionChanges {
     std::uint64_t added = 0;
@@ -34,7 +28,7 @@ public:
     enum class Mode {
         follow,   // does nothing if the backup's definitions are those of the last call
         check,    // compares with the standby in any case
-        promote,  // and declares what was held back
+        inspect,  // changes nothing, needs no lock, and assumes that the standby has everything
     };
 
     // `target` outlives it, and has the standby's lock.
@@ -47,10 +41,21 @@ public:
     const std::map<QueueName, StandbyQueue>& queues() const noexcept { return queues_; }
     // After apply(): deletes one of queues(), and declares it again with its bindings.
     void recreate_queue(const QueueName& queue);
+    // From the next apply() on.
+    void exclude(Exclusion exclusion) { wishes_.exclusion = std::move(exclusion); }
+
+    enum class HeldBack { policies, links };
+    // After apply(), for a promotion: declares what was held back. Returns the problems.
+    std::vector<std::string> release(HeldBack kind);
+    // After apply(): whether delayed message exchanges may have messages in that backup.
+    bool may_have_delayed_messages(Snapshot& backup) const;
 
 private:
     // Returns whether the standby has accepted everything.
     bool converge(const std::function<void()>& before_change, DefinitionChanges& changes);
+
+    // Against a standby without any definitions.
+    DefinitionPlan plan_from_scratch(bool promoted) const;
 
     PluginTarget& target_;
     StandbyWishes wishes_;

@@ -1,12 +1,15 @@
 #include "sidecar/standby/follower.hpp"
 
+#include "sidecar/base/text.hpp"
+#include "sidecar/standby/admission.hpp"
+
 namespace hot_backup {
 namespace {
 
 using namespace std::chrono_literals;
 
 // Without a new backup, the queues are counted this often.
-constexpr auto drift_interval = 10s;
+constexpr auto count_interval = 10s;
 // How long a promotion waits for the follower's round to end.
 constexpr auto takeover_patience = 30s;
 
@@ -30,20 +33,39 @@ void follow_source(StandbyState& state, const BackupOrigin& source, const Standb
     }
     state.source = source.identity;
     state.source_name = source.name;
+    state.timelines = {{source.timeline, source.timeline_since, source.sequence}};
 }
 
 // An empty pattern matches nothing, and serves to end an exclusion.
 void replace_exclusion(StandbyState& state, Exclusion exclusion) {
     std::erase(exclusion.queues, "");
     std::erase(exclusion.vhosts, "");
+    if (std::ranges::count(exclusion.only_vhosts, "*") > 0) {
+        exclusion.only_vhosts.clear();
+    }
+    exclusion.probes = state.exclusion.probes;
     if (std::exchange(state.exclusion, exclusion) != exclusion) {
         // Queues that are no longer excluded are not equal to the applied backup.
         state.applying = state.applying.empty() ? state.backup : state.applying;
     }
 }
 
-StandbyState attach_to_standby(PluginTarget& target, const Repository& repository,
-                               const FollowOptions& options) {
+OwnDefinitions admit_as_standby(PluginTarget& target, const std::vector<Repository>& repositories,
+                                const LocalCopy& copy, const BackupOrigin& source,
+                                const FollowOptions& options) {
+    if (!options.own_repositories.empty()) {
+        std::vector followed{repositories.front()};
+        std::ranges::copy(copy.repositories(), std::back_inserter(followed));
+        throw_if_formerly_promoted(target.identity(), source, followed, options.own_repositories);
+    }
+    const auto backup = find_backup_set(repositories, source.id);
+    BackupQueues queues(backup, [&](std::uint64_t) { target.poll(); });
+    auto metadata = queues.metadata();
+    return survey_empty_broker(target, read_all_definitions(metadata, backup.rabbitmq_version));
+}
+
+StandbyState attach_to_standby(PluginTarget& target, const std::vector<Repository>& repositories,
+                               LocalCopy& copy, const FollowOptions& options) {
     Broker& standby = *target.plugin();
     lock_standby(standby, false);
     const auto view = look_at_standby(standby);
@@ -57,10 +79,13 @@ StandbyState attach_to_standby(PluginTarget& target, const Repository& repositor
                     "Omit the option, or reset the broker and start again.");
     }
     if (!view.state) {
-        follow_source(state, options.choose_source(), view);
-        state.own = survey_empty_broker(target);
+        const auto source = options.choose_source();
+        follow_source(state, source, view);
+        state.own = admit_as_standby(target, repositories, copy, source, options);
     }
-    state.repository = repository.directory();
+    copy.prepare(repositories.front());
+    state.repository = repositories.front().directory();
+    state.local_copy = copy.directory();
     if (options.delay) {
         state.delay_ms = static_cast<std::uint64_t>(options.delay->count());
     }
@@ -86,57 +111,80 @@ StandbyPromoted::StandbyPromoted(const std::string& node)
             "To use it as a standby again, reset it first.") {}
 
 Follower::Follower(PluginTarget& target, const std::vector<Repository>& repositories,
-                   const FollowOptions& options)
+                   LocalCopy& copy, const FollowOptions& options)
     : standby_(*target.plugin()),
-      repository_(repositories.front()),
+      sources_(repositories),
+      copy_(copy),
       check_interval_(options.check_interval),
-      state_(attach_to_standby(target, repository_, options)),
-      backups_(repository_),
-      replica_(target, repositories, state_) {}
+      state_(attach_to_standby(target, repositories, copy, options)),
+      feed_(repositories, copy),
+      replica_(target, copy.repositories(), state_, options.blocked) {}
 
 std::optional<Round> Follower::step() {
     stop_if_used();
-    const auto [newest, successor, damaged] = backups_.choose(
-        state_, state_.delay_ms == 0
-                    ? std::nullopt
-                    : std::optional(now() - std::chrono::milliseconds(state_.delay_ms)));
-    const bool is_new = newest && is_after_applied(*newest, state_);
-    if (successor && !is_new && is_after_applied(*successor, state_)) {
-        stop("backup " + successor->id + " is from " + successor->name + " with the identity " +
-             successor->identity + ", and the standby follows " + state_.source_name + " with " +
-             state_.source);
-    }
-    const auto time = std::chrono::steady_clock::now();
-    const bool is_repair_due =
-        !last_round_ ||
-        time - *last_round_ >= std::min<std::chrono::milliseconds>(drift_interval, check_interval_);
-    if (!is_new &&
-        (!is_repair_due || state_.backup.empty() || !repository_.has_backup(state_.backup))) {
-        return std::nullopt;
-    }
-    const bool compare = !state_.checked || now() - *state_.checked >= check_interval_;
     try {
-        if (is_new) {
-            state_.source_name = newest->name;
-        }
-        const std::string backup = is_new ? newest->id : state_.backup;
-        // A check for drift is short and frequent, and not worth the requests of a pin.
-        auto round = is_new || compare ? replica_.apply_pinned(backup, compare)
-                                       : replica_.apply(backup, false);
-        last_round_ = std::chrono::steady_clock::now();
+        auto round = advance();
+        record_failure({});
         return round;
+    } catch (const StandbyStopped&) {
+        throw;
     } catch (const Error& error) {
-        if (error.code() == ErrorCode::failed) {
+        if (error.code() != ErrorCode::interrupted) {
             stop_if_used();
+            record_failure(error.what());
         }
         throw;
     }
 }
 
+std::optional<Round> Follower::advance() {
+    const auto choice = feed_.fetch_due(state_);
+    const auto& successor = choice.successor;
+    const bool is_new = choice.newest && is_after_applied(*choice.newest, state_);
+    if (successor && !is_new && is_after_applied(*successor, state_)) {
+        stop("backup " + successor->id + " is from " + successor->name + " with the identity " +
+             successor->identity + ", and the standby follows " + state_.source_name + " with " +
+             state_.source);
+    }
+    if (!is_new && last_round_ &&
+        std::chrono::steady_clock::now() - *last_round_ <
+            std::min<std::chrono::milliseconds>(count_interval, check_interval_)) {
+        return std::nullopt;
+    }
+    std::optional<Round> round;
+    if (const auto backup = is_new ? choice.newest->id : state_.backup; copy_.has(backup)) {
+        const bool compare = !state_.checked || now() - *state_.checked >= check_interval_;
+        if (compare && state_.checked) {
+            copy_.verify(sources_, backup);
+        }
+        round = replica_.apply(backup, compare, choice);
+        // Without the cause, which names another file in each round.
+        if (!feed_.can_pin()) {
+            round->definitions.notices.emplace_back(
+                "cannot pin backups, which needs write access to the repository: retention may "
+                "delete "
+                "one while it is copied");
+        }
+    }
+    feed_.finish(state_);
+    last_round_ = std::chrono::steady_clock::now();
+    return round;
+}
+
+void Follower::record_failure(const std::string& failure) {
+    if (std::exchange(state_.failure, failure) != failure) {
+        write_standby_state(standby_, state_);
+    }
+}
+
 void Follower::stop_if_used() {
-    if (auto activity = activity_on_standby(standby_).clients; !activity.empty()) {
+    const auto probes = state_.exclusion.probes.size();
+    if (auto activity = replica_.client_activity(); !activity.empty()) {
         state_.used_by_clients = true;
         stop(std::move(activity));
+    }
+    if (state_.exclusion.probes.size() != probes) {
+        write_standby_state(standby_, state_);
     }
 }
 
@@ -148,17 +196,58 @@ void Follower::stop(std::string reason) {
 }
 
 StandbyState state_of_standby(Broker& standby) {
-    auto state = look_at_standby(standby).state;
-    if (!state) {
+    auto view = look_at_standby(standby);
+    if (!view.state && view.is_active) {
+        throw Error(ErrorCode::usage,
+                    standby.identity().node + " has not started following" +
+                        (view.error ? std::string(": ") + view.error->what() : " yet"),
+                    view.error ? view.error->hint() : "Try again in a few seconds.");
+    }
+    if (!view.state) {
         throw Error(ErrorCode::usage, standby.identity().node + " is not a standby",
                     "Name the standby with --into, or set one up with `standby --into NODE "
                     "--repository DIR`.");
     }
-    return std::move(*state);
+    return std::move(*view.state);
+}
+
+StandbyState state_of_unpromoted(Broker& standby) {
+    auto state = state_of_standby(standby);
+    throw_if_promoted(standby, state);
+    return state;
+}
+
+std::optional<Error> find_standby_fault(Broker& standby, const StandbyView& view) {
+    if (view.state && view.state->phase == StandbyState::Phase::promoted) {
+        return std::nullopt;
+    }
+    if (view.state && view.state->phase == StandbyState::Phase::stopped) {
+        const StandbyStopped stopped(*view.state);
+        return Error(stopped.code(), stopped.what(), stopped.hint());
+    }
+    try {
+        activity_on_standby(standby);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::failed) {
+            throw;
+        }
+        return error;
+    }
+    if (!view.alarms.empty()) {
+        return Error(ErrorCode::failed,
+                     "the standby accepts no messages (alarm: " + joined(view.alarms, ", ") + ')',
+                     "Clear the alarm; a promotion would wait for that too.");
+    }
+    if (view.error) {
+        return Error(ErrorCode::failed,
+                     std::string("the standby cannot follow: ") + view.error->what(),
+                     view.error->hint());
+    }
+    return std::nullopt;
 }
 
 StandbyState take_over_standby(Broker& standby) {
-    throw_if_promoted(standby, state_of_standby(standby));
+    state_of_unpromoted(standby);
     const auto deadline = std::chrono::steady_clock::now() + takeover_patience;
     for (auto view = look_at_standby(standby);
          view.locked && view.state && !view.state->applying.empty() &&
@@ -167,69 +256,7 @@ StandbyState take_over_standby(Broker& standby) {
         standby.wait(20ms);
     }
     lock_standby(standby, true);
-    auto state = state_of_standby(standby);
-    throw_if_promoted(standby, state);
-    return state;
-}
-
-Round promote_standby(PluginTarget& target, const std::vector<Repository>& repositories,
-                      StandbyState& state, std::optional<Timestamp> until) {
-    Broker& standby = *target.plugin();
-    const auto activity =
-        state.used_by_clients ? state.reason : activity_on_standby(standby).clients;
-    if (!activity.empty()) {
-        throw Error(ErrorCode::usage,
-                    "applying a backup would discard changes on the standby: " + activity,
-                    "Keep them with `standby promote --as-is`, or discard them with `standby "
-                    "resume` first.");
-    }
-    const auto [backup, successor, damaged] =
-        SourceBackups(repositories.front()).choose(state, until);
-    // Without --at, an earlier backup would take messages away.
-    if (!backup || (!until && backup->id != state.backup && !is_after_applied(*backup, state))) {
-        throw Error(ErrorCode::not_found,
-                    "the repository has no backup of " + state.source_name +
-                        (until ? " at or before " + to_text(*until) : " as new as the standby"),
-                    "`list` shows the backups. `standby promote --as-is` needs none.");
-    }
-    Replica replica(target, repositories, state);
-    // A failover to the newest backup must not wait for a lock that the failed primary holds.
-    auto round = until ? replica.apply_pinned(backup->id, false) : replica.apply(backup->id, false);
-    replica.release_held_back();
-    if (!until && !damaged.empty()) {
-        state.problems.push_back("the later backup " + damaged.front() + " is corrupt");
-    }
-    state.phase = StandbyState::Phase::promoted;
-    state.reason.clear();
-    write_standby_state(standby, state);
-    return round;
-}
-
-void promote_standby_as_is(Broker& standby, StandbyState& state) {
-    if (!state.applying.empty()) {
-        state.problems.push_back("backup " + state.applying +
-                                 " was only partly applied, so queues may lack messages");
-    } else if (state.backup.empty()) {
-        state.problems.emplace_back("no backup was applied");
-    }
-    try {
-        activity_on_standby(standby);
-    } catch (const Error& error) {
-        if (error.code() != ErrorCode::failed) {
-            throw;
-        }
-        state.problems.push_back(
-            std::string("queues that depend on one node may be unavailable: ") + error.what());
-    }
-    if (state.held_back > 0) {
-        state.problems.push_back(
-            std::to_string(state.held_back) +
-            " shovel or federation definitions were held back and are missing; `definitions " +
-            state.backup + "` has them");
-    }
-    state.phase = StandbyState::Phase::promoted;
-    state.reason.clear();
-    write_standby_state(standby, state);
+    return state_of_unpromoted(standby);
 }
 
 void resume_standby(Broker& standby, StandbyState& state,
@@ -240,6 +267,7 @@ void resume_standby(Broker& standby, StandbyState& state,
     state.phase = StandbyState::Phase::following;
     state.reason.clear();
     state.used_by_clients = false;
+    state.exclusion.probes.clear();
     state.boots.clear();  // so every queue is compared by content
     write_standby_state(standby, state, true);
 }

@@ -4,6 +4,7 @@
 #include "sidecar/standby/standby_operations.hpp"
 #include "sidecar/transfer/target/delivery.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
+#include "sidecar/transfer/target/queue_audit.hpp"
 
 #include <algorithm>
 
@@ -17,17 +18,6 @@ constexpr std::uint64_t batch_of_unknown_sizes = 100;
 // Beyond this, a rebuild is cheaper for the standby than holding the messages.
 constexpr std::size_t most_held_messages = 20'000;
 constexpr std::uint64_t messages_between_polls = 4096;
-
-KeyOrder key_order_of(const BackupQueue& queue) {
-    KeyOrder order(queue.counts().messages);
-    for (std::uint64_t position = 0; position < order.size(); ++position) {
-        order[position] = {queue.key(position), position};
-    }
-    if (!std::ranges::is_sorted(order)) {
-        std::ranges::sort(order);
-    }
-    return order;
-}
 
 Fingerprint fingerprint_at(BackupQueue& queue, std::uint64_t position) {
     auto message = queue.read(position).value();
@@ -50,6 +40,17 @@ bool is_near_head(const std::vector<bool>& removed) {
 
 }  // namespace
 
+KeyOrder key_order_of(const BackupQueue& queue) {
+    KeyOrder order(queue.counts().messages);
+    for (std::uint64_t position = 0; position < order.size(); ++position) {
+        order[position] = {queue.key(position), position};
+    }
+    if (!std::ranges::is_sorted(order)) {
+        std::ranges::sort(order);
+    }
+    return order;
+}
+
 QueueSync::QueueSync(Broker& standby, const Subject& subject, std::vector<TakenMessage>& held,
                      BackupQueue& wanted)
     : standby_(standby),
@@ -60,34 +61,34 @@ QueueSync::QueueSync(Broker& standby, const Subject& subject, std::vector<TakenM
       change_{.messages = order_.size()} {}
 
 QueueChange QueueSync::apply_difference(BackupQueue& previous) {
+    if (subject_.queue.can_drop_messages() && subject_.count < previous.counts().messages &&
+        !order_.empty()) {
+        throw MustBeDeferred();
+    }
     return try_difference(previous) && count() == order_.size() ? change_ : apply_by_content();
 }
 
 bool QueueSync::try_difference(BackupQueue& previous) {
     const auto before = key_order_of(previous);
     const auto difference = compare_keys(before, order_);
-    if (!difference || subject_.count > before.size() ||
+    if (!difference || subject_.count != before.size() ||
         std::ranges::any_of(difference->samples, [&](const auto& sample) {
             return fingerprint_at(previous, sample.first) != fingerprint_at(wanted_, sample.second);
         })) {
         return false;
     }
     const auto& removed = difference->removed;
-    // Messages expire on the standby too, from the head, at about the same time as on the primary.
-    const auto expired = before.size() - subject_.count;
-    const auto first_kept = static_cast<std::size_t>(
-        std::find(removed.begin(), removed.end(), false) - removed.begin());
-    if (first_kept == before.size()) {
+    if (count_removed(removed) == before.size()) {
         if (subject_.count > 0) {
             purge();
             change_.removed += subject_.count;
         }
-    } else if (expired > first_kept || (expired > 0 && !held_.empty()) || !is_near_head(removed)) {
+    } else if (!is_near_head(removed)) {
         return false;
     } else {
         HeadRemoval removal(subject_.queue.prioritized);
         std::uint64_t largest = 1;
-        for (std::size_t n = expired, end = head_length(removed); n < end; ++n) {
+        for (std::size_t n = 0, end = head_length(removed); n < end; ++n) {
             const auto message = previous.read(before[n].position).value();
             removal.expect(priority_of(message), message.received.value_or(0), removed[n]);
             largest = std::max<std::uint64_t>(largest, message.size());
@@ -105,18 +106,35 @@ QueueChange QueueSync::apply_by_content() {
     if (!change_.rebuilt.empty()) {
         change_.removed += count().value_or(0);
         purge();
-        std::vector<std::uint64_t> all;
-        std::ranges::transform(order_, std::back_inserter(all), &KeyedPosition::position);
-        append(all);
+        append(all_positions());
     }
     if (const auto found = count(); found != order_.size()) {
-        throw Error(ErrorCode::failed,
-                    found ? "the standby has " + std::to_string(*found) + " of its " +
-                                std::to_string(order_.size()) +
-                                " messages; a TTL, a length limit or dead lettering has changed it"
-                          : "it does not answer on the standby");
+        if (found && subject_.queue.can_drop_messages()) {
+            throw MustBeDeferred();
+        }
+        throw Error(ErrorCode::failed, found ? "the standby has " + std::to_string(*found) +
+                                                   " of its " + std::to_string(order_.size()) +
+                                                   " messages"
+                                             : "it does not answer on the standby");
     }
     return change_;
+}
+
+QueueChange QueueSync::defer() {
+    if (count() != 0U) {
+        purge();
+    }
+    return {.messages = order_.size()};
+}
+
+void QueueSync::fill() {
+    append(all_positions(), true);
+}
+
+std::vector<std::uint64_t> QueueSync::all_positions() const {
+    std::vector<std::uint64_t> all;
+    std::ranges::transform(order_, std::back_inserter(all), &KeyedPosition::position);
+    return all;
 }
 
 // Returns why the queue has to be rebuilt, or nothing.
@@ -221,16 +239,25 @@ void QueueSync::purge() {
     held_.clear();
 }
 
-void QueueSync::append(const std::vector<std::uint64_t>& positions) {
+void QueueSync::append(const std::vector<std::uint64_t>& positions, bool may_expire) {
     if (positions.empty()) {
         return;
     }
     subject_.before_change();
-    deliver_once(standby_, subject_.name, [&](Delivery& delivery) {
+    bool has_expiring = false;
+    deliver_once(standby_, subject_.name, subject_.blocked, [&](Delivery& delivery) {
         for (const auto position : positions) {
-            delivery.add(wanted_.read(position).value());
+            auto message = wanted_.read(position).value();
+            has_expiring = !may_expire && ttl_of_message(message);
+            if (has_expiring) {
+                return;
+            }
+            delivery.add(std::move(message));
         }
     });
+    if (has_expiring) {
+        throw MustBeDeferred();
+    }
     change_.appended += positions.size();
 }
 

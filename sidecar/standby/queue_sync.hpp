@@ -8,8 +8,14 @@
 #include "sidecar/standby/definition_sync.hpp"
 #include "sidecar/standby/queue_change.hpp"
 #include "sidecar/standby/queue_difference.hpp"
+#include "sidecar/transfer/target/delivery.hpp"
 
 namespace hot_backup {
+
+KeyOrder key_order_of(const BackupQueue& queue);
+
+// The queue would drop one of the messages, or has done so.
+class MustBeDeferred : public std::exception {};
 
 class QueueSync {
 public:
@@ -19,6 +25,7 @@ public:
         std::uint64_t count = 0;  // of the messages that the standby has now
         std::string backup_version;
         std::function<void()> before_change;
+        AlarmListener blocked;
     };
 
     // `held` lasts from one round to the next. All arguments outlive the object.
@@ -30,6 +37,10 @@ public:
     QueueChange apply_difference(BackupQueue& previous);
     // Nothing is known of the standby's queue: reads all messages on both sides.
     QueueChange apply_by_content();
+    // Both throw MustBeDeferred. The queue is then emptied with this.
+    QueueChange defer();
+    // For a promotion: appends all messages, whatever the queue does with them.
+    void fill();
 
 private:
     bool try_difference(BackupQueue& previous);
@@ -38,7 +49,8 @@ private:
     bool remove_from_head(HeadRemoval removal, std::uint64_t batch);
     bool take_and_acknowledge(HeadRemoval& removal, std::uint64_t batch);
     void purge();
-    void append(const std::vector<std::uint64_t>& positions);
+    std::vector<std::uint64_t> all_positions() const;
+    void append(const std::vector<std::uint64_t>& positions, bool may_expire = false);
     std::optional<std::uint64_t> count();
     unsigned priority_of(const Message& message) const;
 

@@ -8,6 +8,7 @@
 #include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/standby/definition_sync.hpp"
 #include "sidecar/standby/queue_sync.hpp"
+#include "sidecar/standby/source_choice.hpp"
 
 #include <memory>
 
@@ -21,19 +22,35 @@ struct Round {
     bool compared = false;                         // every message was compared
 };
 
+// Whether the other queues can be synchronized after this error.
+bool concerns_one_queue(const Error& error);
+
 class Replica {
 public:
-    // `target` has the standby's lock. All arguments outlive the object.
-    Replica(PluginTarget& target, const std::vector<Repository>& repositories, StandbyState& state);
+    // All arguments outlive the object. Changes need the standby's lock.
+    Replica(PluginTarget& target, const std::vector<Repository>& repositories, StandbyState& state,
+            AlarmListener blocked);
 
-    // The backup may be the one that was applied last, which repairs drift, or an earlier one.
-    // `compare`: by content, whatever is known. A queue that fails is left in StandbyState::behind.
-    Round apply(const std::string& backup, bool compare);
-    // As apply(), with the backup pinned. A failure to pin it becomes a notice of the round.
-    Round apply_pinned(const std::string& backup, bool compare);
-    // After apply(), for a promotion: restores retained MQTT messages, and declares shovels and the
-    // like, which begin to move messages at once.
-    void release_held_back();
+    // The backup may be the one that was applied last, which checks each queue's length, or an
+    // earlier one. `compare`: by content, whatever is known. A queue that fails is left in
+    // StandbyState::behind. `choice`: how a new backup was chosen.
+    Round apply(const std::string& backup, bool compare, const SourceChoice& choice);
+    // Changes nothing. Returns the problems and notices that the backup's definitions have on this
+    // standby.
+    DefinitionChanges inspect(const std::string& backup);
+    // Whether each queue has the length that the last round left. It inspects that round's backup.
+    bool is_as_applied();
+
+    // After apply() or inspect().
+    BackupQueues& backup_queues() { return last_->queues; }
+    DefinitionSync& definitions() noexcept { return definitions_; }
+    void describe_backup();  // in the state, which it does not write
+    // What the queue had after apply() or is_as_applied(); nothing if that is unknown.
+    std::optional<std::uint64_t> known_length(const QueueName& name) const;
+
+    // What clients have done that following would discard. Queues that only the clients have
+    // declared become the state's probes instead. Error failed: a node is down.
+    std::string client_activity();
 
 private:
     struct OpenBackup {
@@ -43,20 +60,30 @@ private:
     };
     // Of a queue of the standby.
     struct Knowledge {
-        std::shared_ptr<OpenBackup> equal_to;  // null: unknown
-        std::uint64_t count = 0;
+        std::shared_ptr<OpenBackup> equal_to;        // null: unknown
+        std::optional<std::uint64_t> messages = {};  // in `equal_to`
+        std::int64_t offset_shift = 0;
         std::optional<Digest> fingerprint = {};
         bool uses_shared_store = true;
         std::unique_ptr<BackupQueue> contents =
             {};  // in `equal_to`, if it changed in the last round
         std::vector<TakenMessage> held = {};
+        bool is_holding = false;  // counted in StandbyState::returns
     };
 
     std::shared_ptr<OpenBackup> open(const std::string& backup);
-    void recall_applied_backup();
+    std::vector<QueueName> queue_names() const;
+    std::vector<std::optional<std::uint64_t>> empty_deferred_queues(const std::string& backup);
+    void note_last_readable();
+    void summarize(const Round& round, const SourceChoice& choice);
     void sync_queues(const std::shared_ptr<OpenBackup>& backup, Round& round);
     QueueChange sync_queue(const std::shared_ptr<OpenBackup>& backup, const QueueName& name,
                            std::uint64_t count);
+    QueueChange sync_messages(const QueueSync::Subject& subject, BackupQueue* previous,
+                              BackupQueue& wanted);
+    bool is_deferred(const QueueName& name) const {
+        return state_.deferred.contains(queue_token(name));
+    }
     static bool is_unchanged(OpenBackup& backup, const QueueName& name, Knowledge& known);
     static std::unique_ptr<BackupQueue> previous_contents(const QueueName& name, Knowledge& known);
     static void forget_unreadable(const Error& error, Knowledge& known);
@@ -66,10 +93,12 @@ private:
     Broker& standby_;
     const std::vector<Repository>& repositories_;
     StandbyState& state_;
+    AlarmListener blocked_;
     DefinitionSync definitions_;
     NodeCaches caches_;
     bool recalled_ = false;
-    bool marked_ = false;  // this object has written `applying`, and not cleared it yet
+    bool lacks_queue_ = false;  // so the next round compares the definitions
+    bool marked_ = false;       // this object has written `applying`, and not cleared it yet
     std::shared_ptr<OpenBackup> last_;
     std::map<QueueName, Knowledge> queues_;
 };

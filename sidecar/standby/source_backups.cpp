@@ -1,12 +1,8 @@
 #include "sidecar/standby/source_backups.hpp"
 
-#include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/backup_order.hpp"
-
 namespace hot_backup {
 
-SourceBackups::Choice SourceBackups::choose(const StandbyState& state,
-                                            std::optional<Timestamp> until) {
+SourceChoice SourceBackups::choose(const StandbyState& state, std::optional<Timestamp> until) {
     std::map<std::string, bool> is_cluster;
     for (auto& id : repository_.list_manifests()) {
         is_cluster.emplace(std::move(id), false);
@@ -16,7 +12,7 @@ SourceBackups::Choice SourceBackups::choose(const StandbyState& state,
     }
     std::erase_if(origins_, [&](const auto& known) { return !is_cluster.contains(known.first); });
     std::erase_if(wholes_, [&](const auto& known) { return !is_cluster.contains(known.first); });
-    Choice choice;
+    std::vector<std::string> damaged;
     std::vector<BackupOrigin> found;
     std::set<std::string> seen;
     // The IDs of parts are in the order of writing, even if those of their cluster backups are not.
@@ -32,26 +28,18 @@ SourceBackups::Choice SourceBackups::choose(const StandbyState& state,
             if (error.code() != ErrorCode::damaged) {
                 throw;
             }
-            choice.damaged.push_back(id);
+            damaged.push_back(id);
         }
-        if (!backup || (until && backup->instant > *until)) {
-            continue;
-        }
-        const bool same_data = backup->identity == state.source;
-        const bool same_name = backup->is_of(state.source_name);
-        if (same_data && same_name) {
+        if (backup) {
             found.push_back(*backup);
-            if (!backup->offline) {
+            if ((!until || backup->instant <= *until) && settles_source_choice(*backup, state)) {
                 break;
             }
-        } else if (!choice.successor && (same_name || (same_data && backup->of_cluster))) {
-            choice.successor = backup;
         }
     }
-    if (!found.empty()) {
-        sort_by_data(found);
-        choice.newest = found.back();
-    }
+    auto choice = choose_source_backup(std::move(found), state, until);
+    std::erase_if(damaged, [&](const auto& id) { return choice.newest && id < choice.newest->id; });
+    choice.damaged = std::move(damaged);
     return choice;
 }
 
@@ -61,17 +49,6 @@ const std::string& SourceBackups::whole_of(const std::string& manifest_id) {
     }
     return wholes_.emplace(manifest_id, repository_.cluster_of(manifest_id).value_or(manifest_id))
         .first->second;
-}
-
-bool is_after_applied(const BackupOrigin& backup, const StandbyState& state) {
-    if (state.backup.empty() || backup.id == state.backup) {
-        return state.backup.empty();
-    }
-    if (backup.offline) {
-        return backup.id > state.backup && backup.instant >= state.instant;
-    }
-    return backup.id > state.backup ||
-           (backup.of_cluster && backup.sequence > sequence_at(time_of_backup(state.backup)));
 }
 
 const std::optional<BackupOrigin>& SourceBackups::origin(const std::string& id) {

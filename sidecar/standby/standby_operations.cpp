@@ -18,20 +18,46 @@ erlang::Term boolean_term(bool value) {
     return erlang::atom(value ? "true" : "false");
 }
 
+StandbyView standby_view_of(const erlang::Map& result) {
+    const MapFields fields("answer to standby_look", result);
+    const auto state = fields.text("state");
+    StandbyView view{state.empty() ? std::nullopt : std::optional(standby_state_of(state)),
+                     fields.text("identity"), fields.atom("locked") == "true",
+                     fields.find("alarms") != nullptr};
+    if (view.is_active) {
+        view.alarms = fields.texts("alarms");
+    }
+    if (fields.find("error") != nullptr) {
+        view.error = error_of(result, "error");
+    }
+    return view;
+}
+
 }  // namespace
 
 StandbyView look_at_standby(Broker& standby) {
-    const auto result = standby.call("standby_look", make_map({}), standby_answer_time);
-    const MapFields fields("answer to standby_look", result);
-    const auto state = fields.text("state");
-    return {state.empty() ? std::nullopt : std::optional(standby_state_of(state)),
-            fields.text("identity"), fields.atom("locked") == "true"};
+    return standby_view_of(standby.call("standby_look", make_map({}), standby_answer_time));
+}
+
+std::optional<StandbyView> find_active_standby(Broker& broker) {
+    // Such a plugin does not say whether it is active, and may lack the operation.
+    if (!broker.identity().state) {
+        return std::nullopt;
+    }
+    const auto result = broker.call("standby_look", make_map({}), standby_answer_time);
+    return result.find("alarms") == nullptr ? std::nullopt : std::optional(standby_view_of(result));
 }
 
 StandbyActivity activity_on_standby(Broker& standby) {
     const auto result = standby.call("standby_activity", make_map({}), standby_answer_time);
     const MapFields fields("answer to standby_activity", result);
-    return {fields.text("activity"), fields.text("boots")};
+    StandbyActivity activity{fields.text("activity"), fields.text("boots")};
+    if (fields.find("queues") != nullptr) {
+        for (const auto& queue : fields.maps("queues")) {
+            activity.queues.push_back({queue.text("vhost"), queue.text("name")});
+        }
+    }
+    return activity;
 }
 
 void lock_standby(Broker& standby, bool preempt) {

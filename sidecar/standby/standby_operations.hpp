@@ -11,12 +11,18 @@ struct StandbyView {
     std::optional<StandbyState> state;  // none: the broker is no standby
     std::string identity;               // of its own data
     bool locked = false;                // a follower is attached
+    bool is_active = false;             // it is a standby now, or is configured to become one
+    std::optional<Error> error = {};    // of the follower
+    std::vector<std::string> alarms = {};
 };
 StandbyView look_at_standby(Broker& standby);
+// For any broker. Nothing unless it is an active standby.
+std::optional<StandbyView> find_active_standby(Broker& broker);
 
 struct StandbyActivity {
-    std::string clients;  // what they have done; empty: nothing
-    std::string boots;    // changes when one of its nodes restarts
+    std::string clients;                 // what they have done; empty: nothing
+    std::string boots;                   // changes when one of its nodes restarts
+    std::vector<QueueName> queues = {};  // that the clients have used; empty: unknown
 };
 // Error failed: one of the standby's nodes is down.
 StandbyActivity activity_on_standby(Broker& standby);

@@ -1,9 +1,11 @@
 #include "sidecar/standby/standby_state.hpp"
 
+#include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/text.hpp"
 
+#include <algorithm>
 #include <array>
 
 namespace hot_backup {
@@ -34,6 +36,33 @@ StandbyState::Phase phase_of(const std::string& name) {
     throw std::invalid_argument("unknown state " + name);
 }
 
+// Names need not be UTF-8.
+OrderedJson encode_queue_set(const std::set<QueueName>& queues) {
+    auto json = OrderedJson::array();
+    for (const auto& [vhost, name] : queues) {
+        json.push_back(OrderedJson::array({to_base64(vhost), to_base64(name)}));
+    }
+    return json;
+}
+
+// Not an object, because RabbitMQ may turn an empty one into an array.
+OrderedJson encode_pairs(const auto& map) {
+    auto json = OrderedJson::array();
+    for (const auto& [key, value] : map) {
+        json.push_back(OrderedJson::array({key, value}));
+    }
+    return json;
+}
+
+std::set<QueueName> decode_queue_set(const Json& json) {
+    std::set<QueueName> queues;
+    for (const auto& queue : json) {
+        queues.insert({from_base64(queue.at(0).get<std::string>()).value(),
+                       from_base64(queue.at(1).get<std::string>()).value()});
+    }
+    return queues;
+}
+
 StandbyState read_standby_state(const Json& json) {
     if (json.at("version") != standby_state_version) {
         throw std::invalid_argument("it has version " + json.at("version").dump());
@@ -57,28 +86,52 @@ StandbyState read_standby_state(const Json& json) {
         .queues = json.at("queues"),
         .messages = json.at("messages"),
         .held_back = json.at("held_back"),
+        .behind = decode_queue_set(json.at("behind")),
         .problems = json.at("problems"),
         .omissions = json.value("omissions", std::vector<std::string>()),
         .exclusion = {json.value("excluded_queues", std::vector<std::string>()),
-                      json.value("excluded_vhosts", std::vector<std::string>())}};
-    for (const auto& queue : json.at("behind")) {
-        state.behind.insert({from_base64(queue.at(0).get<std::string>()).value(),
-                             from_base64(queue.at(1).get<std::string>()).value()});
+                      json.value("excluded_vhosts", std::vector<std::string>()),
+                      json.value("only_vhosts", std::vector<std::string>()),
+                      decode_queue_set(json.value("probe_queues", Json()))},
+        .local_copy = json.value("local_copy", ""),
+        .failure = json.value("failure", ""),
+        .notices = json.value("notices", std::vector<std::string>()),
+        .counts = json.value("counts", ""),
+        .deferred = json.value("deferred", std::set<std::string>()),
+        .deferred_messages = json.value("deferred_messages", std::uint64_t{0}),
+        .delivery_rate = json.value("delivery_rate", std::uint64_t{0})};
+    for (const auto& timeline : json.value("timelines", Json())) {
+        state.timelines.push_back({timeline.at(0), timeline.at(1), timeline.at(2)});
+    }
+    for (const auto& entry : json.value("returns", Json())) {
+        state.returns[entry.at(0)] = entry.at(1);
+    }
+    for (const auto& entry : json.value("last_readable", Json())) {
+        state.last_readable[entry.at(0)] = entry.at(1);
     }
     return state;
 }
 
 }  // namespace
 
+void StandbyState::add_problem(std::string problem) {
+    if (std::ranges::find(problems, problem) == problems.end()) {
+        problems.push_back(std::move(problem));
+    }
+}
+
+std::string queue_token(const QueueName& queue) {
+    return checksum(queue.vhost + '\0' + queue.name).hex().substr(0, 14);
+}
+
 std::string_view name_of(StandbyState::Phase phase) {
     return phase_names.at(static_cast<std::size_t>(phase));
 }
 
 std::string to_text(const StandbyState& state) {
-    // Names need not be UTF-8.
-    auto behind = OrderedJson::array();
-    for (const auto& [vhost, name] : state.behind) {
-        behind.push_back(OrderedJson::array({to_base64(vhost), to_base64(name)}));
+    auto timelines = OrderedJson::array();
+    for (const auto& [name, since, last] : state.timelines) {
+        timelines.push_back(OrderedJson::array({name, since, last}));
     }
     const OrderedJson json{{"version", standby_state_version},
                            {"state", name_of(state.phase)},
@@ -101,11 +154,23 @@ std::string to_text(const StandbyState& state) {
                            {"queues", state.queues},
                            {"messages", state.messages},
                            {"held_back", state.held_back},
-                           {"behind", std::move(behind)},
+                           {"behind", encode_queue_set(state.behind)},
                            {"problems", state.problems},
                            {"omissions", state.omissions},
                            {"excluded_queues", state.exclusion.queues},
-                           {"excluded_vhosts", state.exclusion.vhosts}};
+                           {"excluded_vhosts", state.exclusion.vhosts},
+                           {"only_vhosts", state.exclusion.only_vhosts},
+                           {"probe_queues", encode_queue_set(state.exclusion.probes)},
+                           {"timelines", std::move(timelines)},
+                           {"local_copy", state.local_copy},
+                           {"failure", state.failure},
+                           {"notices", state.notices},
+                           {"counts", state.counts},
+                           {"deferred", state.deferred},
+                           {"returns", encode_pairs(state.returns)},
+                           {"last_readable", encode_pairs(state.last_readable)},
+                           {"deferred_messages", state.deferred_messages},
+                           {"delivery_rate", state.delivery_rate}};
     return json.dump(-1, ' ', false, OrderedJson::error_handler_t::replace);
 }
 

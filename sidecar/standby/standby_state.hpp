@@ -8,6 +8,7 @@
 #include "sidecar/transfer/source/exclusion.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,6 +21,12 @@ struct OwnDefinitions {
     std::set<std::string> users;
     std::set<std::string> global_parameters;
     std::set<std::string> vhosts = {};  // they stay, but their contents follow the backup
+};
+
+struct FollowedTimeline {
+    std::string name;
+    std::uint64_t since = 0;  // the sequence numbers of its first and its last known backup
+    std::uint64_t last = 0;
 };
 
 struct StandbyState {
@@ -51,7 +58,26 @@ struct StandbyState {
     std::vector<std::string> problems = {};
     std::vector<std::string> omissions = {};  // warnings about what `backup` itself lacks
     Exclusion exclusion = {};  // following neither creates, changes nor removes these
+
+    // The last confirmed timeline, then its unconfirmed successors up to that of `backup`.
+    std::vector<FollowedTimeline> timelines = {};
+    std::string local_copy = {};            // its directory on the follower's machine
+    std::string failure = {};               // the follower's current error
+    std::vector<std::string> notices = {};  // nothing is lost, but the operator must know
+    std::string counts = {};                // a digest of each queue's length on the standby
+    // These three have a queue_token() for each queue.
+    std::set<std::string> deferred = {};           // they stay empty until the promotion
+    std::map<std::string, unsigned> returns = {};  // sessions that have held the same messages
+    // Of a deferred queue that is behind, as on a lost node: the last backup that has its messages.
+    std::map<std::string, std::string> last_readable = {};
+    std::uint64_t deferred_messages = 0;  // of `messages`
+    std::uint64_t delivery_rate = 0;      // messages a second; 0: not measured
+
+    void add_problem(std::string problem);
 };
+
+// A short digest of the name, because the state has to fit into one request.
+std::string queue_token(const QueueName& queue);
 
 std::string_view name_of(StandbyState::Phase phase);
 

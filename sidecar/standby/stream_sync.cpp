@@ -63,9 +63,15 @@ public:
         return counts_.messages - copied;
     }
 
+    // After run().
+    std::int64_t offset_shift() const {
+        return static_cast<std::int64_t>(cursor_.standby_next) -
+               static_cast<std::int64_t>(cursor_.next);
+    }
+
 private:
     void append(std::uint64_t position) {
-        deliver_once(standby_, stream_, [&](Delivery& delivery) {
+        deliver_once(standby_, stream_, options_.blocked, [&](Delivery& delivery) {
             if (StreamDelivery::is_possible(standby_, delivery, options_.backup_version)) {
                 append_chunks(position, delivery);
             } else {
@@ -239,7 +245,9 @@ QueueChange sync_stream(Broker& standby, BackupQueues& backup, const QueueName& 
         options.recreate();
         tail = live.tail();
     }
-    change.appended = StreamExtension(standby, stream, tail, *source, options).run();
+    StreamExtension extension(standby, stream, tail, *source, options);
+    change.appended = extension.run();
+    change.offset_shift = extension.offset_shift();
     return change;
 }
 

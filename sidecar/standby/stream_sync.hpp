@@ -4,6 +4,7 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/standby/queue_change.hpp"
+#include "sidecar/transfer/target/delivery.hpp"
 
 namespace hot_backup {
 
@@ -13,6 +14,7 @@ struct StreamSyncOptions {
     bool verify = false;
     std::function<void()> before_change;
     std::function<void()> recreate;  // deletes the standby's stream, and declares it again
+    AlarmListener blocked = {};
 };
 
 // Can be repeated after any interruption, and with an earlier backup. `standby` has the lock.

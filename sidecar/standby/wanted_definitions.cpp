@@ -1,6 +1,9 @@
 #include "sidecar/standby/wanted_definitions.hpp"
 
+#include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/definitions/declaration.hpp"
+#include "sidecar/standby/inert_rules.hpp"
 #include "sidecar/transfer/definitions/adaptation.hpp"
 #include "sidecar/transfer/definitions/version_changes.hpp"
 
@@ -50,6 +53,11 @@ public:
             }
         }
         notice_version_changes();
+        if (!wishes_.promoted) {
+            for (const auto& [key, policy] : hold_policies_back(result_.definitions)) {
+                hold_back(key);
+            }
+        }
         for (const auto& [what, names] : problems_) {
             result_.problems.push_back(abridged(names) + ": " + what);
         }
@@ -68,8 +76,10 @@ private:
     }
 
     // Returns whether it is held back.
-    bool hold_back() {
-        result_.held_back += wishes_.promoted ? 0U : 1U;
+    bool hold_back(const DefinitionKey& key) {
+        if (!wishes_.promoted) {
+            result_.held_back.insert(key);
+        }
         return !wishes_.promoted;
     }
 
@@ -80,9 +90,13 @@ private:
             return false;
         }
         if (key.is_policy()) {
-            return adapt_policy(key, definition);
+            // The primary may be a promoted standby that still has some.
+            return !is_stand_in(key) && adapt_policy(key, definition);
         }
         switch (key.category) {
+            case Category::vhosts:
+                adapt_vhost(key, definition);
+                return true;
             case Category::parameters:
                 return key.is_parameter("vhost-limits") || wants_parameter(key);
             case Category::queues:
@@ -109,6 +123,26 @@ private:
         }
     }
 
+    // Otherwise a client that declares a converted queue without a type is refused.
+    void adapt_vhost(const DefinitionKey& key, Definition& vhost) {
+        const auto type = text_of(part_of(vhost.text, "metadata"), "default_queue_type");
+        if (wishes_.quorum && type != "quorum" && type != "stream" &&
+            RabbitmqVersion::of(standby_.rabbitmq_version) >= RabbitmqVersion{3, 12, 0}) {
+            set_default_queue_type(vhost.declaration, QueueType::quorum);
+            vhost.text["metadata"]["default_queue_type"] = "quorum";
+            notice(key,
+                   "its default queue type becomes quorum. Clients must not declare the "
+                   "converted queues with x-queue-type classic");
+        }
+    }
+
+    // One such key keeps the whole policy from a quorum queue.
+    void drop_classic_keys(const DefinitionKey& key, Definition& policy) {
+        if (const auto dropped = drop_settings(policy, is_obsolete_key); !dropped.empty()) {
+            notice(key, "without " + dropped + ", which quorum queues do not support");
+        }
+    }
+
     bool adapt_policy(const DefinitionKey& key, Definition& policy) {
         const auto obsolete = drop_settings(policy, [&](const std::string& name) {
             return !rules_.policy_keys.contains(name) && is_obsolete_key(name);
@@ -121,6 +155,9 @@ private:
                                             "with --queue-type quorum has replicated queues"
                                           : ""));
         }
+        if (wishes_.quorum) {
+            drop_classic_keys(key, policy);
+        }
         const auto unknown = drop_settings(
             policy, [&](const std::string& name) { return !rules_.policy_keys.contains(name); });
         if (!unknown.empty()) {
@@ -128,14 +165,12 @@ private:
                              " does not support: enable the plugin for it on the standby");
         }
         const bool held =
-            !wishes_.promoted && !drop_settings(policy, is_sharding_key).empty() && hold_back();
+            !wishes_.promoted && !drop_settings(policy, is_sharding_key).empty() && hold_back(key);
         const auto text = policy_text(key, policy);
         const auto settings = part_of(text, "definition");
         if (settings.empty() && !held) {
             notice(key, "left out because no key remains; policies of lower priority may apply");
-        } else if (wishes_.quorum &&
-                   (text_of(text, "apply-to") == "classic_queues" ||
-                    settings.contains("queue-mode") || settings.contains("ha-mode"))) {
+        } else if (wishes_.quorum && text_of(text, "apply-to") == "classic_queues") {
             notice(key, "for classic queues only, so the converted queues do not get it");
         }
         return !settings.empty();
@@ -148,7 +183,7 @@ private:
                              " parameters: enable it there");
             return false;
         }
-        return !hold_back();
+        return !hold_back(key);
     }
 
     void adapt_queue(const DefinitionKey& key, Definition& queue) {
@@ -160,7 +195,8 @@ private:
         }
         if (wishes_.quorum && queue_type_of(queue) == QueueType::classic) {
             if (const auto lost = convert_to_quorum(queue, rules_); !lost.empty()) {
-                notice(key, "without " + lost + ", which quorum queues do not support");
+                notice(key, "without " + lost +
+                                ", which quorum queues do not support; clients must omit that too");
             }
         }
     }
@@ -198,7 +234,7 @@ private:
             }
             return false;
         }
-        return !is_fed_by_broker(source) || !hold_back();
+        return !is_fed_by_broker(source) || !hold_back(key);
     }
 
     void notice_version_changes() {

@@ -47,7 +47,7 @@ struct StandbyWishes {
 
 struct WantedDefinitions {
     DefinitionSet definitions;
-    std::uint64_t held_back = 0;
+    std::set<DefinitionKey> held_back;
     std::vector<std::string> problems;  // something is lost
     std::vector<std::string> notices;   // nothing is
 };

@@ -5,6 +5,7 @@
 #include "tests/bench/load.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/wait.hpp"
@@ -27,6 +28,7 @@ using Clock = std::chrono::steady_clock;
 struct Options {
     std::size_t messages = 1'000'000;
     int seconds = 50;
+    std::uint64_t ttl_seconds = 0;
 };
 
 constexpr std::size_t backlog_body_size = 500;
@@ -129,6 +131,14 @@ void measure_restore(const harness::Broker& primary) {
 int run(const Options& options) {
     harness::Broker primary({.configuration = "hot_backup.schedule = @every 10s\n"});
     harness::Broker standby;
+    if (options.ttl_seconds > 0) {
+        harness::set_policy(
+            primary, {.name = "ttl",
+                      .pattern = "^(classic|quorum)$",
+                      .definition = nlohmann::json{{"message-ttl", options.ttl_seconds * 1000},
+                                                   {"dead-letter-exchange", "amq.fanout"}}
+                                        .dump()});
+    }
     for (const auto& type : backlog_types) {
         bench::fill(primary, type, type, options.messages, backlog_body_size);
     }
@@ -146,6 +156,13 @@ int run(const Options& options) {
     bool all_met = measure_idle_round(standby, follower, first);
     all_met = measure_lag(primary, standby, options.seconds) && all_met;
 
+    auto rehearse = standby_command(standby, "promote");
+    rehearse.emplace_back("--dry-run");
+    report("duration that --dry-run expects",
+           harness::run_cli(rehearse, standby.client_options(), 1h)
+               .line("summary")
+               .at("expected_seconds"),
+           0);
     primary.kill9();
     begin = Clock::now();
     bench::check(
@@ -167,6 +184,8 @@ int command(int argc, char** argv) {
         ->capture_default_str();
     app.add_option("--seconds", options.seconds, "How long the lag is sampled")
         ->capture_default_str();
+    app.add_option("--ttl", options.ttl_seconds,
+                   "A policy gives the queues this TTL in seconds, and a dead letter exchange");
     CLI11_PARSE(app, argc, argv);
     return run(options);
 }

@@ -179,6 +179,8 @@ TEST_CASE("only administrators get in") {
         {"POST", "/failure/seen"},
         {"POST", "/succession/review"},
         {"POST", "/succession/confirm"},
+        {"POST", "/standby/promote"},
+        {"POST", "/standby/resume"},
         {"POST", "/identity/acknowledge"}};
 
     const std::vector<harness::HttpClient> strangers{

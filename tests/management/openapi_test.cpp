@@ -219,6 +219,8 @@ TEST_CASE("every operation answers as the document says") {
     const std::vector<Call> calls{
         {"GET", "/status", 200},
         {"POST", "/identity/acknowledge", 204},
+        {"POST", "/standby/promote", 400, "", {{"dry_run", true}}},
+        {"POST", "/standby/resume", 400},
         {"POST", "/failure/seen", 204},
         {"POST", "/failure/seen", 400, "", {{"when", 7}}},
         {"GET", "/settings", 200},
@@ -308,6 +310,12 @@ TEST_CASE("every operation answers as the document says") {
             <<"{\"state\": \"following\", \"instant_ms\": 1000, \"problems\": [\"one\"]}">>).)");
     CHECK(call(client, "GET", "/status", 200)["standby"]["state"] == "following");
     api.check({"GET", "/status", 200});
+    broker.eval("{ok, State} = file:read_file(\"" +
+                harness::source_path("tests/standby/state_of_1.0.json") +
+                "\"), ok = rabbit_hot_backup_standby_state:write(State).");
+    api.check({"POST", "/standby/resume", 200});
+    api.check({"POST", "/standby/promote", 200, "", {{"as_is", true}, {"dry_run", true}}});
+    api.check({"POST", "/standby/promote", 200, "", {{"as_is", true}}});
 
     auto answered = api.answered();
     answered.insert(running_job.answered().begin(), running_job.answered().end());

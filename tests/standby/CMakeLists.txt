@@ -1,12 +1,15 @@
 # The warm standby: its planning by itself, and followers between real brokers.
-add_library(standby_support STATIC support.cpp)
+add_library(standby_support STATIC rule_traffic.cpp support.cpp)
 target_link_libraries(standby_support PUBLIC integration_support)
 
 add_hot_backup_test(standby.difference LABEL unit
-    SOURCES queue_difference_test.cpp
+    SOURCES queue_difference_test.cpp source_choice_test.cpp
     LIBRARIES hot_backup_transfer)
 add_hot_backup_test(standby.node LABEL integration TIMEOUT 1200
     SOURCES follow_test.cpp
+    LIBRARIES standby_support)
+add_hot_backup_test(standby.failover LABEL integration TIMEOUT 1200
+    SOURCES failover_test.cpp
     LIBRARIES standby_support)
 add_hot_backup_test(standby.streams LABEL integration TIMEOUT 600
     SOURCES stream_test.cpp

@@ -296,11 +296,11 @@ TEST_CASE("what would move messages is held back until the promotion") {
                          binding("amq.rabbitmq.event", "q", "#")};
     const auto held = plan(backup, {queue("q")});
     CHECK(steps(held).empty());
-    CHECK(held.wanted.held_back == 5);
+    CHECK(held.wanted.held_back.size() == 5);
     auto promoted = following;
     promoted.promoted = true;
     const auto released = plan(backup, {queue("q")}, promoted);
-    CHECK(released.wanted.held_back == 0);
+    CHECK(released.wanted.held_back.empty());
     CHECK(steps(released) == Lines{"+policy shards", "+binding amq.rabbitmq.event -> queue q (#)",
                                    "+parameter federation-upstream u",
                                    "+parameter federation-upstream-set set",

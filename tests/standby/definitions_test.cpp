@@ -1,4 +1,4 @@
-#include "sidecar/standby/definition_sync.hpp"
+#include "sidecar/standby/admission.hpp"
 
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/broker/broker_snapshot.hpp"
@@ -260,7 +260,7 @@ TEST_CASE("a standby follows every kind of definition, and keeps its own") {
     CHECK_NOTHROW(harness::AmqpClient(standby.amqp_port(), "/", "operator", "secret"));
 
     CHECK_FALSE(has_shovel(standby));
-    CHECK(follower.apply(Mode::promote).held_back == 0);
+    CHECK(follower.sync().release(hot_backup::DefinitionSync::HeldBack::links).empty());
     CHECK(has_shovel(standby));
     harness::wait_for("the shovel to consume", 60s, [&] {
         return standby.eval(R"(rabbit_amqqueue:consumers_all(<<"v">>) =/= [].)").is_atom("true");

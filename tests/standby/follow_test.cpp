@@ -72,26 +72,27 @@ TEST_CASE("a follower applies only the difference, also when consumers skip mess
     const Broker primary;
     const Broker standby;
     AmqpClient client(primary.amqp_port());
-    const std::vector<std::string> queues{"classic", "priority", "quorum"};
+    const std::vector<std::string> queues{"classic", "priority", "quorum", "limited"};
     declare(client, "classic", "classic");
     declare(client, "priority", "classic", {{"x-max-priority", {std::int32_t{3}}}});
-    // The first message stays for more rounds than it may be returned.
-    declare(client, "quorum", "quorum", {{"x-delivery-limit", {std::int32_t{1}}}});
+    declare(client, "quorum", "quorum");
+    // Its first message must never be requeued, so the queue is deferred in the second round.
+    declare(client, "limited", "quorum", {{"x-delivery-limit", {std::int32_t{0}}}});
     std::list<Worker> workers;
     for (const auto& queue : queues) {
         publish_numbers(client, queue, 1, 20);
         workers.emplace_back(primary, queue, 6);
     }
-    const auto first = back_up_with(primary, 60);
+    const auto first = back_up_with(primary, 80);
     Following follower(standby, primary.repository());
-    CHECK(follower.await(first).at("appended") == 60);
+    CHECK(follower.await(first).at("appended") == 80);
 
     for (int round = 0; round < 4; ++round) {
         for (auto& worker : workers) {
             worker.acknowledge(5 - round);
             worker.publish(21 + round);
         }
-        follower.await(back_up_with(primary, 60));
+        follower.await(back_up_with(primary, 80));
     }
     std::uint64_t appended = 0;
     std::uint64_t removed = 0;
@@ -102,11 +103,12 @@ TEST_CASE("a follower applies only the difference, also when consumers skip mess
         appended += round.at("appended").get<std::uint64_t>();
         removed += round.at("removed").get<std::uint64_t>();
     }
-    CHECK(appended == 72);
+    CHECK(appended == 92);
     CHECK(removed == 12);
     const auto status = expect_standby(standby, {"status"});
     CHECK(status.at("follower") == true);
-    CHECK(status.at("messages") == 60);
+    CHECK(status.at("messages") == 80);
+    CHECK(status.at("deferred_messages") == 20);
     CHECK(status.at("lag_seconds") > 0);
     CHECK(run_standby(standby, {"--once"}).exit_code == 11);
 
@@ -248,9 +250,24 @@ TEST_CASE("a standby with a node down applies nothing, and can be promoted as it
     const std::vector<std::string> follow{"--once", "-r", primary.repository()};
     AmqpClient client(primary.amqp_port());
     declare(client, "orders", "quorum");
+    declare(client, "deferred", "quorum",
+            {{"x-message-ttl", {86'400'000}}, {"x-dead-letter-exchange", {std::string()}}});
     publish_numbers(client, "orders", 1, 3);
+    publish_numbers(client, "deferred", 1, 3);
     const auto applied = back_up(primary).at("backup");
-    expect_standby(standby, follow);
+    const TempDir own_disk;
+    {
+        // The node that will be lost applies the backup. The other node's follower only copies it.
+        const TempDir lost_disk;
+        Following applying(cluster.at(2), primary.repository(), {"--local-copy", lost_disk.path()});
+        applying.await(applied);
+        Following waiting(standby, primary.repository(), {"--local-copy", own_disk.path()});
+        wait_for("the second copy", 2min, [&] {
+            return waiting.process().output().find("another follower") != std::string::npos;
+        });
+    }
+    wait_for("the followers' end", 2min,
+             [&] { return expect_standby(standby, {"status"}).at("follower") == false; });
 
     cluster.at(2).kill9();
     CHECK(client.get("orders") == "1");
@@ -260,7 +277,7 @@ TEST_CASE("a standby with a node down applies nothing, and can be promoted as it
     CHECK(status.exit_code == 1);
     CHECK(status.line("summary").at("backup") == applied);
     CHECK_THAT(standby_error(standby, {"promote"}, 1), Contains(down) && Contains("--as-is"));
-    CHECK_THAT(standby_error(standby, {"promote", "--as-is"}, 1),
+    CHECK_THAT(standby_error(standby, {"promote", "--as-is", "--local-copy", own_disk.path()}, 1),
                Contains(down) && Contains("can serve clients"));
     CHECK(expect_standby(standby, {"status"}).at("state") == "promoted");
 
@@ -268,6 +285,7 @@ TEST_CASE("a standby with a node down applies nothing, and can be promoted as it
     cluster.wait_until_whole();
     CHECK(expect_standby(cluster.at(2), {"status"}).at("state") == "promoted");
     CHECK(drain(standby, "orders") == numbers(1, 3));
+    CHECK(drain(standby, "deferred") == numbers(1, 3));
 }
 
 }  // namespace follow_cases

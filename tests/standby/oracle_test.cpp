@@ -1,12 +1,13 @@
-// The exactness oracle against a promoted standby whose follower was killed at random.
-// HOT_BACKUP_SOAK=1: thirty backups in place of five.
+// The exactness oracle against a promoted standby whose follower was killed at random, and whose
+// repository vanished at a random moment. HOT_BACKUP_SEED selects other moments. HOT_BACKUP_SOAK=1:
+// thirty backups in place of six.
 #include "sidecar/base/timestamp.hpp"
 #include "tests/exactness/contents.hpp"
 #include "tests/exactness/load.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/integration/broker_definitions.hpp"
-#include "tests/standby/support.hpp"
+#include "tests/standby/rule_traffic.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -22,7 +23,7 @@ using nlohmann::json;
 
 namespace {
 
-const int backups = std::getenv("HOT_BACKUP_SOAK") != nullptr ? 30 : 5;
+const int backups = std::getenv("HOT_BACKUP_SOAK") != nullptr ? 30 : 6;
 
 // From the beginning of the first node's pause to the end of the last one's.
 Standstill standstill_of(const json& summary) {
@@ -54,13 +55,27 @@ void check_order(const Messages& messages, const Ledger& ledger) {
 void follow_and_judge(const std::vector<const Broker*>& primary, const Broker& standby) {
     const auto& coordinator = *primary.front();
     Load load(primary, {.bytes_per_second = 3e5, .held = 100});
-    std::mt19937 random(1);
+    RuleTraffic rules(coordinator);
+    const char* seed = std::getenv("HOT_BACKUP_SEED");
+    std::mt19937 random(seed != nullptr ? std::stoul(seed) : primary.size());
     std::optional<Following> follower;
-    json summary;
+    std::map<std::string, std::pair<json, RuleTraffic::Ledger>> candidates;
     for (int number = 1; number <= backups; ++number) {
+        const auto ledger = rules.step();
         load.resume();
         load.run_for(600);
-        summary = back_up(coordinator);
+        const auto summary = back_up(coordinator);
+        if (number >= backups - 1) {
+            candidates[summary.at("backup")] = {summary, ledger};
+        }
+        if (number == backups) {
+            REQUIRE_FALSE(
+                follower->process().wait_at_most(std::chrono::milliseconds(random() % 1500)));
+            std::filesystem::rename(coordinator.repository(),
+                                    coordinator.repository().string() + ".lost");
+            load.pause();
+            break;
+        }
         load.run_for(100);
         load.pause();
         if (!follower) {
@@ -81,9 +96,13 @@ void follow_and_judge(const std::vector<const Broker*>& primary, const Broker& s
     INFO(promoted.output << promoted.error_output);
     // A queue that was being deleted may have a record but no files, which is named as a problem.
     REQUIRE(promoted.line("summary").at("state") == "promoted");
-    CHECK(promoted.line("summary").at("backup") == summary.at("backup"));
+    const auto& [summary, ledger] = candidates.at(promoted.line("summary").at("backup"));
+    RuleTraffic::check(standby, ledger);
 
-    const auto contents = take_contents(standby, integration::exported_definitions(standby));
+    auto definitions = integration::exported_definitions(standby);
+    std::erase_if(definitions.at("queues").get_ref<json::array_t&>(),
+                  [](const json& queue) { return queue.at("vhost") == RuleTraffic::vhost; });
+    const auto contents = take_contents(standby, definitions);
     CHECK(contents.unavailable == std::vector<std::string>());
     const auto verdict =
         judge(load.ledger().records(), load.pipelines(), contents.messages, standstill_of(summary));

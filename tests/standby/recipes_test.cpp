@@ -51,7 +51,9 @@ TEST_CASE("disaster recovery to a second site, with failback") {
 
     INFO("the first site is lost");
     first->kill9();
-    expect_standby(second, {"promote", "--key-file", key});
+    const std::string copy =
+        expect_standby(second, {"promote", "--key-file", key}).at("local_copy");
+    CHECK_THAT(run_cli({"list", "-r", copy}).error_output, Catch::Contains("encrypted"));
     {
         AmqpClient client(second.amqp_port());
         CHECK(client.get("orders") == "1");
@@ -115,9 +117,10 @@ TEST_CASE("migration from mirrored queues to quorum queues of a later release") 
     const Cluster old_cluster(2, {.release = release});
     const auto& primary = old_cluster.at(0);
     const Broker standby;
-    set_policy(primary, {.name = "ha",
-                         .pattern = "^orders$",
-                         .definition = R"({"ha-mode":"all","max-length":1000})"});
+    set_policy(primary,
+               {.name = "ha",
+                .pattern = "^orders$",
+                .definition = R"({"ha-mode":"all","queue-mode":"lazy","max-length":1000})"});
     AmqpClient client(primary.amqp_port());
     client.declare_queue("orders");
     client.declare_exchange("shop", "topic");
@@ -130,10 +133,14 @@ TEST_CASE("migration from mirrored queues to quorum queues of a later release") 
     INFO("the publishers stop after these");
     publish_numbers(client, "orders", 51, 53);
     back_up(primary, {"--cluster"});
+    CHECK(expect_standby(standby, {"promote", "--dry-run"}).at("omissions").empty());
     const auto promoted = expect_standby(standby, {"promote"});
     CHECK(promoted.at("messages") == 53);
     CHECK(standby.eval("[Q] = rabbit_amqqueue:list(), amqqueue:get_type(Q).")
               .is_atom("rabbit_quorum_queue"));
+    CHECK(standby.eval(R"(rabbit_policy:get(<<"max-length">>, hd(rabbit_amqqueue:list())).)")
+              .as_unsigned() == 1000U);
+    CHECK_NOTHROW(AmqpClient(standby.amqp_port()).declare_queue("orders"));
     AmqpClient(standby.amqp_port()).publish("shop", "order.new", "54");
     CHECK(drain(standby, "orders") == numbers(1, 54));
 }

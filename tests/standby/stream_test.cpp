@@ -174,6 +174,7 @@ TEST_CASE("a standby's stream keeps offsets and tracking, and is rebuilt if it i
     const auto latest = scene.back_up();
     CHECK(scene.sync(latest, true).appended == 1);
     CHECK(scene.sync(latest, true).rebuilt == "");
+    CHECK(scene.sync(latest).offset_shift == 0);
     CHECK(standby.last_offset() == primary.last_offset());
     CHECK(standby.read("m10") == primary.read("m10"));
     CHECK(standby.stored("offset", "slow") == primary.stored("offset", "slow"));
@@ -256,6 +257,7 @@ TEST_CASE("a standby's stream resumes after a kill, across segments and retentio
     primary.store_at("fast", "m116");
     scene.extend(2);
     CHECK(standby.last_offset() < 100);
+    CHECK(scene.sync(scene.back_up()).offset_shift < -10'000);
     CHECK(standby.resume("fast", "m117") == std::vector<std::string>{"m117"});
 }
 

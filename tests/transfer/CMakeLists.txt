@@ -71,14 +71,14 @@ add_hot_backup_test(transfer.delayed
     LABEL integration
     TIMEOUT 600
     SOURCES delayed_test.cpp
-    LIBRARIES transfer_support)
+    LIBRARIES standby_support transfer_support)
 # With Mnesia they are in the checkpoint.
 also_on_debian(transfer.delayed)
 add_hot_backup_test(transfer.protocols
     LABEL integration
     TIMEOUT 600
     SOURCES protocols_test.cpp
-    LIBRARIES transfer_support)
+    LIBRARIES standby_support transfer_support)
 # It has its hash rings in Mnesia, and an older form of retained messages.
 also_on_debian(transfer.protocols)
 add_hot_backup_test(transfer.differential

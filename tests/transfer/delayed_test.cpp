@@ -5,6 +5,7 @@
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
+#include "tests/standby/support.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
 #include <catch2/catch.hpp>
@@ -125,6 +126,30 @@ struct Brokers {
         CHECK(started);
     }
 };
+
+TEST_CASE("a promotion restores delayed messages without the repository") {
+    standby_test::skip_without_standby();
+    const Brokers brokers;
+    const Broker standby;
+    start_delaying(standby);
+    harness::add_vhost(source_broker(), "followed");
+    harness::allow_guest(source_broker(), "followed");
+    AmqpClient client(source_broker().amqp_port(), "followed");
+    declare(client, "later", "due");
+    client.send("later", "due", "a message", delayed_by(an_hour));
+    wait_for_confirms(client, 1);
+    {
+        const harness::TempDir lost;
+        REQUIRE(harness::create_backup(source_broker(), lost / "repository").exit_code == 0);
+        standby_test::expect_standby(standby,
+                                     {"--once", "-r", lost / "repository", "--vhost", "followed"});
+    }
+    CHECK(waiting(standby, "later", "followed").messages == 0);
+    standby_test::expect_standby(standby, {"promote", "--as-is"});
+    CHECK(waiting(standby, "later", "followed").messages == 1);
+    client.delete_exchange("later");
+    client.delete_queue("due");
+}
 
 TEST_CASE("a delayed message comes when it is due, with all that it was published with") {
     const Brokers brokers;

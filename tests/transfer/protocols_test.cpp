@@ -9,6 +9,7 @@
 #include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
+#include "tests/standby/support.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
 #include <catch2/catch.hpp>
@@ -209,6 +210,19 @@ TEST_CASE("retained messages come with --everything, and replace no newer ones")
           "1 retained MQTT message into vhost /; 1 skipped because the topic already has one");
     CHECK_THAT(run_client("mqtt_retained", port, {version, "state/lamp", "state/door"}),
                Catch::StartsWith(before) && Contains("state/door new"));
+}
+
+TEST_CASE("a promotion restores retained messages without the repository") {
+    standby_test::skip_without_standby();
+    const Node primary;
+    const Node standby;
+    run_client("mqtt_retain", primary.mqtt.number(), {"3", "on", "lamp"});
+    standby_test::back_up(primary.broker);
+    standby_test::expect_standby(standby.broker, {"--once", "-r", primary.broker.repository()});
+    std::filesystem::remove_all(primary.broker.repository());
+    standby_test::expect_standby(standby.broker, {"promote", "--as-is"});
+    CHECK_THAT(run_client("mqtt_retained", standby.mqtt.number(), {"3", "lamp"}),
+               Contains("lamp on"));
 }
 
 TEST_CASE("a malformed retained message is refused, and the others are retained") {

@@ -57,14 +57,13 @@ test('a succession is confirmed after a review of what it deletes', async () => 
     await retain('[]');
 });
 
-test('a standby shows its lag, and why it has stopped', async () => {
-    const become = state => broker.eval(
+test('a standby shows its lag, and why it has stopped, and is resumed and promoted', async () => {
+    await broker.eval(
         'rabbit_hot_backup_standby_activity:watch(true), ' +
         'rabbit_hot_backup_standby_state:write(iolist_to_binary(rabbit_json:encode(' +
-        `#{state => ${state}, source_name => <<"rabbit@primary">>, reason => <<"<b>in use">>, ` +
+        '#{state => stopped, source_name => <<"rabbit@primary">>, reason => <<"<b>in use">>, ' +
         'instant_ms => os:system_time(millisecond) - 7200000, delay_ms => 3600000, ' +
         'problems => [<<"queue orders is behind">>]}))).');
-    await become('stopped');
     await admin.openList();
     const standby = admin.page.locator('[data-standby="stopped"]');
     await standby.waitFor();
@@ -74,8 +73,16 @@ test('a standby shows its lag, and why it has stopped', async () => {
     assert.match(text, /Queue orders is behind\./);
     await admin.see(/The schedule is suspended until the standby is promoted/);
 
-    await become('promoted');
-    await standby.waitFor({state: 'detached'});
+    await broker.eval(`{ok, State} = file:read_file("${require.resolve('../standby/state_of_1.0.json')}"), ` +
+                      'rabbit_hot_backup_standby_state:write(State).');
+    await admin.button('resume_standby').click();
+    await admin.page.locator('[data-standby="following"] [data-as-is]').click();
+    await admin.page.locator('[data-promotion="rehearsed"]').waitFor();
+    await admin.see(/No backup was applied/);
+    await admin.button('promote').click();
+    await admin.page.locator('[data-promotion="done"]').waitFor();
+    await admin.page.locator('[data-standby]').waitFor({state: 'detached'});
+    await admin.button('close_promotion').click();
 });
 
 test('damage is told with what is damaged', async () => {

@@ -16,7 +16,7 @@
 
 -type action() :: back_up | verify | drill | restore | cancel | protect | unprotect | delete | prune
                 | download | read | configure | see | acknowledge | confirm_succession
-                | import | read_configuration | read_definitions.
+                | import | read_configuration | read_definitions | promote | resume.
 
 -type subject() :: #{backup => binary(), repository => binary(), job => pos_integer(),
                      queue => binary(), reason => binary(), settings => binary(), failure => binary(),
@@ -112,6 +112,8 @@ event(import) -> hot_backup_import_started;
 event(configure) -> hot_backup_configured;
 event(acknowledge) -> hot_backup_identity_acknowledged;
 event(confirm_succession) -> hot_backup_succession_confirmed;
+event(promote) -> hot_backup_standby_promoted;
+event(resume) -> hot_backup_standby_resumed;
 event(see) -> hot_backup_failure_seen.
 
 -spec properties(rabbit_hot_backup_jobs:actor(), subject()) -> [{atom(), term()}].

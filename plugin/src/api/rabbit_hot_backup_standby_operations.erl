@@ -11,7 +11,7 @@
 -spec plan(atom(), rabbit_hot_backup_protocol:details(), Session :: pid()) ->
           rabbit_hot_backup_session:plan() | bad_arguments.
 plan(standby_look, _, _) ->
-    {later, fun() -> answer({ok, rabbit_hot_backup_standby:look()}) end};
+    {later, fun() -> answer({ok, maps:merge(rabbit_hot_backup_standby:look(), condition())}) end};
 plan(standby_activity, _, _) ->
     {later, fun() -> answer(rabbit_hot_backup_standby_activity:of_cluster()) end};
 plan(standby_lock, #{preempt := Preempt}, Session) when is_boolean(Preempt) ->
@@ -51,15 +51,27 @@ plan(standby_purge, #{vhost := VHost, queue := Name}, Session)
 plan(standby_rules, _, _) ->
     {later, fun() -> answer({ok, rabbit_hot_backup_standby_definitions:rules()}) end};
 plan(standby_remove, #{definitions := Definitions}, Session) when is_list(Definitions) ->
+    %% The stand-ins for policies are the follower's own, whatever clients have done.
+    Guard = case [Policy || {parameter, _, _, <<"hot_backup.standby.", _/binary>>, _} = Policy <- Definitions] of
+                Definitions -> fun rabbit_hot_backup_standby:has_lock/1;
+                _ -> fun rabbit_hot_backup_standby:may_remove/1
+            end,
     case lists:all(fun rabbit_hot_backup_standby_definitions:is_removable/1, Definitions) of
-        true -> removing(Session,
-                         fun() ->
-                                 {ok, rabbit_hot_backup_standby_definitions:remove(Session, Definitions)}
-                         end);
+        true -> guarded(Guard, Session,
+                        fun() -> {ok, rabbit_hot_backup_standby_definitions:remove(Session, Definitions)} end);
         false -> bad_arguments
     end;
 plan(_, _, _) ->
     bad_arguments.
+
+-spec condition() -> rabbit_hot_backup_protocol:details().
+condition() ->
+    case rabbit_hot_backup_standby_runner:status() of
+        #{state := Phase} = Status when Phase =/= promoted ->
+            maps:filter(fun(_, Value) -> Value =/= none end, maps:with([alarms, error], Status));
+        _ ->
+            #{}
+    end.
 
 -spec removing(Session :: pid(), fun(() -> ok | {ok, map()} | {error, error()})) ->
           rabbit_hot_backup_session:plan().

@@ -26,7 +26,7 @@
 -export([policy_keys/0, is_locator_refused/0]).
 -export([decode_json/1, encode_json/1]).
 -export([global_parameter/1, set_global_parameter/3, await_metadata/0]).
--export([boot/0, client_counters/0, has_consumers/0]).
+-export([boot/0, client_counters/0]).
 
 -export_type([configuration_file/0, place/0, queue/0, store_fingerprint/0]).
 
@@ -461,13 +461,6 @@ client_counters() ->
                                        {delivered, messages_delivered_total},
                                        {consumers, consumers}],
                        #{Name := Value} <- [Counters]]).
-
--spec has_consumers() -> boolean().
-%% Whether a queue of the cluster has a consumer. Those of the stream protocol are not in the table.
-has_consumers() ->
-    lists:any(fun({ok, Size}) -> is_integer(Size) andalso Size > 0;
-                 (_) -> false
-              end, erpc:multicall(running(), ets, info, [consumer_created, size], 10000)).
 
 -spec has(module(), atom(), arity()) -> boolean().
 %% Whether this release has the function.

@@ -262,7 +262,9 @@ enqueue(Message, Sequence,
 
 -spec hand_over(release(), term(), term(), non_neg_integer(), term()) -> term().
 hand_over(#{options := true}, Queue, Message, Sequence, State) ->
-    rabbit_queue_type:deliver([Queue], Message, #{correlation => Sequence, flow => flow}, State);
+    %% RabbitMQ ignores `hot_backup`. It tells a standby's queue watch that this is no client.
+    rabbit_queue_type:deliver([Queue], Message, #{correlation => Sequence, flow => flow, hot_backup => true},
+                              State);
 hand_over(#{options := false, queue_type := Type}, Queue, Message, Sequence, State) ->
     Delivery = rabbit_basic:delivery(false, true, Message, Sequence),
     Type:deliver([Queue], setelement(tuple_size(Delivery), Delivery, flow), State).

@@ -8,12 +8,30 @@
 -type health() :: ok | {degraded | failed, Reason :: binary()}.
 
 -spec last_verified(Seconds :: pos_integer()) -> health().
-%% Applies an age limit to the program's verdict. A standby makes no backups, so none is overdue.
+%% Applies an age limit to the program's verdict, or to a standby's lag beyond its delay.
 last_verified(Seconds) ->
-    case rabbit_hot_backup_standby_state:is_standby() of
-        true -> ok;
-        false -> check_backups(Seconds)
+    case rabbit_hot_backup_standby_runner:status() of
+        #{state := Phase} = Standby when Phase =/= promoted -> check_standby(Standby, Seconds);
+        _ -> check_backups(Seconds)
     end.
+
+-spec check_standby(rabbit_hot_backup_standby_runner:status(), Seconds :: pos_integer()) -> health().
+check_standby(#{state := stopped, reason := Reason}, _) ->
+    failed("the standby has stopped following: ~ts", [Reason]);
+check_standby(#{error := #{message := Message}}, _) ->
+    failed("the standby cannot follow: ~ts", [Message]);
+check_standby(#{alarms := [Alarm | _]}, _) ->
+    failed("the standby accepts no messages because of a ~ts alarm", [Alarm]);
+check_standby(#{lag_seconds := null}, _) ->
+    failed("the standby has not applied a backup yet", []);
+check_standby(#{lag_seconds := Lag, delay_seconds := Delay}, Seconds) when Lag > Delay + Seconds ->
+    failed("the standby's lag is ~ts", [age(round(Lag))]);
+check_standby(#{problems := [Problem | _]}, _) ->
+    {degraded, <<"the standby does not match its backup: ", Problem/binary>>};
+check_standby(#{follower := null}, _) ->
+    {degraded, <<"no follower is running on the standby">>};
+check_standby(_, _) ->
+    ok.
 
 -spec check_backups(Seconds :: pos_integer()) -> health().
 check_backups(Seconds) ->

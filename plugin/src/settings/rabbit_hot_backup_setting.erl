@@ -19,7 +19,7 @@
 %% `settable`: by the runtime parameter, that is, by every administrator.
 
 -type type() :: place | optional_place | hook | pause | hook_timeout | age | bytes | space | schedule
-              | zone | count | tags | period | delay | {one_of, [atom()]} | {storage, storage_type()}.
+              | zone | count | tags | vhosts | period | delay | {one_of, [atom()]} | {storage, storage_type()}.
 
 -type storage_type() :: path | address | region | days | word | sse | storage_class.
 %% The program receives these as text, and reads "none" as not set.
@@ -116,7 +116,7 @@ value(Type, Text) ->
     case {Type, string:lowercase(Text)} of
         {{storage, _}, "none"} -> {ok, "none"};
         {_, "none"} when Type =:= optional_place; Type =:= hook; Type =:= schedule; Type =:= period;
-                         Type =:= tags ->
+                         Type =:= tags; Type =:= vhosts ->
             {ok, none};
         {_, "none"} when Type =:= age; Type =:= count; Type =:= delay -> parse(Type, "0");
         _ -> parse(Type, Text)
@@ -171,6 +171,9 @@ parse(tags, Text) ->
     Tags = [string:trim(Tag) || Tag <- string:split(Text, ",", all)],
     IsTag = fun(Tag) -> re:run(Tag, "^[^\\x00-\\x20\\x7f-\\xa0]{1,64}\\z", [unicode]) =/= nomatch end,
     fitting(lists:all(IsTag, Tags), unicode:characters_to_binary(lists:join(",", Tags)));
+parse(vhosts, Text) ->
+    Names = [string:trim(Name) || Name <- string:split(Text, ",", all)],
+    fitting(not lists:member("", Names), unicode:characters_to_binary(lists:join(",", Names)));
 parse({one_of, Values}, Text) ->
     case [Value || Value <- Values, atom_to_list(Value) =:= string:lowercase(Text)] of
         [Value] -> {ok, Value};
@@ -248,6 +251,7 @@ must(#{type := bytes}) -> "a number of bytes, such as 50MiB";
 must(#{type := space}) -> "a size, such as 20GiB, or a percentage of the file system from 0% to 99%";
 must(#{type := count}) -> "a number of backups to keep, from 0 to 100000, or none";
 must(#{type := tags}) -> "tags of 1 to 64 characters without spaces, separated by commas, or none";
+must(#{type := vhosts}) -> "vhost names or shell patterns, separated by commas, or none";
 must(#{type := zone}) -> "local, UTC or a time zone name, such as Europe/Berlin";
 must(#{type := schedule}) -> "a cron expression, such as 30 2 * * *, @daily or @every 6h, or none";
 must(#{type := {one_of, Values}}) -> lists:join(" or ", [atom_to_list(Value) || Value <- Values]).
@@ -279,7 +283,7 @@ is_verbatim(Type, Place) when Type =:= place; Type =:= optional_place ->
         orelse (is_text(Place) andalso re:run(Place, "^[\"']", [unicode]) =:= nomatch
                 andalso is_place(unicode:characters_to_list(Place)));
 is_verbatim({storage, _}, Term) -> Term =:= none;
-is_verbatim(Type, none) when is_atom(Type) -> lists:member(Type, [hook, schedule, period, age, count, tags]);
+is_verbatim(Type, none) when is_atom(Type) -> lists:member(Type, [hook, schedule, period, age, count, tags, vhosts]);
 is_verbatim(Type, Milliseconds) when Type =:= pause; Type =:= hook_timeout ->
     is_integer(Milliseconds) andalso Milliseconds >= 1;
 is_verbatim(space, {percent, Percent}) -> is_integer(Percent) andalso Percent >= 0 andalso Percent < 100;

@@ -411,7 +411,10 @@ standby() ->
         [] ->
             {ok, [["--repository=", holds(standby_repository, #{})],
                   ["--delay=", holds(standby_delay, #{})]
-                  | ["--queue-type=quorum" || holds(standby_queue_type, #{}) =:= quorum]]};
+                  | ["--queue-type=quorum" || holds(standby_queue_type, #{}) =:= quorum]]
+             ++ [["--local-copy=", Path] || Path <- [holds(standby_local_copy, #{})], Path =/= none]
+             ++ [["--vhost=", Name] || Names <- [holds(standby_vhosts, #{})], Names =/= none,
+                                       Name <- string:split(Names, ",", all)]};
         [{Name, Must} | _] ->
             {invalid, Name, Must}
     end.

@@ -6,7 +6,9 @@
 %% message. The consumer is cancelled at once, which leaves its messages checked out.
 -module(rabbit_hot_backup_consumer_compat).
 
--export([open/1, take/3, settle/2, purge/1, event/2, renew_lease/1]).
+-export([open/1, take/3, settle/2, purge/1, event/2, renew_leases/2]).
+%% What clients do with queues.
+-export([client_calls/0, used_by_client/2, consumed_queues/0, is_durable/1]).
 
 -export_type([consumer/0, receipt/0]).
 
@@ -21,6 +23,7 @@
 
 -type message() :: {receipt(), Priority :: non_neg_integer(), Received :: non_neg_integer()}.
 
+-define(TAG, "hot-backup-standby-").
 -define(USER, <<"rmq-internal">>).
 %% From 4.3 a quorum queue requeues what is held for longer than this, in milliseconds: ten years.
 -define(CONSUMER_TIMEOUT, 10 * 365 * 24 * 3600 * 1000).
@@ -72,7 +75,7 @@ fetch(Count, Messages, #consumer{queue = Queue, state = State} = Consumer) ->
 -spec consume(Credit :: map(), consumer()) -> {Tag :: binary(), consumer()}.
 %% The specification has the keys of all releases.
 consume(Credit, #consumer{queue = Queue, state = State} = Consumer) ->
-    Tag = iolist_to_binary(io_lib:format("hot-backup-standby-~12..0b",
+    Tag = iolist_to_binary(io_lib:format(?TAG "~12..0b",
                                          [erlang:unique_integer([positive, monotonic])])),
     Specification = #{no_ack => false, channel_pid => self(), limiter_pid => none,
                       limiter_active => false, consumer_tag => Tag, exclusive_consume => false,
@@ -145,23 +148,69 @@ purge(#consumer{queue = Queue}) ->
     {ok, _} = rabbit_amqqueue:purge(Queue),
     ok.
 
--spec renew_lease(rabbit_hot_backup_compat:queue()) -> ok.
-%% Restarts the time of `x-expires`. Only a consumer does that for a quorum queue on all releases;
-%% this one has no credit.
-renew_lease({VHost, Name}) ->
-    {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
-    Expires = lists:keymember(<<"x-expires">>, 1, amqqueue:get_arguments(Queue))
-        orelse rabbit_policy:get(<<"expires">>, Queue) =/= undefined,
-    _ = case rabbit_hot_backup_queue_compat:type(Queue) of
-            <<"classic">> when Expires ->
-                rabbit_amqqueue:stat(Queue);
-            <<"quorum">> when Expires ->
-                Credit = {<<"x-credit">>, table, [{<<"credit">>, long, 0}, {<<"drain">>, bool, false}]},
-                {ok, Consumer} = open({VHost, Name}),
-                {Tag, Consuming} = consume(#{mode => {credited, 0}, prefetch_count => 0,
-                                             args => [Credit]}, Consumer),
-                cancel(Tag, Consuming);
-            _ ->
-                ok
-        end,
+-spec renew_leases(Last :: integer(), Now :: integer()) -> ok.
+%% Keeps this node's queues with `x-expires` alive, each four times in its period. The arguments are
+%% the Unix times of the previous call and this one, in milliseconds.
+renew_leases(Last, Now) ->
+    _ = [catch renew_lease(rabbit_hot_backup_queue_compat:type(Queue), Queue)
+         || Queue <- rabbit_amqqueue:list(),
+            {<<"x-expires">>, _, Period} <- amqqueue:get_arguments(Queue),
+            4 * Last div Period =/= 4 * Now div Period, amqqueue:qnode(Queue) =:= node()],
     ok.
+
+-spec renew_lease(Type :: binary(), Queue :: term()) -> term().
+%% Only a consumer does that for a quorum queue on all releases; this one has no credit.
+renew_lease(<<"quorum">>, Queue) ->
+    Credit = {<<"x-credit">>, table, [{<<"credit">>, long, 0}, {<<"drain">>, bool, false}]},
+    {ok, Consumer} = open(name(Queue)),
+    {Tag, Consuming} = consume(#{mode => {credited, 0}, prefetch_count => 0, args => [Credit]}, Consumer),
+    cancel(Tag, Consuming);
+renew_lease(_, Queue) ->
+    rabbit_amqqueue:stat(Queue).
+
+%% ------------------------------------------------------------------
+
+-spec client_calls() -> [{mfa(), MatchSpecification :: list()}].
+%% The filters omit the plugin's own deliveries and reads, and the dead letters of a promotion. Empty
+%% before 3.13.
+client_calls() ->
+    Omit = [{message, false}],
+    [{{rabbit_queue_type, Function, Arity}, Filter}
+     || rabbit_hot_backup_compat:has(rabbit_queue_type, deliver, 4),
+        {Function, Arity, Filter}
+            <- [{deliver, 4, [{['_', '_', #{hot_backup => '_'}, '_'], [], Omit},
+                              {['_', {mc, '_', '_', #{<<"x-first-death-reason">> => '_'}}, '_', '_'], [], Omit},
+                              {'_', [], []}]},
+                {dequeue, 5, [{['_', '_', '$1', '_', '_'], [{'=/=', '$1', none}], []}]},
+                {consume, 3, []}]].
+
+-spec used_by_client(Function :: atom(), Arguments :: [term()]) -> [rabbit_hot_backup_compat:queue()].
+used_by_client(deliver, [Targets | _]) -> lists:map(fun name/1, Targets);
+used_by_client(consume, [_, #{consumer_tag := <<?TAG, _/binary>>}, _]) -> [];
+used_by_client(_, [Queue | _]) -> [name(Queue)].
+
+-spec name(Target :: term()) -> rabbit_hot_backup_compat:queue().
+name({Queue, _Route}) ->
+    name(Queue);
+name(Queue) ->
+    {resource, VHost, queue, Name} = amqqueue:get_name(Queue),
+    {VHost, Name}.
+
+-spec consumed_queues() -> [rabbit_hot_backup_compat:queue()].
+%% In the whole cluster. Consumers of the stream protocol are not in the table.
+consumed_queues() ->
+    [{VHost, Name}
+     || {ok, Rows} <- erpc:multicall(rabbit_hot_backup_compat:running(), ets, tab2list, [consumer_created], 10000),
+        Row <- Rows, {{resource, VHost, queue, Name}, _, Tag} <- [element(1, Row)], not is_own_tag(Tag)].
+
+-spec is_own_tag(term()) -> boolean().
+is_own_tag(<<?TAG, _/binary>>) -> true;
+is_own_tag(_) -> false.
+
+-spec is_durable(rabbit_hot_backup_compat:queue()) -> boolean().
+%% Whether it exists, and outlives both its connection and a restart.
+is_durable({VHost, Name}) ->
+    case rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)) of
+        {ok, Queue} -> amqqueue:is_durable(Queue) andalso amqqueue:get_exclusive_owner(Queue) =:= none;
+        _ -> false
+    end.

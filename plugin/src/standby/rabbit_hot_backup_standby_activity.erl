@@ -1,5 +1,6 @@
 %% Client activity on a standby: RabbitMQ's global counters of all protocols, against a baseline.
-%% The plugin's own deliveries bypass the protocols, so they are not counted.
+%% The plugin's own deliveries bypass the protocols, so they are not counted. Neither are
+%% monitoring probes: clients that have used only transient queues, or the state's `probe_queues`.
 %%
 %% The baseline is a persistent term: it outlives the plugin, and is valid for one boot of the node,
 %% as the counters are. Activity that was noticed must outlive the node, too, so it is saved in a
@@ -7,17 +8,19 @@
 %% write global parameters cannot do.
 -module(rabbit_hot_backup_standby_activity).
 
--export([of_cluster/0, watch/1, save/0, is_watched/0, unwatch/0]).
+-export([of_cluster/0, watch/1, observe/0, save/0, forget_probes/0, unwatch/0]).
 %% Called on each node of the cluster.
 -export([of_node/0, watch_node/1]).
 
--type counts() :: #{published | delivered | consumers => non_neg_integer()}.
+-type counts() :: #{published | delivered | consumers => non_neg_integer(),
+                    queues => rabbit_hot_backup_queue_watch:queues()}.
 -type error() :: rabbit_hot_backup_protocol:error().
 
 %% How long a node may take to answer, in milliseconds.
 -define(ANSWER, 30000).
 
--spec of_cluster() -> {ok, #{activity := binary(), boots := binary()}} | {error, error()}.
+-spec of_cluster() -> {ok, #{activity := binary(), boots := binary(), queues := [map()]}} | {error, error()}.
+%% `queues`: those that the activity concerns; empty if they are unknown.
 of_cluster() ->
     case on_all(of_node, []) of
         {ok, Answers} ->
@@ -29,6 +32,9 @@ of_cluster() ->
                           Count <- [Total(Key)], Count > 0],
             {ok, #{activity => iolist_to_binary([["clients " || Clauses =/= []],
                                                  lists:join(" and ", Clauses)]),
+                   queues => [#{vhost => VHost, name => Name}
+                              || [_ | _] = Used <- [queues([Counts || {_, Counts} <- Answers])],
+                                 {VHost, Name} <- Used],
                    boots => base64:encode(erlang:md5([Boot || {Boot, _} <- Answers]))}};
         {error, Error} ->
             {error, Error}
@@ -42,7 +48,7 @@ watch(false) ->
 watch(true) ->
     %% A consumer that is still attached goes on counting. Without any, the gauge is reset too:
     %% RabbitMQ does not always lower it.
-    Keys = [published, delivered] ++ [consumers || not rabbit_hot_backup_compat:has_consumers()],
+    Keys = [published, delivered] ++ [consumers || rabbit_hot_backup_consumer_compat:consumed_queues() =:= []],
     case on_all(watch_node, [Keys]) of
         {ok, _} -> ok;
         {error, Error} -> {error, Error}
@@ -72,58 +78,112 @@ explain(Reason) -> rabbit_hot_backup_reason:describe(Reason).
 -spec of_node() -> {Boot :: binary(), counts()}.
 of_node() ->
     true = rabbit_hot_backup_compat:is_booted(),
-    {rabbit_hot_backup_compat:boot(), maps:merge(saved(), counts())}.
+    {rabbit_hot_backup_compat:boot(), without_probes(merge(saved(), counts()))}.
 
 -spec watch_node(Reset :: [atom()]) -> ok.
 watch_node([]) ->
-    _ = is_watched() orelse store(#{}),
+    _ = filelib:is_regular(rabbit_hot_backup_standby_state:marker()) orelse store(#{}),
     ok;
 watch_node(Reset) ->
     true = rabbit_hot_backup_compat:is_booted(),
     exclusively(
       fun() ->
-              Baseline = maps:filter(fun({Key, _}, _) -> lists:member(Key, Reset) end,
-                                     rabbit_hot_backup_compat:client_counters()),
-              persistent_term:put(?MODULE, {rabbit_hot_backup_compat:boot(), Baseline}),
+              _ = rabbit_hot_backup_queue_watch:restart(rabbit_hot_backup_consumer_compat:consumed_queues()),
+              ok = set_baseline(Reset),
               ok = store(#{})
       end).
 
+-spec set_baseline(Keys :: [atom()]) -> ok.
+set_baseline(Keys) ->
+    Current = maps:filter(fun({Key, _}, _) -> lists:member(Key, Keys) end,
+                          rabbit_hot_backup_compat:client_counters()),
+    persistent_term:put(?MODULE, {rabbit_hot_backup_compat:boot(), Current}).
+
+-spec baseline() -> map().
+baseline() ->
+    Boot = rabbit_hot_backup_compat:boot(),
+    case persistent_term:get(?MODULE, none) of
+        {Boot, Counters} -> Counters;
+        _ -> #{}
+    end.
+
+-spec observe() -> ok.
+%% Starts the queue watch, unless it runs or has already missed messages.
+observe() ->
+    _ = rabbit_hot_backup_consumer_compat:client_calls() =/= []
+        andalso rabbit_hot_backup_queue_watch:queues() =:= unknown andalso not has_messages(counts())
+        andalso rabbit_hot_backup_queue_watch:restart(rabbit_hot_backup_consumer_compat:consumed_queues()),
+    ok.
+
 -spec save() -> ok.
-%% Saves the first messages that clients have published or consumed on this node.
+%% Saves the first messages that clients have published or consumed on this node, and in which queues.
 save() ->
     exclusively(fun() ->
-                        Counts = maps:remove(consumers, counts()),
-                        _ = Counts =/= #{} andalso saved() =:= #{} andalso store(Counts),
+                        Saved = saved(),
+                        Counts = maps:remove(consumers, without_probes(merge(Saved, counts()))),
+                        _ = has_messages(Counts) andalso queues([Counts]) =/= queues([Saved])
+                            andalso store(Counts),
                         ok
                 end).
 
--spec is_watched() -> boolean().
-is_watched() ->
-    filelib:is_regular(file()).
+-spec forget_probes() -> ok.
+%% Before the queue watch ends, because the next one cannot attribute their messages.
+forget_probes() ->
+    Counts = counts(),
+    _ = [set_baseline([published, delivered, consumers]) || Counts =/= #{}, without_probes(Counts) =:= #{}],
+    ok.
 
 -spec unwatch() -> ok.
 unwatch() ->
-    _ = file:delete(file()),
+    _ = rabbit_hot_backup_queue_watch:stop(),
+    _ = file:delete(rabbit_hot_backup_standby_state:marker()),
     ok.
 
 -spec counts() -> counts().
 %% Only those above zero. A counter below its baseline belongs to a plugin that was started anew.
 counts() ->
-    Boot = rabbit_hot_backup_compat:boot(),
-    Baseline = case persistent_term:get(?MODULE, none) of
-                   {Boot, Counters} -> Counters;
-                   _ -> #{}
-               end,
-    maps:fold(fun({Key, _} = Counter, Value, Counts) ->
-                      Count = case Value - maps:get(Counter, Baseline, 0) of
+    Baseline = baseline(),
+    Increases = [{Key, Labels, Count}
+                 || {{Key, Labels} = Counter, Value} <- maps:to_list(rabbit_hot_backup_compat:client_counters()),
+                    Count <- [case Value - maps:get(Counter, Baseline, 0) of
                                   Less when Less < 0, Key =/= consumers -> Value;
                                   Difference -> Difference
-                              end,
-                      case Count > 0 of
-                          true -> Counts#{Key => maps:get(Key, Counts, 0) + Count};
-                          false -> Counts
-                      end
-              end, #{}, rabbit_hot_backup_compat:client_counters()).
+                              end],
+                    Count > 0],
+    Queues = case lists:any(fun({_, Labels, _}) -> is_stream_protocol(Labels) end, Increases) of
+                 true -> unknown;
+                 false -> rabbit_hot_backup_queue_watch:queues()
+             end,
+    lists:foldl(fun({Key, _, Count}, Counts) -> Counts#{Key => maps:get(Key, Counts, 0) + Count, queues => Queues} end,
+                #{}, Increases).
+
+-spec is_stream_protocol(Labels :: map() | list()) -> boolean().
+is_stream_protocol(#{} = Labels) -> is_stream_protocol(maps:to_list(Labels));
+is_stream_protocol(Labels) -> lists:member({protocol, stream}, Labels).
+
+-spec has_messages(counts()) -> boolean().
+has_messages(Counts) ->
+    is_map_key(published, Counts) orelse is_map_key(delivered, Counts).
+
+-spec merge(Earlier :: counts(), counts()) -> counts().
+merge(Earlier, Counts) ->
+    (maps:merge(Earlier, Counts))#{queues => queues([Earlier, Counts])}.
+
+-spec queues([counts()]) -> rabbit_hot_backup_queue_watch:queues().
+queues(All) ->
+    Lists = [maps:get(queues, Counts, unknown) || Counts <- All, Counts =/= #{}],
+    case lists:member(unknown, Lists) of
+        true -> unknown;
+        false -> ordsets:union(Lists)
+    end.
+
+-spec without_probes(counts()) -> counts().
+without_probes(Counts) ->
+    Queues = queues([Counts]),
+    case is_list(Queues) andalso Queues -- rabbit_hot_backup_standby_state:probe_queues() of
+        [] -> #{};
+        _ -> Counts
+    end.
 
 -spec exclusively(fun(() -> ok)) -> ok.
 exclusively(Fun) ->
@@ -131,15 +191,11 @@ exclusively(Fun) ->
 
 -spec saved() -> counts().
 saved() ->
-    case file:consult(file()) of
+    case file:consult(rabbit_hot_backup_standby_state:marker()) of
         {ok, [#{} = Counts]} -> Counts;
         _ -> #{}
     end.
 
 -spec store(counts()) -> ok | {error, term()}.
 store(Counts) ->
-    file:write_file(file(), io_lib:format("~p.~n", [Counts]), [raw, sync]).
-
--spec file() -> binary().
-file() ->
-    <<(rabbit_hot_backup_compat:data_dir())/binary, "-backup_standby">>.
+    file:write_file(rabbit_hot_backup_standby_state:marker(), io_lib:format("~p.~n", [Counts]), [raw, sync]).

@@ -29,7 +29,6 @@
 count(Queue) ->
     try
         {Ready, Unacknowledged} = rabbit_hot_backup_queue_compat:depth(Queue, ?ANSWER),
-        ok = rabbit_hot_backup_consumer_compat:renew_lease(Queue),
         Ready + Unacknowledged
     catch
         _:_ -> none

@@ -1,4 +1,5 @@
 %% Runs the follower where `hot_backup.standby.repository` is set, and watches the standby's state.
+%% It also keeps queues with `x-expires` alive, which must not depend on a follower.
 %%
 %% The program reconnects and waits for the lock by itself. It exits when following stops or ends,
 %% and is started again only while the state asks for it.
@@ -13,9 +14,9 @@
 
 -type error() :: rabbit_hot_backup_protocol:error().
 
--type status() :: #{follower := node() | null, error := error() | none, atom() => term()}.
+-type status() :: #{follower := node() | null, error := error() | none, alarms := [binary()], atom() => term()}.
 %% A rabbit_hot_backup_standby_state:summary(), with the node through which a follower has the lock,
-%% and the last failure of this node's follower that no round has followed.
+%% the last failure of a follower that has not recovered since, and the cluster's resource alarms.
 
 %% In milliseconds: how often the state is read on a standby and on any other broker, and the
 %% bounds of the backoff.
@@ -28,6 +29,8 @@
                 program :: rabbit_hot_backup_program:program() | undefined,
                 %% What the program printed as its error, before it exits.
                 exit_error :: error() | undefined,
+                %% The process that renews the leases, and when it started.
+                renewal = {none, 0} :: {pid() | none, integer()},
                 backoff = ?FIRST_BACKOFF :: pos_integer(),
                 not_before :: integer()}).
 
@@ -36,11 +39,19 @@ start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec status() -> status() | none.
-%% Reads tables only. None: the broker is no standby, and never was.
+%% None: the broker is no standby, and never was.
 status() ->
     case rabbit_hot_backup_standby_state:summary() of
-        none -> none;
-        Summary -> Summary#{follower => rabbit_hot_backup_standby:follower(), error => last_error()}
+        none ->
+            none;
+        #{failure := Failure, state := Phase} = Summary ->
+            Error = case last_error() of
+                        _ when Phase =:= promoted; Phase =:= stopped -> none;
+                        none when Failure =/= <<>> -> rabbit_hot_backup_protocol:error(failed, "~ts", [Failure]);
+                        Own -> Own
+                    end,
+            (maps:remove(failure, Summary))#{follower => rabbit_hot_backup_standby:follower(), error => Error,
+                                             alarms => rabbit_hot_backup_delivery_compat:blocking_alarms()}
     end.
 
 -spec last_error() -> error() | none.
@@ -57,6 +68,9 @@ last_error() ->
 init([]) ->
     process_flag(trap_exit, true),
     ?MODULE = ets:new(?MODULE, [named_table, protected]),
+    %% Before the node accepts clients.
+    _ = [catch rabbit_hot_backup_standby_activity:observe()
+         || (catch rabbit_hot_backup_standby_state:is_standby()) =:= true],
     self() ! look,
     {ok, #state{not_before = now_ms()}}.
 
@@ -72,7 +86,7 @@ handle_cast(_, State) ->
 handle_info(look, State) ->
     IsBooted = rabbit_hot_backup_compat:is_booted(),
     Next = case IsBooted of
-               true -> run(look(State));
+               true -> run(renew_leases(look(State)));
                false -> State
            end,
     Pause = case IsBooted andalso lists:member(Next#state.phase, [none, promoted]) of
@@ -97,7 +111,9 @@ handle_info(Message, #state{program = Program} = State) ->
 -spec terminate(term(), #state{}) -> ok.
 %% The counters end with the node. rabbit_hot_backup_programs ends the program.
 terminate(_, #state{phase = Phase}) ->
-    watch_clients(Phase).
+    ok = watch_clients(Phase),
+    _ = [rabbit_hot_backup_standby_activity:forget_probes() || Phase =:= following],
+    ok.
 
 -spec look(#state{}) -> #state{}.
 look(#state{phase = Before} = State) ->
@@ -112,17 +128,30 @@ look(#state{phase = Before} = State) ->
             State;
         _ ->
             ok = log_change(Before, Summary),
+            ok = rabbit_hot_backup_standby_state:seal(),
+            _ = [rabbit_hot_backup_queue_watch:stop() || Phase =:= none],
             true = ets:delete(?MODULE, error),
             State#state{phase = Phase, backoff = ?FIRST_BACKOFF, not_before = now_ms()}
     end.
 
 -spec watch_clients(rabbit_hot_backup_standby_state:phase() | none) -> ok.
 watch_clients(Phase) when Phase =:= following; Phase =:= stopped ->
+    ok = rabbit_hot_backup_standby_activity:observe(),
     rabbit_hot_backup_standby_activity:save();
 watch_clients(promoted) ->
     rabbit_hot_backup_standby_activity:unwatch();
 watch_clients(_) ->
     ok.
+
+-spec renew_leases(#state{}) -> #state{}.
+renew_leases(#state{phase = Phase, renewal = {Running, Last}} = State) when Phase =:= following; Phase =:= stopped ->
+    Now = os:system_time(millisecond),
+    case is_pid(Running) andalso is_process_alive(Running) of
+        true -> State;
+        false -> State#state{renewal = {spawn_link(rabbit_hot_backup_consumer_compat, renew_leases, [Last, Now]), Now}}
+    end;
+renew_leases(State) ->
+    State.
 
 -spec log_change(Before :: rabbit_hot_backup_standby_state:phase() | none,
                  rabbit_hot_backup_standby_state:summary() | none) -> ok.
@@ -142,8 +171,11 @@ run(#state{program = undefined, phase = Phase, not_before = NotBefore} = State)
   when Phase =:= waiting; Phase =:= following ->
     case now_ms() >= NotBefore andalso rabbit_hot_backup_settings:standby() of
         {ok, Options} ->
+            Own = [["--own-repository=", Location]
+                   || Location <- [rabbit_hot_backup_settings:repository(), rabbit_hot_backup_settings:copy_to()],
+                      Location =/= none],
             case rabbit_hot_backup_program:start(
-                   ["standby", ["--into=", atom_to_binary(node())] | Options]) of
+                   ["standby", ["--into=", atom_to_binary(node())] | Options ++ Own]) of
                 {ok, Program} -> State#state{program = Program, exit_error = undefined};
                 {error, Error} -> failed(Error, State)
             end;
@@ -158,14 +190,15 @@ run(State) ->
     State.
 
 -spec printed(rabbit_hot_backup_program:object(), #state{}) -> #state{}.
-printed(#{<<"message_type">> := <<"round">>}, State) ->
+printed(#{<<"message_type">> := Type}, State) when Type =:= <<"round">>; Type =:= <<"recovered">> ->
     _ = [rabbit_hot_backup_compat:log(info, "the standby's follower is running again", [])
          || [_] <- [ets:take(?MODULE, error)]],
     State#state{backoff = ?FIRST_BACKOFF};
+printed(#{<<"message_type">> := <<"retry">>, <<"waiting">> := true}, State) ->
+    true = ets:delete(?MODULE, error),
+    State;
 printed(#{<<"message_type">> := <<"retry">>, <<"message">> := _} = Object, State) ->
-    %% Waiting for the follower of another node is no failure.
-    _ = [report(rabbit_hot_backup_program:error_of(Object#{<<"exit_code">> => 1}))
-         || lists:member(rabbit_hot_backup_standby:follower(), [null, node()])],
+    ok = report(rabbit_hot_backup_program:error_of(Object#{<<"exit_code">> => 1})),
     State;
 printed(#{<<"message_type">> := <<"error">>} = Object, State) ->
     State#state{exit_error = rabbit_hot_backup_program:error_of(Object)};

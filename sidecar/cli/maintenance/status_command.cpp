@@ -1,8 +1,11 @@
+#include "erlang_port/node_channel.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
+#include "sidecar/diagnostics/check_standby.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
@@ -95,9 +98,28 @@ OrderedJson report_node_status(const StatusArguments& arguments, Output& output)
     }
 }
 
+void report_standby_status(const StatusArguments& arguments, Output& output) {
+    try {
+        Broker node(std::make_unique<erlang::NodeChannel>(
+                        node_access(arguments.node.credentials, arguments.node.name)),
+                    throw_if_interrupted);
+        if (const auto view = find_active_standby(node)) {
+            const auto result = check_active_standby(node, *view, std::chrono::seconds::max());
+            status_line("standby", result.message, output);
+            output.message({{"message_type", "standby"},
+                            {"failing", result.status == CheckResult::failed},
+                            {"message", result.message}});
+        }
+    } catch (const Error&) {
+        throw_if_interrupted();  // the node's own line says why it is unavailable
+    }
+}
+
 }  // namespace
 
 ExitCode status_command(const StatusArguments& arguments, Output& output) {
+    // First, because a standby usually has no repository of its own yet.
+    report_standby_status(arguments, output);
     auto json = report_repository_status(open_repository(arguments.repository.path), output);
     json["node"] = report_node_status(arguments, output);
     output.summary(std::move(json));

@@ -4,11 +4,16 @@
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/standby/standby_output.hpp"
 #include "sidecar/cli/standby_arguments.hpp"
+#include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/standby/follower.hpp"
 #include "sidecar/storage/store_settings.hpp"
+#include "sidecar/transfer/restore/restore_job.hpp"
 
 #include <thread>
 
@@ -34,11 +39,16 @@ std::vector<Repository> open_source_repositories(RepositoryArguments repository,
     return open_repositories(repository);
 }
 
+AlarmListener alarm_printer(const StandbyArguments& arguments, Output& output) {
+    return [&](const std::vector<std::string>& alarms) {
+        print_blocked(arguments.node.name, alarms, output);
+    };
+}
+
 void throw_if_problems(const StandbyState& state, const std::string& what,
                        const std::string& hint) {
     if (!state.problems.empty()) {
-        throw Error(ErrorCode::failed,
-                    what + " does not match the backup: " + state.problems.front(), hint);
+        throw Error(ErrorCode::failed, what + ": " + state.problems.front(), hint);
     }
 }
 
@@ -71,7 +81,9 @@ public:
                 if (!has_started_ || arguments_.once || ends_following(error)) {
                     throw;
                 }
-                printer_.print_retry(error);
+                // A takeover closes the session. If the node is gone, the next attempt says so.
+                const bool was_closed = std::exchange(is_attached_, false);
+                printer_.print_retry(error, was_closed || error.code() == ErrorCode::locked);
             }
             std::this_thread::sleep_for(reconnect_interval);
             throw_if_interrupted();
@@ -82,6 +94,9 @@ private:
     void run_session() {
         auto target = connect_to_standby(arguments_);
         Broker& standby = *target.plugin();
+        if (look_at_standby(standby).state) {
+            state_of_unpromoted(standby);  // before the repository, which may be gone for good
+        }
         const auto repositories = open_source_repositories(arguments_.repository, standby);
         FollowOptions options{arguments_.quorum, arguments_.delay};
         options.check_interval = arguments_.check_interval.value_or(options.check_interval);
@@ -91,15 +106,39 @@ private:
                 repositories.front(), {.source = arguments_.source},
                 [] { return RestoreDestination(); }, output_);
         };
-        Follower follower(target, repositories, options);
-        has_started_ = true;
+        options.own_repositories = arguments_.own_repositories;
+        options.blocked = alarm_printer(arguments_, output_);
+        LocalCopy copy(standby, arguments_.local_copy, look_at_standby(standby).state,
+                       LocalCopy::Use::follow);
         // A listing of object storage costs money.
         const auto poll_interval = is_in_store(repositories.front().directory()) ? 3000ms : 500ms;
+        if (!arguments_.once) {
+            wait_for_turn(standby, repositories, copy, poll_interval);
+        }
+        Follower follower(target, repositories, copy, options);
+        has_started_ = is_attached_ = true;
         for (step(follower, standby); !arguments_.once; step(follower, standby)) {
             standby.wait(poll_interval);
         }
         print_standby_state(arguments_.node.name, follower.state(), {}, output_);
-        throw_if_problems(follower.state(), "the standby", "The next round tries again.");
+        throw_if_problems(follower.state(), "the standby does not match the backup",
+                          "The next round tries again.");
+    }
+
+    void wait_for_turn(Broker& standby, const std::vector<Repository>& repositories,
+                       LocalCopy& copy, std::chrono::milliseconds poll_interval) {
+        BackupFeed feed(repositories, copy);
+        for (auto view = look_at_standby(standby); view.locked; view = look_at_standby(standby)) {
+            has_started_ = true;
+            if (view.state && view.state->phase == StandbyState::Phase::following &&
+                view.state->local_copy != copy.directory()) {
+                feed.fetch_due(*view.state);
+                feed.finish(*view.state);
+            }
+            printer_.print_retry({ErrorCode::locked, "another follower is running on this standby"},
+                                 true);
+            standby.wait(poll_interval);
+        }
     }
 
     // The session, and what the follower knows, outlast a failure of the repository.
@@ -108,11 +147,13 @@ private:
             if (const auto round = follower.step()) {
                 printer_.print(*round, follower.state());
             }
+            printer_.print_recovery();
         } catch (const Error& error) {
-            if (arguments_.once || ends_following(error) ||
-                error.code() == ErrorCode::unreachable) {
+            const auto& copy = follower.state().local_copy;
+            if (arguments_.once || ends_following(error) || !storage_of(copy).status(copy)) {
                 throw;
             }
+            look_at_standby(standby);  // throws if the session has ended
             printer_.print_retry(error);
             standby.wait(reconnect_interval);
         }
@@ -122,32 +163,71 @@ private:
     Output& output_;
     RoundPrinter printer_;
     bool has_started_ = false;
+    bool is_attached_ = false;
 };
+
+void restore_delayed_of_promotion(const PromotionSource& source, const StandbyState& state,
+                                  const StandbyArguments& arguments, Output& output) {
+    output.note("the broker is promoted and can serve clients; restoring its delayed messages");
+    const TargetArguments target{
+        .into = arguments.node.name, .amqp = {}, .credentials = arguments.node.credentials};
+    RestoreEnvironment environment;
+    environment.repositories = source.repositories;
+    environment.connect = [&] { return connect_to_target(target); };
+    environment.choose_backup = [&] {
+        return read_origin(source.repositories.front(), source.backup);
+    };
+    environment.boot = [&](const BackupSet& backup, const Poll& poll) {
+        return boot_backup(backup, {}, output, poll, arguments.node);
+    };
+    RestoreRequest request;
+    request.scope.selection.all = true;
+    request.scope.delayed_only = true;
+    request.scope.exclusion = state.exclusion;
+    request.scope.definitions.quorum = state.quorum;
+    request.scratch = scratch_parent({});
+    RestoreListener silent;
+    throw_if_incomplete(restore_queues(request, environment, silent).failures);
+}
 
 void promote(const StandbyArguments& arguments, Output& output) {
     auto target = connect_to_standby(arguments);
     Broker& standby = *target.plugin();
-    StandbyState state;
-    if (arguments.as_is) {
-        state = take_over_standby(standby);
-        promote_standby_as_is(standby, state);
-    } else {
-        state_of_standby(standby);
-        const auto repositories = [&] {
-            try {
-                return open_source_repositories(arguments.repository, standby);
-            } catch (const Error& error) {
-                throw Error(error.code(), error.what(),
-                            error.hint() + " `standby promote --as-is` needs no repository.");
-            }
-        }();
-        state = take_over_standby(standby);
-        const auto round = promote_standby(target, repositories, state, arguments.at);
-        RoundPrinter(output).print(round, state);
+    auto state = state_of_unpromoted(standby);
+    PromotionRequest request{arguments.as_is, arguments.dry_run, arguments.at, [&] {
+                                 return open_source_repositories(arguments.repository, standby);
+                             }};
+    if (!arguments.repository.given || arguments.as_is) {
+        use_key_of(choose_configured_repository());
+    } else if (!is_same_location(arguments.repository.path, state.repository)) {
+        request.open_sources();  // a mistyped location is no outage
+    }
+    LocalCopy copy(standby, arguments.local_copy, state, LocalCopy::Use::promote);
+    const auto alarms = look_at_standby(standby).alarms;
+    if (arguments.dry_run) {
+        for (const auto& alarm : alarms) {
+            state.add_problem("the standby accepts no messages until its " + alarm +
+                              " alarm clears");
+        }
+        const auto forecast = Promotion(target, state, copy, request, {}).rehearse();
+        print_standby_state(arguments.node.name, state, {}, output, forecast);
+        return throw_if_problems(state, "a promotion may be incomplete", "Nothing was changed.");
+    }
+    const auto blocked = alarm_printer(arguments, output);
+    if (!alarms.empty() && !state.applying.empty()) {
+        blocked(alarms);  // the takeover waits for the follower's round
+    }
+    state = take_over_standby(standby);
+    const auto round =
+        Promotion(target, state, copy, request, blocked).run([&](const PromotionSource& source) {
+            restore_delayed_of_promotion(source, state, arguments, output);
+        });
+    if (round) {
+        RoundPrinter(output).print(*round, state);
     }
     print_standby_state(arguments.node.name, state, {}, output);
     throw_if_problems(
-        state, "the promoted broker",
+        state, "the broker is promoted, but may be incomplete",
         "It can serve clients. Before consumers connect, `restore --into --missing` adds what a "
         "queue lacks; afterwards it also restores what they have consumed.");
 }
@@ -159,11 +239,11 @@ void resume(const StandbyArguments& arguments, Output& output) {
     if (arguments.new_source) {
         const auto repositories = open_source_repositories(arguments.repository, standby);
         const auto& repository = repositories.front();
-        source = arguments.source.empty()
-                     ? SourceBackups(repository).choose(state_of_standby(standby), {}).successor
-                     : choose_backup_to_restore(
-                           repository, {.source = arguments.source},
-                           [] { return RestoreDestination(); }, output);
+        const auto choice = SourceBackups(repository).choose(state_of_standby(standby), {});
+        source = arguments.source.empty() ? (choice.successor ? choice.successor : choice.clone)
+                                          : choose_backup_to_restore(
+                                                repository, {.source = arguments.source},
+                                                [] { return RestoreDestination(); }, output);
         if (!source) {
             throw Error(ErrorCode::usage, "the standby's source has not changed",
                         "Omit --new-source, or name another one with --source.");
@@ -178,12 +258,10 @@ void show_status(const StandbyArguments& arguments, Output& output) {
     auto target = connect_to_standby(arguments);
     Broker& standby = *target.plugin();
     const auto state = state_of_standby(standby);
-    print_standby_state(arguments.node.name, state, look_at_standby(standby).locked, output);
-    if (state.phase == StandbyState::Phase::stopped) {
-        throw StandbyStopped(state);
-    }
-    if (state.phase == StandbyState::Phase::following) {
-        activity_on_standby(standby);  // throws if a node is down, since nothing is applied then
+    const auto view = look_at_standby(standby);
+    print_standby_state(arguments.node.name, state, view.locked, output);
+    if (const auto fault = find_standby_fault(standby, view)) {
+        throw Error(*fault);
     }
 }
 

@@ -2,20 +2,23 @@
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/standby/replica.hpp"
+#include "sidecar/standby/promotion.hpp"
 
 #include <set>
 
 namespace hot_backup {
 
-// Prints what is new: a repair that changed nothing, and a known problem, are not worth a line.
+// Prints what is new: a check that changed nothing, and a known problem, are not worth a line.
 class RoundPrinter {
 public:
     explicit RoundPrinter(Output& output) : output_(output) {}
 
     void print(const Round& round, const StandbyState& state);
     // An error after which the follower tries again.
-    void print_retry(const Error& error);
+    // `waiting`: another follower or command has the lock, which is no failure.
+    void print_retry(const Error& error, bool waiting = false);
+    // After a step without an error.
+    void print_recovery();
 
 private:
     Output& output_;
@@ -26,6 +29,7 @@ private:
 
 // `has_follower`: none where that does not matter.
 void print_standby_state(const std::string& node, const StandbyState& state,
-                         std::optional<bool> has_follower, Output& output);
+                         std::optional<bool> has_follower, Output& output,
+                         const std::optional<PromotionForecast>& forecast = {});
 
 }  // namespace hot_backup

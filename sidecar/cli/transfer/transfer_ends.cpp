@@ -5,6 +5,7 @@
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
+#include "sidecar/standby/standby_operations.hpp"
 #include "sidecar/transfer/amqp/amqp_target.hpp"
 #include "sidecar/transfer/target/plugin_target.hpp"
 
@@ -16,9 +17,16 @@ std::unique_ptr<TransferTarget> connect_to_target(const TargetArguments& target)
     if (target.amqp) {
         return make_amqp_target(*target.amqp, throw_if_interrupted);
     }
-    return std::make_unique<PluginTarget>(
+    auto node = std::make_unique<PluginTarget>(
         std::make_unique<erlang::NodeChannel>(node_access(target.credentials, target.node().name)),
         throw_if_interrupted);
+    if (const auto standby = find_active_standby(*node->plugin()); standby && standby->state) {
+        throw Error(
+            ErrorCode::usage,
+            node->identity().node + " is a standby, whose follower would remove the messages again",
+            "Restore into the primary, or promote the standby first.");
+    }
+    return node;
 }
 
 std::unique_ptr<BootedBackup> boot_backup(const BackupSet& backup, const SandboxArguments& sandbox,

@@ -11,7 +11,7 @@
 
 namespace hot_backup {
 
-// A session with a running node. Errors as of NodeChannel and Broker.
+// A session with a running node. Errors as of NodeChannel and Broker; usage: it is a standby.
 std::unique_ptr<TransferTarget> connect_to_target(const TargetArguments& target);
 
 // Prints the progress. Errors as of sandbox_options() and BootedBackup.

@@ -114,11 +114,11 @@ QueueSettings QueuePolicies::settings_of(const QueueName& name, const Definition
         limits.retention = limits.max_length_bytes || layers.first("max-age");
         return settings;
     }
-    if (!layers.rejects_overflow(type)) {
-        limits.max_length = layers.lowest("max-length");
-        limits.max_length_bytes = layers.lowest("max-length-bytes");
-    }
+    auto& lengths = layers.rejects_overflow(type) ? settings.rejecting_limits : limits;
+    lengths.max_length = layers.lowest("max-length");
+    lengths.max_length_bytes = layers.lowest("max-length-bytes");
     limits.message_ttl = layers.lowest("message-ttl");
+    settings.has_delivery_limit = layers.lowest("delivery-limit").has_value();
     if (const auto expires = layers.lowest("expires")) {
         settings.expires = std::chrono::milliseconds(*expires);
     }

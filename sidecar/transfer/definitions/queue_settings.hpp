@@ -13,6 +13,8 @@ struct QueueSettings {
     std::optional<std::chrono::milliseconds> expires = {};  // when nobody uses the queue
     // An exchange, or the queue that the default exchange routes to, if a routing key names it.
     std::optional<DefinitionKey> dead_letter_target = {};
+    DropLimits rejecting_limits = {};  // the length limits, if a full queue rejects messages
+    bool has_delivery_limit = false;   // other than RabbitMQ's default
 };
 
 class QueuePolicies {

@@ -12,7 +12,7 @@
 namespace hot_backup {
 namespace {
 
-bool is_excluded_name(const std::vector<std::string>& patterns, const std::string& name) {
+bool matches_any_pattern(const std::vector<std::string>& patterns, const std::string& name) {
     return std::ranges::any_of(patterns, [&](const std::string& pattern) {
         return pattern == name || percent_decode(pattern) == name ||
                ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
@@ -22,7 +22,8 @@ bool is_excluded_name(const std::vector<std::string>& patterns, const std::strin
 }  // namespace
 
 bool Exclusion::covers_vhost(const std::string& vhost) const {
-    return is_excluded_name(vhosts, vhost);
+    return matches_any_pattern(vhosts, vhost) ||
+           (!only_vhosts.empty() && !matches_any_pattern(only_vhosts, vhost));
 }
 
 // Only a pattern with a slash sees the vhost: `shop*` must not exclude all of vhost `shop`.
@@ -32,8 +33,9 @@ bool Exclusion::covers(const QueueName& queue) const {
         const auto marked = split_at_marked_slash(one);
         return marked ? marked->vhost != queue.vhost : one.find('/') == std::string::npos;
     });
-    return covers_vhost(queue.vhost) || is_excluded_name(queues, queue.name) ||
-           is_excluded_name(qualified, queue.vhost + "/" + queue.name);
+    return probes.contains(queue) || covers_vhost(queue.vhost) ||
+           matches_any_pattern(queues, queue.name) ||
+           matches_any_pattern(qualified, queue.vhost + "/" + queue.name);
 }
 
 std::string Exclusion::options() const {
@@ -44,6 +46,9 @@ std::string Exclusion::options() const {
     }
     for (const auto& vhost : vhosts) {
         words.push_back("--exclude-vhost " + shell_word(vhost));
+    }
+    for (const auto& vhost : only_vhosts) {
+        words.push_back("--vhost " + shell_word(vhost));
     }
     return joined(words, " ");
 }

@@ -3,6 +3,7 @@
 
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,8 +14,10 @@ namespace hot_backup {
 struct Exclusion {
     std::vector<std::string> queues = {};  // VHOST/NAME, or NAME in any vhost
     std::vector<std::string> vhosts = {};
+    std::vector<std::string> only_vhosts = {};  // all others are excluded; empty: none is
+    std::set<QueueName> probes = {};  // of monitoring probes on a standby; no option sets them
 
-    bool empty() const { return queues.empty() && vhosts.empty(); }
+    bool empty() const { return queues.empty() && vhosts.empty() && only_vhosts.empty(); }
     bool covers_vhost(const std::string& vhost) const;
     bool covers(const QueueName& queue) const;
     // As options of a shell command.

@@ -318,10 +318,11 @@ std::optional<DeliveryStatus> read_delivery_status(Broker& target, const std::st
     }
 }
 
-void deliver_once(Broker& target, const QueueName& queue,
+void deliver_once(Broker& target, const QueueName& queue, const AlarmListener& blocked,
                   const std::function<void(Delivery&)>& add_all) {
     const auto ignore = [](const auto&) {};
-    Delivery delivery(target, random_uuid(), queue, 0, {ignore, ignore, ignore});
+    Delivery delivery(target, random_uuid(), queue, 0,
+                      {ignore, ignore, blocked ? blocked : AlarmListener(ignore)});
     try {
         add_all(delivery);
         delivery.await_confirms();

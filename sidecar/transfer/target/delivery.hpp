@@ -92,9 +92,12 @@ struct DeliveryStatus {
 std::optional<DeliveryStatus> read_delivery_status(Broker& target, const std::string& transfer,
                                                    const QueueName& queue);
 
+// Receives the alarms that block a delivery; none when they have cleared.
+using AlarmListener = std::function<void(const std::vector<std::string>& alarms)>;
+
 // Runs a delivery that is never resumed, and waits for its confirms. It ends the delivery after a
 // failure too, so that the session can lock the queue again.
-void deliver_once(Broker& target, const QueueName& queue,
+void deliver_once(Broker& target, const QueueName& queue, const AlarmListener& blocked,
                   const std::function<void(Delivery&)>& add_all);
 
 }  // namespace hot_backup

@@ -1,0 +1,41 @@
+%% Promotes or resumes a standby for `rabbitmqctl` and the HTTP API, by running the program.
+-module(rabbit_hot_backup_failover).
+
+-export([run/3]).
+
+-type options() :: #{dry_run => boolean(), as_is => boolean(), at => binary(), new_source => boolean()}.
+-type result() :: {ok, Summary :: rabbit_hot_backup_program:object()}
+                | {error, rabbit_hot_backup_protocol:error()}.
+
+-define(DAY, 24 * 3600 * 1000).
+
+-spec run(promote | resume, options(), rabbit_hot_backup_jobs:actor()) -> result().
+%% A promotion that is incomplete has `problems` in its summary. It continues if the caller ends.
+run(Action, Options, Actor) ->
+    {_, Monitor} = spawn_monitor(erlang, apply, [fun work/3, [Action, Options, Actor]]),
+    receive
+        {'DOWN', Monitor, process, _, {shutdown, Result}} -> Result;
+        {'DOWN', Monitor, process, _, Reason} -> exit(Reason)
+    end.
+
+-spec work(promote | resume, options(), rabbit_hot_backup_jobs:actor()) -> no_return().
+work(Action, Options, Actor) ->
+    Flags = [Flag || {Key, Flag} <- [{dry_run, "--dry-run"}, {as_is, "--as-is"}, {new_source, "--new-source"}],
+                     maps:get(Key, Options, false)]
+        ++ [["--at=", Time] || #{at := Time} <- [Options]],
+    Arguments = ["standby", atom_to_list(Action), ["--into=", atom_to_binary(node())] | Flags],
+    Result = result(rabbit_hot_backup_program:run_all(Arguments, ?DAY, ?DAY)),
+    Subject = #{scope => <<"standby">>, options => iolist_to_binary(lists:join(" ", Flags))},
+    _ = [rabbit_hot_backup_audit:record(Action, Actor, maps:filter(fun(_, Text) -> Text =/= <<>> end, Subject),
+                                        Result)
+         || not maps:get(dry_run, Options, false)],
+    exit({shutdown, Result}).
+
+-spec result(rabbit_hot_backup_program:result()) -> result().
+result({ok, Objects}) ->
+    result({error, rabbit_hot_backup_program:exited(0), Objects});
+result({error, Error, Objects}) ->
+    hd([{ok, maps:remove(<<"message_type">>, Summary)}
+        || #{<<"message_type">> := <<"summary">>} = Summary <- Objects] ++ [{error, Error}]);
+result({late, _}) ->
+    {error, rabbit_hot_backup_protocol:error(failed, "the command did not finish within a day")}.

@@ -1,0 +1,340 @@
+#include "sidecar/standby/promotion.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/shell_word.hpp"
+#include "sidecar/standby/admission.hpp"
+#include "sidecar/standby/standby_operations.hpp"
+#include "sidecar/transfer/restore/retained_messages.hpp"
+
+namespace hot_backup {
+namespace {
+
+// Messages a second, on the slow side of docs/benchmarks.md.
+constexpr std::uint64_t assumed_delivery_rate = 20'000;
+constexpr std::uint64_t assumed_comparison_rate = 50'000;
+constexpr std::chrono::seconds assumed_sandbox_boot{20};
+constexpr std::size_t most_promotion_problems = 100;
+
+// How many of `wanted` the standby lacks, if it has the queue as it is in `applied`.
+std::uint64_t estimate_new_messages(const QueueName& name, const BackupQueue& wanted,
+                                    BackupQueues* applied) {
+    const auto& counts = wanted.counts();
+    if (applied == nullptr || !applied->has_queue(name)) {
+        return counts.messages;
+    }
+    const auto previous = applied->open(name);
+    if (applied->is_stream(name)) {
+        const auto end = previous->counts().end_offset;
+        return end > counts.end_offset ? counts.messages
+                                       : std::min(counts.messages, counts.end_offset - end);
+    }
+    const auto difference = compare_keys(key_order_of(*previous), key_order_of(wanted));
+    return difference ? difference->appended.size() : counts.messages;
+}
+
+}  // namespace
+
+Promotion::Promotion(PluginTarget& target, StandbyState& state, LocalCopy& copy,
+                     const PromotionRequest& request, AlarmListener blocked)
+    : target_(target),
+      standby_(*target.plugin()),
+      state_(state),
+      copy_(copy),
+      as_is_(request.as_is),
+      blocked_(std::move(blocked)),
+      source_(choose_promotion_source(request, state, copy)),
+      replica_(target, source_.repositories, state, blocked_) {
+    check_activity();
+    if (!state_.applying.empty() && (!may_remove_ || source_.backup.empty())) {
+        source_.problems.push_back(
+            "backup " + state_.applying +
+            " was only partly applied, so queues may lack or repeat messages");
+    }
+    if (source_.backup.empty()) {
+        report_unavailable_backup();
+    }
+}
+
+void Promotion::check_activity() {
+    std::string activity;
+    try {
+        activity = replica_.client_activity();
+    } catch (const Error& error) {
+        if (!as_is_ || error.code() != ErrorCode::failed) {
+            throw;
+        }
+        may_remove_ = false;
+        source_.problems.push_back(
+            std::string("queues that depend on one node may be unavailable: ") + error.what());
+    }
+    if (!state_.used_by_clients && activity.empty()) {
+        return;
+    }
+    if (!as_is_) {
+        throw Error(ErrorCode::usage,
+                    "applying a backup would discard changes on the standby: " +
+                        (activity.empty() ? state_.reason : activity),
+                    "Keep them with `standby promote --as-is`, or discard them with `standby "
+                    "resume` first.");
+    }
+    may_remove_ = false;
+    if (source_.backup.empty()) {
+        return;
+    }
+    replica_.inspect(source_.backup);
+    if (std::ranges::any_of(replica_.definitions().queues(), [](const auto& queue) {
+            return queue.second.limits.dead_letters && !queue.second.has_dead_letter_argument;
+        })) {
+        source_.problems.emplace_back(
+            "clients used the standby while its policies were held back: any messages "
+            "that were rejected or expired meanwhile were not dead-lettered");
+    }
+}
+
+void Promotion::report_unavailable_backup() {
+    auto& problems = source_.problems;
+    if (state_.backup.empty()) {
+        problems.emplace_back("no backup was applied");
+        return;
+    }
+    problems.push_back(
+        "backup " + state_.backup + " cannot be read from " + copy_.directory().string() +
+        ", so the queues are not checked, and retained and delayed messages are missing");
+    if (state_.deferred_messages > 0) {
+        problems.push_back(std::to_string(state_.deferred_messages) +
+                           " messages of deferred queues are missing");
+        state_.messages -= std::exchange(state_.deferred_messages, 0);
+    }
+    if (state_.held_back > 0) {
+        problems.push_back(std::to_string(state_.held_back) +
+                           " policy, shovel or federation definitions were held back and are "
+                           "missing; `definitions " +
+                           state_.backup + "` has them");
+    }
+}
+
+std::optional<Round> Promotion::run(const RestoreDelayed& restore_delayed) {
+    std::optional<Round> round;
+    if (!source_.backup.empty()) {
+        if (!state_.exclusion.probes.empty()) {
+            write_standby_state(standby_, state_);  // the plugin's guard must know new ones
+        }
+        if (!may_remove_) {
+            replica_.inspect(source_.backup);
+        } else if (!as_is_ || !state_.applying.empty() || !replica_.is_as_applied()) {
+            round = replica_.apply(source_.backup, false, source_.choice);
+        }
+        release();
+    }
+    finish(restore_delayed);
+    return round;
+}
+
+void Promotion::release() {
+    state_.applying = source_.backup;
+    write_standby_state(standby_, state_);
+    add_problems(replica_.definitions().release(DefinitionSync::HeldBack::policies));
+    for (const auto& name : queues_to_fill()) {
+        try {
+            fill(name);
+        } catch (const Error& error) {
+            if (!concerns_one_queue(error)) {
+                throw;
+            }
+            add_problems({describe(name) + ": " + error.what()});
+        }
+    }
+    restore_retained();
+    add_problems(replica_.definitions().release(DefinitionSync::HeldBack::links));
+    state_.held_back = state_.deferred_messages = 0;
+}
+
+// The shortest TTL comes last, so that its dead letters arrive behind their target's own messages.
+std::vector<QueueName> Promotion::queues_to_fill() {
+    const auto& queues = replica_.definitions().queues();
+    std::vector<QueueName> names;
+    for (const auto& [name, queue] : queues) {
+        if (state_.deferred.contains(queue_token(name))) {
+            names.push_back(name);
+        } else if (const auto length = replica_.known_length(name);
+                   queue.limits.message_ttl && length > 0U &&
+                   count_standby_queues(standby_, {name}).at(0) < length) {
+            state_.notices.push_back(describe(name) +
+                                     " was refilled, because messages expired during the "
+                                     "promotion; these may be dead-lettered twice");
+            purge_standby_queue(standby_, name);
+            names.push_back(name);
+        }
+    }
+    std::ranges::stable_sort(names, std::greater(), [&](const QueueName& name) {
+        return queues.at(name).limits.message_ttl.value_or(UINT64_MAX);
+    });
+    return names;
+}
+
+BackupQueues* Promotion::open_local(const std::string& backup) {
+    if (!copy_.has(backup)) {
+        return nullptr;
+    }
+    auto& local = local_backups_[backup];
+    if (!local.queues) {
+        local.set = find_backup_set(copy_.repositories(), backup);
+        local.queues.emplace(local.set, [this](std::uint64_t) { standby_.poll(); });
+    }
+    return &*local.queues;
+}
+
+void Promotion::fill(const QueueName& name) {
+    const auto& queue = replica_.definitions().queues().at(name);
+    const auto earlier = state_.last_readable.find(queue_token(name));
+    auto* fallback = earlier == state_.last_readable.end() ? nullptr : open_local(earlier->second);
+    const auto wanted = (fallback != nullptr ? *fallback : replica_.backup_queues()).open(name);
+    if (fallback != nullptr) {
+        add_problems({describe(name) + " has the messages of backup " + earlier->second});
+    }
+    const auto messages = wanted->counts().messages;
+    check_length_limit(name, messages);
+    const QueueSync::Subject subject{name, queue, 0, {}, [] {}, blocked_};
+    std::vector<TakenMessage> held;
+    QueueSync(standby_, subject, held, *wanted).fill();
+    if (!may_remove_) {
+        // A second attempt cannot purge it.
+        state_.deferred.erase(queue_token(name));
+        write_standby_state(standby_, state_);
+    } else if (queue.limits.max_length_bytes) {
+        if (const auto found = count_standby_queues(standby_, {name}).at(0).value_or(0);
+            found < messages) {
+            add_problems({describe(name) + " has " + std::to_string(found) + " of its " +
+                          std::to_string(messages) +
+                          " messages: its size limit or a TTL has dropped the others"});
+        }
+    }
+}
+
+// On the primary, unacknowledged messages did not count against the limit.
+void Promotion::check_length_limit(const QueueName& name, std::uint64_t messages) {
+    const auto limit = replica_.definitions().queues().at(name).limits.max_length;
+    if (limit && messages > *limit) {
+        add_problems({describe(name) + ": its " + std::to_string(messages) +
+                      " messages exceed its length limit of " + std::to_string(*limit)});
+    }
+}
+
+void Promotion::restore_retained() {
+    TransferPlan plan;
+    replica_.backup_queues().metadata().for_each(Category::vhosts, [&](const erlang::Term& record) {
+        const std::string name(vhost_of(record).name);
+        if (!state_.exclusion.covers_vhost(name)) {
+            plan.mqtt_vhosts[name] = name;
+        }
+    });
+    Failures failures;
+    transfer_retained_messages(plan, replica_.backup_queues(), target_, RetainedAction::restore,
+                               failures);
+    for (const auto& failure : failures) {
+        add_problems({failure.what()});
+    }
+}
+
+// Delayed messages cannot be taken back, so they follow the point of no return.
+void Promotion::finish(const RestoreDelayed& restore_delayed) {
+    add_problems(source_.problems);
+    const bool has_delayed = may_have_delayed_messages();
+    if (has_delayed) {
+        const auto excluded = state_.exclusion.options();
+        state_.problems.push_back(
+            "delayed messages are missing; `restore " + source_.backup + " --into " +
+            shell_word(standby_.identity().node) + " --repository " +
+            shell_word(source_.repositories.front().directory().string()) + " --delayed-only" +
+            (state_.quorum ? " --queue-type quorum" : "") +
+            (state_.exclusion.only_vhosts.empty() ? " --all" : "") +
+            (excluded.empty() ? "" : ' ' + excluded) + "` delivers them");
+    }
+    state_.phase = StandbyState::Phase::promoted;
+    state_.reason.clear();
+    state_.failure.clear();
+    state_.applying.clear();
+    state_.deferred.clear();
+    state_.returns.clear();
+    state_.last_readable.clear();
+    write_standby_state(standby_, state_);
+    if (has_delayed) {
+        try {
+            restore_delayed(source_);
+            state_.problems.pop_back();
+        } catch (const Error& error) {
+            throw_if_interrupted();
+            state_.problems.back() += std::string(". The promotion could not: ") + error.what();
+        }
+        write_standby_state(standby_, state_);
+    }
+    if (copy_.has(source_.backup)) {
+        record_promotion(copy_.repositories().front(), source_.backup, standby_.identity());
+    }
+    if (source_.followed) {
+        record_promotion(*source_.followed, source_.backup, standby_.identity());
+    }
+}
+
+bool Promotion::may_have_delayed_messages() {
+    if (source_.backup.empty()) {
+        return false;
+    }
+    auto metadata = replica_.backup_queues().metadata();
+    return replica_.definitions().may_have_delayed_messages(metadata);
+}
+
+void Promotion::add_problems(const std::vector<std::string>& problems) {
+    for (const auto& problem : problems) {
+        state_.add_problem(state_.problems.size() < most_promotion_problems ? problem : "and more");
+    }
+}
+
+PromotionForecast Promotion::rehearse() {
+    add_problems(source_.problems);
+    PromotionForecast forecast{.duration = std::chrono::seconds(1)};
+    if (source_.backup.empty()) {
+        return forecast;
+    }
+    const auto definitions = replica_.inspect(source_.backup);
+    add_problems(definitions.problems);
+    std::ranges::copy(definitions.notices, std::back_inserter(state_.notices));
+    BackupQueues* applied = open_local(state_.backup);
+    state_.messages = 0;
+    for (const auto& [name, queue] : replica_.definitions().queues()) {
+        try {
+            const auto wanted = replica_.backup_queues().open(name);
+            const auto messages = wanted->counts().messages;
+            const bool is_empty = state_.deferred.contains(queue_token(name)) ||
+                                  state_.behind.contains(name) || queue.must_be_deferred(messages);
+            forecast.to_deliver +=
+                estimate_new_messages(name, *wanted, is_empty ? nullptr : applied);
+            state_.messages += queue.type == QueueType::stream ? 0 : messages;
+            check_length_limit(name, messages);
+        } catch (const Error& error) {
+            if (!concerns_one_queue(error)) {
+                throw;
+            }
+            add_problems({describe(name) + ": " + error.what()});
+        }
+    }
+    const bool was_interrupted = !state_.applying.empty() && !look_at_standby(standby_).locked;
+    const bool compares =
+        may_remove_ && (was_interrupted || activity_on_standby(standby_).boots != state_.boots);
+    forecast.duration += std::chrono::seconds(
+        forecast.to_deliver /
+            (state_.delivery_rate > 0 ? state_.delivery_rate : assumed_delivery_rate) +
+        (compares ? state_.messages / assumed_comparison_rate : 0));
+    if (may_have_delayed_messages()) {
+        forecast.duration += assumed_sandbox_boot;
+    }
+    replica_.describe_backup();
+    for (auto& notice : source_.choice.notices()) {
+        if (std::ranges::count(state_.notices, notice) == 0) {
+            state_.notices.push_back(std::move(notice));
+        }
+    }
+    return forecast;
+}
+
+}  // namespace hot_backup

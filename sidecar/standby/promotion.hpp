@@ -1,0 +1,62 @@
+// Promotion: turns a standby into a production broker, or rehearses that. docs/standby.md.
+//
+// It applies the backup, releases the policies, fills the deferred queues, restores retained
+// messages, starts the links, and records the promotion. If it is interrupted before that, the next
+// round or promotion finds `applying` in the state, and makes the standby inert and exact again.
+#pragma once
+
+#include "sidecar/standby/promotion_source.hpp"
+#include "sidecar/standby/replica.hpp"
+
+namespace hot_backup {
+
+struct PromotionForecast {
+    std::uint64_t to_deliver = 0;  // messages
+    std::chrono::seconds duration{};
+};
+
+class Promotion {
+public:
+    // Error usage: clients have used the standby, and the request is not `as_is`. All references
+    // outlive the object.
+    Promotion(PluginTarget& target, StandbyState& state, LocalCopy& copy,
+              const PromotionRequest& request, AlarmListener blocked);
+
+    // Delivers the backup's delayed messages, or throws.
+    using RestoreDelayed = std::function<void(const PromotionSource&)>;
+    // After take_over_standby(). What is missing afterwards is in the state's problems.
+    std::optional<Round> run(const RestoreDelayed& restore_delayed);
+    // Changes only this process's state, to what a promotion would leave.
+    PromotionForecast rehearse();
+
+private:
+    void check_activity();
+    void report_unavailable_backup();
+    void release();
+    std::vector<QueueName> queues_to_fill();
+    // Null if the local copy lacks it.
+    BackupQueues* open_local(const std::string& backup);
+    void fill(const QueueName& name);
+    void restore_retained();
+    void finish(const RestoreDelayed& restore_delayed);
+    void check_length_limit(const QueueName& name, std::uint64_t messages);
+    bool may_have_delayed_messages();
+    void add_problems(const std::vector<std::string>& problems);
+
+    PluginTarget& target_;
+    Broker& standby_;
+    StandbyState& state_;
+    const LocalCopy& copy_;
+    bool as_is_;
+    AlarmListener blocked_;
+    PromotionSource source_;
+    Replica replica_;
+    struct LocalBackup {
+        BackupSet set;
+        std::optional<BackupQueues> queues;
+    };
+    std::map<std::string, LocalBackup> local_backups_;
+    bool may_remove_ = true;  // no client has used the standby, and all nodes say so
+};
+
+}  // namespace hot_backup
