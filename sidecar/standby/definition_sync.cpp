@@ -213,6 +213,9 @@ DefinitionPlan DefinitionSync::plan_from_scratch(bool promoted) const {
 std::vector<std::string> DefinitionSync::release(HeldBack kind) {
     settled_.reset();
     const auto before = plan_from_scratch(false).wanted;
+    if (before.held_back.empty()) {
+        return {};
+    }
     RefusedChanges refused;
     declare_planned(
         target_, plan_from_scratch(true),

@@ -13,12 +13,6 @@ constexpr auto count_interval = 10s;
 // How long a promotion waits for the follower's round to end.
 constexpr auto takeover_patience = 30s;
 
-void throw_if_promoted(Broker& standby, const StandbyState& state) {
-    if (state.phase == StandbyState::Phase::promoted) {
-        throw StandbyPromoted(standby.identity().node);
-    }
-}
-
 void follow_source(StandbyState& state, const BackupOrigin& source, const StandbyView& view) {
     if (source.identity.empty()) {
         throw Error(ErrorCode::usage,
@@ -109,6 +103,12 @@ StandbyStopped::StandbyStopped(const StandbyState& state)
 StandbyPromoted::StandbyPromoted(const std::string& node)
     : Error(ErrorCode::usage, node + " was promoted and is no longer a standby",
             "To use it as a standby again, reset it first.") {}
+
+void throw_if_promoted(Broker& standby, const StandbyState& state) {
+    if (state.phase == StandbyState::Phase::promoted) {
+        throw StandbyPromoted(standby.identity().node);
+    }
+}
 
 Follower::Follower(PluginTarget& target, const std::vector<Repository>& repositories,
                    LocalCopy& copy, const FollowOptions& options)

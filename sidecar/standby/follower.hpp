@@ -19,6 +19,8 @@ public:
     explicit StandbyPromoted(const std::string& node);
 };
 
+void throw_if_promoted(Broker& standby, const StandbyState& state);
+
 struct FollowOptions {
     bool quorum = false;
     std::optional<std::chrono::milliseconds> delay = {};  // none: as before

@@ -154,7 +154,7 @@ std::vector<QueueName> Promotion::queues_to_fill() {
     const auto& queues = replica_.definitions().queues();
     std::vector<QueueName> names;
     for (const auto& [name, queue] : queues) {
-        if (state_.deferred.contains(queue_token(name))) {
+        if (state_.is_deferred(name)) {
             names.push_back(name);
         } else if (const auto length = replica_.known_length(name);
                    queue.limits.message_ttl && length > 0U &&
@@ -305,8 +305,8 @@ PromotionForecast Promotion::rehearse() {
         try {
             const auto wanted = replica_.backup_queues().open(name);
             const auto messages = wanted->counts().messages;
-            const bool is_empty = state_.deferred.contains(queue_token(name)) ||
-                                  state_.behind.contains(name) || queue.must_be_deferred(messages);
+            const bool is_empty = state_.is_deferred(name) || state_.behind.contains(name) ||
+                                  queue.must_be_deferred(messages);
             forecast.to_deliver +=
                 estimate_new_messages(name, *wanted, is_empty ? nullptr : applied);
             state_.messages += queue.type == QueueType::stream ? 0 : messages;

@@ -65,8 +65,7 @@ Replica::OpenBackup::OpenBackup(BackupSet backup, Broker& standby, NodeCaches& c
 
 Replica::Replica(PluginTarget& target, const std::vector<Repository>& repositories,
                  StandbyState& state, AlarmListener blocked)
-    : target_(target),
-      standby_(*target.plugin()),
+    : standby_(*target.plugin()),
       repositories_(repositories),
       state_(state),
       blocked_(std::move(blocked)),
@@ -120,7 +119,7 @@ Round Replica::apply(const std::string& backup, bool compare, const SourceChoice
 void Replica::note_last_readable() {
     const auto earlier = std::exchange(state_.last_readable, {});
     for (const auto& name : state_.behind) {
-        if (const auto token = queue_token(name); is_deferred(name)) {
+        if (const auto token = queue_token(name); state_.is_deferred(name)) {
             state_.last_readable[token] =
                 earlier.contains(token) ? earlier.at(token) : state_.backup;
         }
@@ -193,7 +192,7 @@ std::optional<std::uint64_t> Replica::known_length(const QueueName& name) const 
         definitions_.queues().at(name).type == QueueType::stream) {
         return std::nullopt;
     }
-    return is_deferred(name) ? 0 : *known->second.messages;
+    return state_.is_deferred(name) ? 0 : *known->second.messages;
 }
 
 std::string Replica::client_activity() {
@@ -255,7 +254,7 @@ bool Replica::is_as_applied() {
     }
     const bool is_equal = lengths.digest().hex() == state_.counts;
     for (std::size_t n = 0; n < names.size(); ++n) {
-        const bool is_known = is_equal && !is_stream(n) && !is_deferred(names[n]);
+        const bool is_known = is_equal && !is_stream(n) && !state_.is_deferred(names[n]);
         queues_[names[n]] = {.equal_to = last_, .messages = is_known ? counts[n] : std::nullopt};
     }
     return is_equal &&
@@ -273,7 +272,7 @@ std::vector<std::optional<std::uint64_t>> Replica::empty_deferred_queues(
         auto counts = count_standby_queues(standby_, names);
         bool has_purged = false;
         for (std::size_t n = 0; n < names.size() && pass < most_passes; ++n) {
-            if (counts[n] > 0U && is_deferred(names[n])) {
+            if (counts[n] > 0U && state_.is_deferred(names[n])) {
                 begin_change(backup);
                 purge_standby_queue(standby_, names[n]);
                 has_purged = true;
@@ -355,7 +354,8 @@ QueueChange Replica::sync_queue(const std::shared_ptr<OpenBackup>& backup, const
     };
     // It outlives `previous`.
     const auto previous_backup = known.equal_to;
-    const auto previous = is_stream || is_deferred(name) ? nullptr : previous_contents(name, known);
+    const auto previous =
+        is_stream || state_.is_deferred(name) ? nullptr : previous_contents(name, known);
     std::unique_ptr<BackupQueue> wanted;
     QueueChange change;
     if (is_stream) {
@@ -377,7 +377,7 @@ QueueChange Replica::sync_queue(const std::shared_ptr<OpenBackup>& backup, const
     known.messages = change.messages;
     known.offset_shift = change.offset_shift;
     known.fingerprint = backup->queues.fingerprint(name, known.uses_shared_store);
-    known.contents = is_deferred(name) ? nullptr : std::move(wanted);
+    known.contents = state_.is_deferred(name) ? nullptr : std::move(wanted);
     known.equal_to = backup;
     return change;
 }

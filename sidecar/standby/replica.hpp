@@ -81,15 +81,11 @@ private:
                            std::uint64_t count);
     QueueChange sync_messages(const QueueSync::Subject& subject, BackupQueue* previous,
                               BackupQueue& wanted);
-    bool is_deferred(const QueueName& name) const {
-        return state_.deferred.contains(queue_token(name));
-    }
     static bool is_unchanged(OpenBackup& backup, const QueueName& name, Knowledge& known);
     static std::unique_ptr<BackupQueue> previous_contents(const QueueName& name, Knowledge& known);
     static void forget_unreadable(const Error& error, Knowledge& known);
     void begin_change(const std::string& backup);
 
-    PluginTarget& target_;
     Broker& standby_;
     const std::vector<Repository>& repositories_;
     StandbyState& state_;

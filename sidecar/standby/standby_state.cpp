@@ -114,6 +114,10 @@ StandbyState read_standby_state(const Json& json) {
 
 }  // namespace
 
+bool StandbyState::is_deferred(const QueueName& queue) const {
+    return deferred.contains(queue_token(queue));
+}
+
 void StandbyState::add_problem(std::string problem) {
     if (std::ranges::find(problems, problem) == problems.end()) {
         problems.push_back(std::move(problem));

@@ -73,6 +73,7 @@ struct StandbyState {
     std::uint64_t deferred_messages = 0;  // of `messages`
     std::uint64_t delivery_rate = 0;      // messages a second; 0: not measured
 
+    bool is_deferred(const QueueName& queue) const;
     void add_problem(std::string problem);
 };
 

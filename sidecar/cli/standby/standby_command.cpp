@@ -94,8 +94,10 @@ private:
     void run_session() {
         auto target = connect_to_standby(arguments_);
         Broker& standby = *target.plugin();
-        if (look_at_standby(standby).state) {
-            state_of_unpromoted(standby);  // before the repository, which may be gone for good
+        const auto state = look_at_standby(standby).state;
+        if (state) {
+            throw_if_promoted(standby,
+                              *state);  // before the repository, which may be gone for good
         }
         const auto repositories = open_source_repositories(arguments_.repository, standby);
         FollowOptions options{arguments_.quorum, arguments_.delay};
@@ -108,8 +110,7 @@ private:
         };
         options.own_repositories = arguments_.own_repositories;
         options.blocked = alarm_printer(arguments_, output_);
-        LocalCopy copy(standby, arguments_.local_copy, look_at_standby(standby).state,
-                       LocalCopy::Use::follow);
+        LocalCopy copy(standby, arguments_.local_copy, state, LocalCopy::Use::follow);
         // A listing of object storage costs money.
         const auto poll_interval = is_in_store(repositories.front().directory()) ? 3000ms : 500ms;
         if (!arguments_.once) {
@@ -239,11 +240,14 @@ void resume(const StandbyArguments& arguments, Output& output) {
     if (arguments.new_source) {
         const auto repositories = open_source_repositories(arguments.repository, standby);
         const auto& repository = repositories.front();
-        const auto choice = SourceBackups(repository).choose(state_of_standby(standby), {});
-        source = arguments.source.empty() ? (choice.successor ? choice.successor : choice.clone)
-                                          : choose_backup_to_restore(
-                                                repository, {.source = arguments.source},
-                                                [] { return RestoreDestination(); }, output);
+        if (arguments.source.empty()) {
+            const auto choice = SourceBackups(repository).choose(state_of_standby(standby), {});
+            source = choice.successor ? choice.successor : choice.clone;
+        } else {
+            source = choose_backup_to_restore(
+                repository, {.source = arguments.source}, [] { return RestoreDestination(); },
+                output);
+        }
         if (!source) {
             throw Error(ErrorCode::usage, "the standby's source has not changed",
                         "Omit --new-source, or name another one with --source.");
