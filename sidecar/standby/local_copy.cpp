@@ -107,7 +107,7 @@ void LocalCopy::prepare(const Repository& source) {
             throw Error(
                 ErrorCode::failed,
                 "cannot replace the local copy " + directory_.string() + ": " + error.message(),
-                "Delete it, or choose another location with --local-copy.");
+                "Move it away, or choose another location with --local-copy.");
         }
         repositories_.clear();
         failure_.reset();
@@ -192,7 +192,8 @@ void LocalCopy::verify(const std::vector<Repository>& sources, const std::string
     }
     if (!is_intact()) {
         throw Error(ErrorCode::damaged, "the local copy " + directory_.string() + " is corrupt",
-                    "Delete that directory. The follower then copies the backup again.");
+                    "Run `verify` on the source. If that is intact, move this directory away; the "
+                    "follower then copies the backup again.");
     }
 }
 

@@ -192,22 +192,22 @@ void Promotion::fill(const QueueName& name) {
     if (fallback != nullptr) {
         add_problems({describe(name) + " has the messages of backup " + earlier->second});
     }
-    const auto messages = wanted->counts().messages;
+    const auto length = [&] { return count_standby_queues(standby_, {name}).at(0).value_or(0); };
+    // Clients' messages count against the limits too.
+    const auto messages = wanted->counts().messages + (may_remove_ ? 0 : length());
     check_length_limit(name, messages);
     const QueueSync::Subject subject{name, queue, 0, {}, [] {}, blocked_};
     std::vector<TakenMessage> held;
     QueueSync(standby_, subject, held, *wanted).fill();
+    if (const auto found = queue.limits.max_length_bytes ? length() : messages; found < messages) {
+        add_problems({describe(name) + " has " + std::to_string(found) + " of its " +
+                      std::to_string(messages) +
+                      " messages: its size limit, a TTL or a consumer has removed the others"});
+    }
     if (!may_remove_) {
         // A second attempt cannot purge it.
         state_.deferred.erase(queue_token(name));
         write_standby_state(standby_, state_);
-    } else if (queue.limits.max_length_bytes) {
-        if (const auto found = count_standby_queues(standby_, {name}).at(0).value_or(0);
-            found < messages) {
-            add_problems({describe(name) + " has " + std::to_string(found) + " of its " +
-                          std::to_string(messages) +
-                          " messages: its size limit or a TTL has dropped the others"});
-        }
     }
 }
 

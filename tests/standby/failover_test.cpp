@@ -141,6 +141,15 @@ TEST_CASE("probes do not stop a standby, and --as-is completes one that clients 
     const Broker primary;
     const Broker standby;
     add_vhost(primary, "unselected");
+    const std::vector<std::string> limits{"x-max-length", "x-max-length-bytes"};
+    for (const auto& limit : limits) {
+        AmqpClient client(primary.amqp_port());
+        declare(client, limit, "classic",
+                {{limit, {2}},
+                 {"x-message-ttl", {86'400'000}},
+                 {"x-dead-letter-exchange", {std::string("none")}}});
+        publish_numbers(client, limit, 1, 2);
+    }
     RuleTraffic traffic(primary);
     traffic.step();
     back_up(primary);
@@ -163,6 +172,12 @@ TEST_CASE("probes do not stop a standby, and --as-is completes one that clients 
 
     probe(standby, "exclusive", true);
     probe(standby, "durable", false);
+    probe(standby, "büro", false);
+    CHECK(standby
+              .eval("ok = rabbit_hot_backup_standby_activity:save(), "
+                    "{_, #{queues := Queues}} = rabbit_hot_backup_standby_activity:of_node(), "
+                    "length(Queues).")
+              .as_unsigned() == 2U);
     INFO("dead letters, as after an interrupted promotion, are no client activity");
     set_policy(standby, {RuleTraffic::vhost, "evict", "classic.capped", R"({"max-length": 0})"});
     wait_for("the eviction", 1min, [&] { return rule_length(standby, "classic.capped") == 0; });
@@ -173,12 +188,20 @@ TEST_CASE("probes do not stop a standby, and --as-is completes one that clients 
 
     AmqpClient(standby.amqp_port(), RuleTraffic::vhost).publish("", "quorum.slow", "early");
     ledger["quorum.slow"].emplace_back("early");
+    for (const auto& limit : limits) {
+        AmqpClient(standby.amqp_port()).publish("", limit, "0");
+    }
     CHECK_THAT(standby_error(standby, {"--once"}, 1), Contains("stopped following"));
     wait_for("the leases to end", 3min, [&] { return leases(primary) == 0U; });
     CHECK(leases(standby) == 2U);
     fs::remove_all(primary.repository());
-    CHECK_THAT(standby_error(standby, {"promote", "--as-is"}, 1),
-               Contains("were not dead-lettered"));
+    const auto promoted = run_standby(standby, {"promote", "--as-is"});
+    CHECK(promoted.exit_code == 1);
+    CHECK_THAT(promoted.line("summary").at("problems").dump(),
+               Contains("were not dead-lettered") &&
+                   Contains("3 messages exceed its length limit") &&
+                   Contains("has 2 of its 3 messages"));
+    CHECK_THAT(promoted.line("summary").at("notices").dump(), Contains("excluded queues"));
     CHECK(exported(standby, "policies") == exported(primary, "policies"));
     RuleTraffic::check(standby, ledger);
     wait_for("the end of the tracing", 1min, [&] {

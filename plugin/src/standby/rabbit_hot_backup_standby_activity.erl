@@ -198,4 +198,4 @@ saved() ->
 
 -spec store(counts()) -> ok | {error, term()}.
 store(Counts) ->
-    file:write_file(rabbit_hot_backup_standby_state:marker(), io_lib:format("~p.~n", [Counts]), [raw, sync]).
+    rabbit_hot_backup_term_file:write(rabbit_hot_backup_standby_state:marker(), [Counts]).

@@ -155,11 +155,6 @@ void print_standby_state(const std::string& node, const StandbyState& state,
     if (!state.exclusion.empty()) {
         row(state.exclusion.only_vhosts.empty() ? "excluded" : "selection",
             state.exclusion.options());
-        if (promoted || forecast) {
-            output.warning(
-                "the excluded queues and vhosts are missing or out of date; `restore --into` "
-                "restores them");
-        }
     }
     for (const auto& problem : state.problems) {
         row("problem", problem);
@@ -170,13 +165,23 @@ void print_standby_state(const std::string& node, const StandbyState& state,
     for (const auto& notice : state.notices) {
         row("notice", notice);
     }
-    if (std::error_code ignored; promoted && std::filesystem::exists(state.local_copy, ignored)) {
+    // Otherwise the copy may be the only source of what is missing.
+    if (std::error_code ignored; promoted && state.problems.empty() && state.exclusion.empty() &&
+                                 std::filesystem::exists(state.local_copy, ignored)) {
         output.note(
             "Once this broker has its own backups, remove hot_backup.standby.* from its "
             "configuration, and delete " +
             printable(state.local_copy) + " and the other nodes' local copies.");
     }
     auto json = standby_summary(node, state);
+    if (!state.exclusion.empty() && (promoted || forecast)) {
+        const auto warning =
+            "the excluded queues and vhosts are missing or out of date; `restore --into` "
+            "restores them. The standby follows with " +
+            state.exclusion.options();
+        output.warning(warning);
+        json["notices"].push_back(warning);  // for rabbitmqctl and the management UI
+    }
     if (forecast) {
         json["dry_run"] = true;
         json["to_deliver"] = forecast->to_deliver;
