@@ -26,7 +26,8 @@ public:
     Checker(std::string_view bytes, std::size_t start)
         : bytes_(bytes), start_(start), position_(start) {}
 
-    CheckedTerm run() {
+    // Every stored message passes through here.
+    [[gnu::flatten]] CheckedTerm run() {
         // Nesting needs no stack: it is enough to know how many terms are still to come. Only a fun
         // sets a limit within which its terms must end.
         while (true) {
@@ -67,6 +68,8 @@ private:
             case Tag::small_big:
             case Tag::large_big:
                 return big(tag);
+            case Tag::small_atom_utf8:
+                return small_utf8_atom();
             case Tag::string:
                 return string();
             case Tag::nil:
@@ -164,6 +167,19 @@ private:
         const auto length = number<2>();
         skip(length);
         terms_ += length;
+    }
+
+    void small_utf8_atom() {
+        const auto at = position_ - 1;
+        skip(number<1>());
+        char bits = 0;
+        for (auto next = at + 2; next < position_; ++next) {
+            bits = static_cast<char>(bits | bytes_[next]);
+        }
+        if ((bits & 0x80) != 0) {
+            position_ = at;
+            atom();
+        }
     }
 
     void atom() {

@@ -35,11 +35,12 @@ constexpr auto small_integers = [] {
     return forms;
 }();
 
-// The length of a term that of_message() has checked. The common types are not checked again.
-std::size_t checked_length(std::string_view bytes, std::size_t start) {
+// The length of `terms` terms that of_message() has checked. The common types are not checked
+// again.
+std::size_t checked_length(std::string_view bytes, std::size_t start, std::size_t terms = 1) {
     using hot_backup::load_big_endian;
     auto at = start;
-    for (std::size_t pending = 1; pending > 0; --pending) {
+    for (std::size_t pending = terms; pending > 0; --pending) {
         const char* const after_tag = bytes.data() + at + 1;
         switch (static_cast<Tag>(bytes[at])) {
             case Tag::nil:
@@ -70,6 +71,13 @@ std::size_t checked_length(std::string_view bytes, std::size_t start) {
             case Tag::list:
                 pending += load_big_endian<4>(after_tag) + 1;
                 at += 5;
+                break;
+            case Tag::map:
+                pending += 2 * load_big_endian<4>(after_tag);
+                at += 5;
+                break;
+            case Tag::new_pid:
+                at += 1 + checked_length(bytes, at + 1) + 12;
                 break;
             default:
                 at += check_term(bytes, at).length;
@@ -148,7 +156,10 @@ std::int64_t TermView::integer() const {
         return static_cast<std::int32_t>(number_after_tag(bytes_, 4));
     }
     const auto digits = bytes_.substr(3);
-    const auto magnitude = hot_backup::from_big_endian(std::string(digits.rbegin(), digits.rend()));
+    std::uint64_t magnitude = 0;
+    for (auto left = digits.size(); left > 0; --left) {
+        magnitude = magnitude << 8U | static_cast<unsigned char>(digits[left - 1]);
+    }
     if (digits.size() > sizeof magnitude ||
         magnitude > std::uint64_t{std::numeric_limits<std::int64_t>::max()}) {
         not_the_type("64-bit integer");
@@ -173,10 +184,16 @@ TermView TermView::operator[](std::size_t position) const {
         not_the_type("longer tuple");
     }
     std::size_t at = first_tag(bytes_) == Tag::small_tuple ? 2 : 5;
-    for (std::size_t before = 0; before < position; ++before) {
-        take(at);
-    }
+    at += checked_length(bytes_, at, position);
     return position + 1 == count ? TermView(bytes_.substr(at)) : take(at);
+}
+
+TermView TermView::after(TermView element) const {
+    auto at = static_cast<std::size_t>(element.bytes_.end() - bytes_.begin());
+    if (at == bytes_.size()) {
+        not_the_type("longer tuple");
+    }
+    return take(at);
 }
 
 bool TermView::is_record(std::string_view name) const {

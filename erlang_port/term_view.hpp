@@ -31,6 +31,8 @@ public:
     // Of a tuple. Reaching an element walks over those before it.
     std::size_t arity() const;
     TermView operator[](std::size_t position) const;
+    // The element that follows one of this tuple's own, without that walk.
+    TermView after(TermView element) const;
     // Whether it is a tuple that begins with this atom.
     bool is_record(std::string_view name) const;
 

@@ -21,10 +21,11 @@ std::uint64_t load_big_endian(const void* bytes) noexcept {
 
 // Reads all of `bytes`, or the last eight of them.
 inline std::uint64_t from_big_endian(std::string_view bytes) noexcept {
-    std::array<char, 8> padded{};
-    const std::size_t size = std::min(bytes.size(), padded.size());
-    std::copy_n(bytes.rbegin(), size, padded.rbegin());
-    return load_big_endian<8>(padded.data());
+    std::uint64_t value = 0;
+    for (const char byte : bytes) {
+        value = value << 8U | static_cast<unsigned char>(byte);
+    }
+    return value;
 }
 
 // Appends the lowest `size` bytes of `value`.

@@ -1,5 +1,7 @@
 #include "sidecar/base/text.hpp"
 
+#include "sidecar/base/byte_scan.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -31,12 +33,10 @@ std::uint32_t code_unit_at(std::string_view bytes, std::size_t n) noexcept {
     return static_cast<unsigned char>(bytes[n]);
 }
 
-// The length of the sequence at the start of `bytes` (never empty), or 0 when it is malformed.
+// The length of the multibyte sequence at the start of `bytes` (never empty), or 0 when it is
+// malformed.
 std::size_t sequence_length(std::string_view bytes) noexcept {
     const auto lead = code_unit_at(bytes, 0);
-    if (lead < 0x80) {
-        return 1;
-    }
     // The second byte's range is what rules out overlong forms, surrogates and code points beyond
     // U+10FFFF.
     std::size_t length = 0;
@@ -70,7 +70,9 @@ std::size_t sequence_length(std::string_view bytes) noexcept {
 std::size_t valid_utf8_prefix(std::string_view bytes) noexcept {
     std::size_t valid = 0;
     while (valid < bytes.size()) {
-        const auto length = sequence_length(bytes.substr(valid));
+        const auto rest = bytes.substr(valid);
+        const auto length =
+            code_unit_at(rest, 0) < 0x80 ? ascii_prefix(rest) : sequence_length(rest);
         if (length == 0) {
             break;
         }
@@ -148,17 +150,17 @@ bool decode_hex(std::string_view text, std::span<char> bytes) noexcept {
 }
 
 std::string to_base64(std::string_view bytes) {
-    std::string text;
-    text.reserve((bytes.size() + 2) / 3 * 4);
+    std::string text((bytes.size() + 2) / 3 * 4, '=');
+    char* next = text.data();
     for (std::size_t n = 0; n < bytes.size(); n += 3) {
         const auto left = bytes.size() - n;
         const std::uint32_t group = code_unit_at(bytes, n) << 16U |
                                     (left > 1 ? code_unit_at(bytes, n + 1) << 8U : 0U) |
                                     (left > 2 ? code_unit_at(bytes, n + 2) : 0U);
-        text += base64_alphabet[group >> 18U];
-        text += base64_alphabet[group >> 12U & 63U];
-        text += left > 1 ? base64_alphabet[group >> 6U & 63U] : '=';
-        text += left > 2 ? base64_alphabet[group & 63U] : '=';
+        *next++ = base64_alphabet[group >> 18U];
+        *next++ = base64_alphabet[group >> 12U & 63U];
+        *next++ = left > 1 ? base64_alphabet[group >> 6U & 63U] : '=';
+        *next++ = left > 2 ? base64_alphabet[group & 63U] : '=';
     }
     return text;
 }

@@ -1,18 +1,16 @@
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
-#define ZLIB_CONST
-#include <zlib.h>
+#include <libdeflate.h>
 
 namespace hot_backup {
 
+// libdeflate uses the processor's vector instructions; zlib does not.
 std::uint32_t crc32_of(std::string_view bytes) {
-    return static_cast<std::uint32_t>(
-        crc32_z(0, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
+    return libdeflate_crc32(0, bytes.data(), bytes.size());
 }
 
 std::uint32_t adler32_of(std::string_view bytes, std::uint32_t before) {
-    return static_cast<std::uint32_t>(
-        adler32_z(before, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
+    return libdeflate_adler32(before, bytes.data(), bytes.size());
 }
 
 }  // namespace hot_backup

@@ -55,17 +55,21 @@ constexpr std::size_t most_values = 1'000'000;
 
 const Amqp10Value null_value;
 
-template <typename Matches>
-Amqp10Value value_of_type(Matches matches) {
-    Amqp10Value value;
-    value.type = ValueType::other;
-    if (const auto* found = std::ranges::find_if(amqp10_types, matches);
-        found != amqp10_types.end()) {
-        value.type = found->type;
-        value.code = found->code;
-        value.width = found->width;
+constexpr Amqp10Type other_amqp10_type{"", "", ValueType::other};
+
+constexpr auto amqp10_types_by_format = [] {
+    std::array<const Amqp10Type*, 256> types{};
+    types.fill(&other_amqp10_type);
+    for (const auto& type : amqp10_types) {
+        for (const char format : type.format_codes) {
+            types[static_cast<unsigned char>(format)] = &type;
+        }
     }
-    return value;
+    return types;
+}();
+
+Amqp10Value value_of_type(const Amqp10Type& type) {
+    return {type.type, type.code, type.width, 0, {}, {}};
 }
 
 // The upper half of a format code says how long a value is, or how long its length.
@@ -108,10 +112,8 @@ Amqp10Value read_value(FieldReader& reader, Constructor constructor, unsigned de
                        std::size_t& budget) {
     const auto format = constructor.format;
     const auto content = take_content(reader, format);
-    auto value = value_of_type([&](const Amqp10Type& type) {
-        return !constructor.described && depth < deepest_stored_value &&
-               type.format_codes.find(static_cast<char>(format)) != std::string_view::npos;
-    });
+    const bool is_known = !constructor.described && depth < deepest_stored_value;
+    auto value = value_of_type(is_known ? *amqp10_types_by_format[format] : other_amqp10_type);
     value.bytes = content;
     if (value.width != 0) {
         value.bits = bits_of_content(format, content);
@@ -126,6 +128,8 @@ Amqp10Value read_value(FieldReader& reader, Constructor constructor, unsigned de
         return value;
     }
     budget -= count;
+    constexpr std::uint64_t usual_items = 16;
+    value.items.reserve(std::min(count, usual_items));
     const bool is_array = format >= first_array_code;
     const auto shared = is_array && count > 0 ? read_constructor(items) : Constructor{};
     for (auto left = count; left > 0; --left) {
@@ -153,8 +157,9 @@ Amqp10Value value_of_term(TermView term, unsigned depth) {
         return {};
     }
     const auto name = is_bare ? "boolean" : term[0].atom();
-    auto value = value_of_type(
-        [&](const Amqp10Type& type) { return depth < deepest_stored_value && type.name == name; });
+    const auto* type = std::ranges::find(amqp10_types, name, &Amqp10Type::name);
+    const bool is_known = type != amqp10_types.end() && depth < deepest_stored_value;
+    auto value = value_of_type(is_known ? *type : other_amqp10_type);
     const auto content = is_bare ? term : term[term.arity() - 1];
     if (value.type == ValueType::map) {
         return map_of_term(content, depth);

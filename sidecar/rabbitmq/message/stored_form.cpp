@@ -1,5 +1,6 @@
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 
+#include "sidecar/base/byte_scan.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/message/amqp10_message.hpp"
@@ -8,7 +9,6 @@
 #include "sidecar/rabbitmq/message/term_fields.hpp"
 
 #include <algorithm>
-#include <cstring>
 #include <iterator>
 #include <utility>
 
@@ -277,7 +277,10 @@ Message message_of_record(std::string_view record, std::string_view queue,
     } else {
         basic.deduplicate_headers();
     }
-    message.properties = without_headers(basic.encode(), {"x-stream-offset"});
+    message.properties = basic.encode();
+    if (basic.headers) {
+        message.properties = without_headers(message.properties, {"x-stream-offset"});
+    }
     if (version >= containers_version || !sections->is_legacy_basic()) {
         message.stored = StoredForm{StoredForm::Encoding::record, std::string(record)};
     }
@@ -325,13 +328,8 @@ void undo_annotations(const StoredForm& stored, MessageHeaders& headers) {
 }
 
 std::optional<std::size_t> find_body(const StoredForm& stored, std::string_view body) {
-    // Unlike std::string::find(), memmem() takes linear time on repetitive bodies.
-    const auto* found =
-        body.empty() ? stored.bytes.data()
-                     : static_cast<const char*>(::memmem(stored.bytes.data(), stored.bytes.size(),
-                                                         body.data(), body.size()));
-    return found == nullptr ? std::nullopt
-                            : std::optional(static_cast<std::size_t>(found - stored.bytes.data()));
+    const auto at = find_bytes(stored.bytes, body);
+    return at == std::string_view::npos ? std::nullopt : std::optional(at);
 }
 
 }  // namespace hot_backup

@@ -94,8 +94,9 @@ void enqueue_sized(State& state, TermView command, TermView reply) {
     if (!publisher && state.version < 8) {
         throw UnsupportedQueue("its log has a message without a publisher");
     }
-    const auto size = command[3];
-    enqueue(state, publisher, command[1], command[2],
+    const auto message = command[2];
+    const auto size = command.after(message);
+    enqueue(state, publisher, command[1], message,
             integer_of(size[1]) + (state.version >= 8 ? integer_of(size[0]) : 0));
 }
 
@@ -579,7 +580,8 @@ void apply_entry(State& state, std::uint64_t index, TermView entry) {
     } else if (state.version < oldest_version) {
         throw UnsupportedQueue("it has machine version " + std::to_string(state.version));
     } else {
-        apply_command(state, entry[2], entry[3]);
+        const auto command = entry[2];
+        apply_command(state, command, entry.after(command));
     }
 }
 

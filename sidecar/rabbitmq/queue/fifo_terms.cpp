@@ -354,14 +354,23 @@ State decode_state(TermView saved, std::int64_t version, std::uint64_t index) {
 }
 
 MessageFacts facts_of(TermView message) {
+    MessageFacts facts;
     if (message.is_record("mc")) {
-        const auto annotations = message[3];
-        return {optional_integer(annotations.find("p")), optional_integer(annotations.find("ttl")),
-                optional_integer(annotations.find("delivery_count")).value_or(0),
-                optional_integer(annotations.find("dt"))};
+        message[3].for_each_pair([&](TermView key, TermView value) {
+            const auto name = key.type() == Type::atom ? key.atom() : "";
+            if (name == "p") {
+                facts.priority = optional_integer(value);
+            } else if (name == "ttl") {
+                facts.ttl = optional_integer(value);
+            } else if (name == "delivery_count") {
+                facts.delivery_count = optional_integer(value).value_or(0);
+            } else if (name == "dt") {
+                facts.delivery_time = optional_integer(value);
+            }
+        });
+        return facts;
     }
     // Up to RabbitMQ 3.12 the properties are kept decoded if they have an expiration.
-    MessageFacts facts;
     if (const auto properties = message[3][2];
         properties.type() == Type::tuple && properties[8].type() == Type::binary) {
         const auto text = properties[8].binary();

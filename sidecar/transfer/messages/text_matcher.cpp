@@ -1,5 +1,6 @@
 #include "sidecar/transfer/messages/text_matcher.hpp"
 
+#include "sidecar/base/byte_scan.hpp"
 #include "sidecar/base/text.hpp"
 
 #include <algorithm>
@@ -27,7 +28,7 @@ TextMatcher::TextMatcher(std::string wanted, bool ignore_case, bool regex)
 
 std::optional<std::string> TextMatcher::find(std::string_view bytes) const {
     if (!pattern_) {
-        const auto at = bytes.find(wanted_);
+        const auto at = find_bytes(bytes, wanted_);
         if (at == std::string_view::npos) {
             return std::nullopt;
         }
