@@ -293,7 +293,7 @@ std::string stored_line(hot_backup::StoredForm::Encoding encoding, const std::st
                         const std::string& body) {
     const hot_backup::Message message{"", "key", std::string("\x10\0\2", 3), body,
                                       hot_backup::StoredForm{encoding, bytes}};
-    return hot_backup::to_line(hot_backup::message_json(1, message, nullptr)) + "\n";
+    return hot_backup::message_line(1, message, nullptr) + "\n";
 }
 
 // Only the stored form has the routing key "stored".

@@ -54,7 +54,9 @@ std::string with_headers(const std::string& rows) {
 }
 
 std::string line_of(const Message& message) {
-    return to_line(hot_backup::message_json(1, message, nullptr));
+    auto line = hot_backup::message_line(1, message, nullptr);
+    REQUIRE(line == to_line(OrderedJson::parse(line)));
+    return line;
 }
 
 Message back(const std::string& line) {
@@ -175,7 +177,7 @@ TEST_CASE("bodies may be files, which lie in one directory") {
     bodies.make();
     bodies.make();
     const Message message{"", "", "\0\0"s, "\0\xFF any bytes"s};
-    const auto line = to_line(hot_backup::message_json(17, message, &bodies));
+    const auto line = hot_backup::message_line(17, message, &bodies);
     CHECK(OrderedJson::parse(line)["body"]["$file"] == "17");
     CHECK(hot_backup::read_message(line, "queue", &bodies)->body == message.body);
     CHECK_THROWS_WITH(bodies.make(), Catch::Contains("is not empty"));
@@ -354,10 +356,10 @@ TEST_CASE("the stored form comes back unless the line was edited") {
     const auto bytes = GENERATE("before body after"s, "dy in pieces bo"s);
     Message message{"orders", "key", "\x20\0"s, "body"};
     append_long_string(message.properties, row("z", sized('S', "1")) + row("a", "V"));
-    CHECK(hot_backup::message_json(1, message, nullptr).size() == 5);
+    CHECK(OrderedJson::parse(hot_backup::message_line(1, message, nullptr)).size() == 5);
     message.stored = StoredForm{StoredForm::Encoding::record, bytes};
     message.state = hot_backup::MessageState::dead_letter;
-    const auto json = hot_backup::message_json(1, message, nullptr);
+    const auto json = OrderedJson::parse(hot_backup::message_line(1, message, nullptr));
     CHECK(json["state"] == "dead_letter");
     CHECK(json["stored"].contains("body_at") == bytes.starts_with("before"));
 

@@ -1,6 +1,7 @@
 #include "sidecar/cli/output/printable.hpp"
 
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/base/byte_scan.hpp"
 #include "sidecar/base/text.hpp"
 
 #include <algorithm>
@@ -36,12 +37,10 @@ bool is_terminal_control(std::uint32_t code) {
 }
 
 std::string escaped_text(std::string_view text, bool is_finished_output) {
-    const auto is_plain_ascii = [](char byte) { return byte >= ' ' && byte <= '~'; };
     std::string result;
     result.reserve(text.size());
     while (!text.empty()) {
-        const auto plain =
-            static_cast<std::size_t>(std::ranges::find_if_not(text, is_plain_ascii) - text.begin());
+        const auto plain = printable_ascii_prefix(text);
         result += text.substr(0, plain);
         text.remove_prefix(plain);
         if (text.empty()) {

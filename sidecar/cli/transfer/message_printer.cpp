@@ -11,15 +11,13 @@ namespace hot_backup {
 namespace {
 
 // Whether somebody still reads them.
-bool print_message(const OrderedJson& message, Output& output) {
+bool print_message(std::string line, bool flush, Output& output) {
     if (output.json()) {
-        OrderedJson typed{{"message_type", "message"}};
-        typed.update(message);
-        output.message(typed);
+        output.json_line(line.insert(1, R"("message_type":"message",)"));
     } else {
-        output.line(to_line(message));
+        output.line(line);
     }
-    if (std::cout.flush()) {
+    if (flush ? std::cout.flush() : std::cout) {
         return true;
     }
     if (!Output::reader_left()) {
@@ -50,8 +48,10 @@ std::uint64_t MessagePrinter::print(MessageSource& reader, const QueueName& queu
             break;
         }
         ++printed;
-        if (!print_message(message_json(messages.number(), *message, bodies_ ? &*bodies_ : nullptr),
-                           output_)) {
+        // The few matches of a long search appear at once; a bulk export is buffered.
+        constexpr std::uint64_t unbuffered = 1000;
+        if (!print_message(message_line(messages.number(), *message, bodies_ ? &*bodies_ : nullptr),
+                           printed <= unbuffered, output_)) {
             break;
         }
     }

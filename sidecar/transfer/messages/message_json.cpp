@@ -1,6 +1,7 @@
 #include "sidecar/transfer/messages/message_json.hpp"
 
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/base/byte_scan.hpp"
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/json_value.hpp"
@@ -216,18 +217,29 @@ std::string view_checksum(const Message& message) {
     return sum.digest().hex();
 }
 
-OrderedJson stored_form_json(const Message& message) {
+// Like text_json().
+void append_text_json(std::string& line, std::string_view bytes) {
+    if (is_utf8(bytes)) {
+        append_json_string(line, bytes);
+    } else {
+        line.append(R"({"$base64":")").append(to_base64(bytes)).append("\"}");
+    }
+}
+
+void append_stored_form(std::string& line, const Message& message) {
     const auto& [encoding, bytes] = *message.stored;
-    OrderedJson json{{"encoding", encoding == StoredForm::Encoding::term ? "term" : "record"}};
+    line.append(R"({"encoding":")")
+        .append(encoding == StoredForm::Encoding::term ? "term" : "record")
+        .append(R"(","data":")");
     const auto at = message.body.empty() ? std::nullopt : find_body(*message.stored, message.body);
     if (at) {
-        json["data"] = to_base64(bytes.substr(0, *at) + bytes.substr(*at + message.body.size()));
-        json["body_at"] = *at;
+        line.append(to_base64(bytes.substr(0, *at) + bytes.substr(*at + message.body.size())))
+            .append(R"(","body_at":)")
+            .append(std::to_string(*at));
     } else {
-        json["data"] = to_base64(bytes);
+        line.append(to_base64(bytes)).append("\"");
     }
-    json["checksum"] = view_checksum(message);
-    return json;
+    line.append(R"(,"checksum":")").append(view_checksum(message)).append("\"}");
 }
 
 // Nothing if `message` is no longer what the stored form was printed with.
@@ -260,29 +272,34 @@ std::optional<StoredForm> stored_form_of(const OrderedJson& json, const Message&
 
 }  // namespace
 
-OrderedJson message_json(std::uint64_t number, const Message& message,
+std::string message_line(std::uint64_t number, const Message& message,
                          const BodyDirectory* bodies) {
-    OrderedJson json{{"number", number},
-                     {"exchange", text_json(message.exchange)},
-                     {"routing_key", text_json(message.routing_key)},
-                     {"properties", properties_json(message.properties)}};
+    constexpr std::size_t usual_overhead = 512;
+    const auto name = std::to_string(number);
+    std::string line;
+    line.reserve(usual_overhead + (bodies == nullptr ? message.size() / 3 * 4 : 0));
+    line.append(R"({"number":)").append(name);
+    append_text_json(line.append(R"(,"exchange":)"), message.exchange);
+    append_text_json(line.append(R"(,"routing_key":)"), message.routing_key);
+    line.append(R"(,"properties":)").append(to_line(properties_json(message.properties)));
+    line.append(R"(,"body":)");
     if (bodies == nullptr) {
-        json["body"] = text_json(message.body);
+        append_text_json(line, message.body);
     } else {
-        const auto name = std::to_string(number);
         bodies->write(name, message.body);
-        json["body"]["$file"] = name;
+        line.append(R"({"$file":")").append(name).append("\"}");
     }
     if (message.state != MessageState::ready) {
-        json["state"] = message_state_name(message.state);
+        append_json_string(line.append(R"(,"state":)"), message_state_name(message.state));
     }
     if (message.received) {
-        json["received"] = *message.received;
+        line.append(R"(,"received":)").append(std::to_string(*message.received));
     }
     if (message.stored) {
-        json["stored"] = stored_form_json(message);
+        append_stored_form(line.append(R"(,"stored":)"), message);
     }
-    return json;
+    line += '}';
+    return line;
 }
 
 std::optional<Message> read_message(const std::string& text, const std::string& queue,

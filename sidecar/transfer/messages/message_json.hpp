@@ -13,7 +13,7 @@ namespace hot_backup {
 
 // `number`: its place in the queue, from 1 on. `bodies`: where its body goes, under that number;
 // none: it is in the object. Errors as of BodyDirectory, and when it has no such properties.
-OrderedJson message_json(std::uint64_t number, const Message& message, const BodyDirectory* bodies);
+std::string message_line(std::uint64_t number, const Message& message, const BodyDirectory* bodies);
 
 // Reads one JSON object, in our format or the management API's. The defaults are the default
 // exchange, `queue` as the routing key, and, without "properties", persistence. Returns nothing for

@@ -21,7 +21,7 @@ OrderedJson preview(std::uint64_t number, Message message) {
     }
     message.stored.reset();
     message.received.reset();
-    auto json = message_json(number, message, nullptr);
+    auto json = OrderedJson::parse(message_line(number, message, nullptr));
     json["body_bytes"] = bytes;
     json["truncated"] = bytes > shown_of_body;
     return json;
