@@ -24,7 +24,6 @@ namespace {
 
 using hot_backup::Descriptor;
 
-constexpr const char* port_offer_variable = "HOT_BACKUP_PORT_NODE";
 constexpr char packet_marker = '\xff';
 constexpr std::size_t packet_header_size = 9;
 constexpr std::uint64_t output_channel = 0;

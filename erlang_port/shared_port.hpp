@@ -10,6 +10,9 @@
 
 namespace erlang {
 
+// Set by the plugin for each command that it starts. SharedPort removes it.
+inline constexpr const char* port_offer_variable = "HOT_BACKUP_PORT_NODE";
+
 // If the plugin offers its port, takes over standard input and output and relays them, so that the
 // command uses both as usual. Otherwise does nothing. main() creates one, before any other thread.
 class SharedPort {

@@ -1,10 +1,15 @@
 // rabbitmq-hot-backup: the command line, and the port program that the plugin starts.
 #include "erlang_port/shared_port.hpp"
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/spare_cores.hpp"
 #include "sidecar/cli/command_line.hpp"
 
+#include <unistd.h>
 #include <algorithm>
+#include <array>
 #include <chrono>
+#include <cstdio>
 #include <exception>
 #include <iostream>
 #include <string_view>
@@ -67,6 +72,12 @@ ExitCode run_command_line(int argc, const char* const* argv) {
 }  // namespace hot_backup
 
 int main(int argc, char** argv) {
+    static std::array<char, std::size_t{64} << 10> output_buffer;
+    std::setvbuf(stdout, output_buffer.data(), ::isatty(STDOUT_FILENO) != 0 ? _IOLBF : _IOFBF,
+                 output_buffer.size());
+    if (hot_backup::environment_value(erlang::port_offer_variable)) {
+        hot_backup::leave_spare_cores();
+    }
     hot_backup::catch_signals();
     hot_backup::interrupt_storage_by(hot_backup::throw_if_interrupted);
     try {

@@ -36,6 +36,10 @@ std::string pack_header(std::string_view name, std::size_t ranges) {
     return header + raw(checksum(header));
 }
 
+bool decompress_extent(std::string_view stored, const Extent& extent, std::string& content) {
+    return decompress(stored, extent.size, content) && checksum(content) == extent.digest;
+}
+
 PackWriter::PackWriter(FileSystem& file_system, Path directory, std::string backup_id,
                        std::uint64_t pack_size)
     : file_system_(file_system),
@@ -202,7 +206,7 @@ std::string_view PackReader::read_content(const Extent& extent) {
     if (!extent.encoding) {
         return read(extent);
     }
-    if (!decompress(read(extent), extent.size, content_) || checksum(content_) != extent.digest) {
+    if (!decompress_extent(read(extent), extent, content_)) {
         throw damaged_at(extent.offset, "the extent does not decompress to its content");
     }
     return content_;

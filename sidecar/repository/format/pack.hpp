@@ -109,6 +109,9 @@ private:
     std::string content_;  // decoded
 };
 
+// For an extent with the codec zstd. False: `stored` does not decompress to the extent's content.
+bool decompress_extent(std::string_view stored, const Extent& extent, std::string& content);
+
 // The 128 bytes that every pack begins with. `ranges`: that are left of one that was cut down.
 std::string pack_header(std::string_view name, std::size_t ranges = 0);
 

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/repository/annotations.hpp"
+#include "sidecar/repository/format/decompressor.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/pack_damage.hpp"
@@ -112,6 +113,9 @@ public:
             }
             add_manifest(error.what());
         }
+        while (!pending_.empty()) {
+            finish_pending();
+        }
         compare_with_records(lists, lists_intact);
         if (!report_.whole()) {
             refuse_if_deleted();
@@ -218,7 +222,6 @@ private:
     }
 
     void check_file(const FileEntry& entry) {
-        Finding finding{Finding::What::file, entry.path, {}, 0, 0, {}};
         for (const Extent& extent : entry.extents) {
             if (callbacks_.interrupt) {
                 callbacks_.interrupt();
@@ -231,22 +234,13 @@ private:
             if (entry.path == snapshot_path || entry.path == statistics_path) {
                 report_.skipped_contents = false;
             }
-            const std::string problem = check_once(extent);
-            report_.bytes += problem.empty() ? extent.stored_size() : 0;
-            if (!problem.empty() && ++finding.extents == 1) {
-                finding.pack = extent.pack;
-                finding.offset = extent.offset;
-                finding.reason = problem;
-            }
+            check_file_extent(entry.path, extent);
             done_ += extent.stored_size();
             if (callbacks_.progress) {
                 callbacks_.progress(done_, total_);
             }
         }
         ++report_.files;
-        if (finding.extents > 0) {
-            add(std::move(finding));
-        }
     }
 
     bool is_trusted(const Extent& extent) {
@@ -257,20 +251,64 @@ private:
                usable_.is_usable(extent.pack, extent.offset + extent.stored_size());
     }
 
-    std::string check_once(const Extent& extent) {
-        if (whole_now_ == nullptr) {
-            return check_extent(extent);
+    void check_file_extent(const std::string& path, const Extent& extent) {
+        if (was_just_read(extent)) {
+            record_result(path, extent, {});
+        } else if (begin_decompression(extent)) {
+            pending_.emplace_back(path, extent);
+        } else {
+            record_result(path, extent, check_extent(extent));
         }
-        const Digest fingerprint = fingerprint_of(extent);
-        // The header of each pack is looked at all the same.
-        const bool known =
-            (checked_.contains(extent.pack) || open_pack(extent.pack) != nullptr) &&
-            std::ranges::binary_search(whole_before_, fingerprint.bytes, {}, &Digest::bytes);
-        std::string problem = known ? "" : check_extent(extent);
+        while (decompressor_.is_full()) {
+            finish_pending();
+        }
+    }
+
+    // The header of each pack is looked at all the same.
+    bool was_just_read(const Extent& extent) {
+        return whole_now_ != nullptr &&
+               (checked_.contains(extent.pack) || open_pack(extent.pack) != nullptr) &&
+               std::ranges::binary_search(whole_before_, fingerprint_of(extent).bytes, {},
+                                          &Digest::bytes);
+    }
+
+    // False for a small or suspect extent, which is left to check_extent().
+    bool begin_decompression(const Extent& extent) try {
+        constexpr std::uint64_t worth_a_thread = std::uint64_t{128} << 10;
+        if (extent.size < worth_a_thread || !decompressor_.accepts(extent) || is_recorded(extent) ||
+            open_pack(extent.pack) == nullptr) {
+            return false;
+        }
+        decompressor_.push(extent, pack_->read(extent));
+        return true;
+    } catch (const Error& error) {
+        if (!is_damage(error)) {
+            throw;
+        }
+        return false;
+    }
+
+    void finish_pending() {
+        auto content = decompressor_.pop();
+        const auto [path, extent] = std::move(pending_.front());
+        pending_.pop_front();
+        record_result(path, extent, content ? std::string() : check_extent(extent));
+        decompressor_.recycle(std::move(content).value_or(""));
+    }
+
+    void record_result(const std::string& path, const Extent& extent, const std::string& problem) {
         if (problem.empty()) {
-            whole_now_->push_back(fingerprint);
+            report_.bytes += extent.stored_size();
+            if (whole_now_ != nullptr) {
+                whole_now_->push_back(fingerprint_of(extent));
+            }
+            return;
         }
-        return problem;
+        const auto [finding, is_first] = file_findings_.try_emplace(path, report_.findings.size());
+        if (is_first) {
+            add({Finding::What::file, path, extent.pack, extent.offset, 0, problem});
+        }
+        ++report_.findings[finding->second].extents;
     }
 
     // What is wrong with it; empty when nothing is.
@@ -320,6 +358,9 @@ private:
     std::uint64_t done_ = 0;
     std::uint64_t total_ = 0;
     std::optional<PackReader> pack_;
+    Decompressor decompressor_;
+    std::deque<std::pair<std::string, Extent>> pending_;  // in the decompressor, with their paths
+    std::map<std::string, std::size_t> file_findings_;    // positions in the report, by path
     std::set<std::string> checked_;
     std::map<std::string, std::string> broken_;  // packs that cannot be opened, and why
 };

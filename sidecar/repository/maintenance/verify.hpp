@@ -65,7 +65,8 @@ TrustedExtents trust_for_new(const Repository& repository,
 
 // Damage is a finding, and the verification goes on to the end. Throws Error where it cannot tell:
 // no such backup (not_found, also when it is deleted meanwhile), one of a newer version, no
-// permission to read. Memory: one extent and one file's line; with `just_read` 32 bytes an extent.
+// permission to read. Memory: a Decompressor and one file's line; with `just_read` 32 bytes an
+// extent.
 VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
                            const VerifyCallbacks& callbacks = {}, TrustedExtents trusted = {});
 
