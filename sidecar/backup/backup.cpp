@@ -13,6 +13,7 @@
 #include "sidecar/backup/queue_statistics_file.hpp"
 #include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/backup/stopped_identity.hpp"
+#include "sidecar/backup/wal_indexes.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
 #include "sidecar/contents/foreign_storage.hpp"
@@ -161,6 +162,7 @@ struct Work {
     const std::vector<KnownBackup>& known;
     Part* part;  // null: it is no cluster's
     const std::optional<OriginalNode>& original;
+    const Repository& repository;
 };
 
 // Streams the checkpoint into metadata/snapshot: docs/internals/format.md, "metadata/snapshot".
@@ -237,6 +239,7 @@ std::unique_ptr<LiveCopy> begin_copy(const Work& work, Pacer& pacer) {
 // The part of a backup that is of one instant: the node's files, its metadata and its counts.
 void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summary) {
     auto& broker = work.broker;
+    const auto started = Clock::now();
     const auto all = copy.remainder();
     work.space.check(all.memory_bytes + all.tail_bytes - all.known_bytes);
     // Before the instant: what a queue counts that was not used for a while is then exact, whatever
@@ -292,6 +295,11 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
             work.warnings.push_back(*warning);
         }
     }
+    // A tenth of the time so far, and too little for the connection to time out.
+    const auto allowed =
+        std::min<Clock::duration>((Clock::now() - started) / 10, std::chrono::seconds(2));
+    write_wal_indexes(work.writer, work.repository, work.parent_backup.backup().get(), files,
+                      Clock::now() + allowed);
     for (auto& entry : files) {
         work.writer.add_entry(std::move(entry));
     }
@@ -439,9 +447,9 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         BackupResult result;
         result.id = writer.id();
         result.warnings = request.original ? request.original->warnings : plan.node.warnings;
-        result.summary = write_and_publish({broker, plan, writer, compatibility_check, space,
-                                            progress, result.warnings, log, parent_backup,
-                                            job.known, part ? &*part : nullptr, request.original});
+        result.summary = write_and_publish(
+            {broker, plan, writer, compatibility_check, space, progress, result.warnings, log,
+             parent_backup, job.known, part ? &*part : nullptr, request.original, repository});
         listing.reset();
         if (const auto warning = writer.cleanup_warning()) {
             result.warnings.push_back(*warning);

@@ -15,6 +15,10 @@ public:
 
     std::map<std::string, std::string> files;  // contents by path
     std::set<std::string> files_read;
+    std::uint64_t bytes_read = 0;
+    hot_backup::ScanCache* scans = nullptr;
+
+    hot_backup::ScanCache* shared_scans() override { return scans; }
 
     std::vector<DataFile> list(std::string_view directory) const override {
         std::vector<DataFile> found;
@@ -43,6 +47,7 @@ public:
         files_read.insert(file.path);
         const std::string_view content = files.at(file.path);
         const auto part = content.substr(std::min<std::uint64_t>(offset, content.size()), size);
+        bytes_read += part.size();
         last_read_ = std::vector<char>(part.begin(), part.end());
         return {last_read_.data(), last_read_.size()};
     }

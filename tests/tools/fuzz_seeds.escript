@@ -10,7 +10,8 @@ main([Directory]) ->
                {fuzz_cloud_settings, cloud_settings()}, {fuzz_external_term, external_terms()},
                {fuzz_json_value, json_texts()}, {fuzz_message_input, json_texts()},
                {fuzz_content_filter, encoded_messages()}, {fuzz_xml, xml_documents()},
-               {fuzz_node_configuration, configuration_files()}],
+               {fuzz_node_configuration, configuration_files()},
+               {fuzz_wal_index, [<<0:At/unit:8, 1>> || At <- [0, 9, 14, 32, 40, 66, 69, 500]]}],
     [write(filename:join([Directory, Target, integer_to_list(erlang:phash2(Seed))]), Seed)
      || {Target, Seeds} <- Targets, Seed <- Seeds],
     ok.

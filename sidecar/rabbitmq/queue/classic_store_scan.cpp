@@ -64,7 +64,7 @@ void scan_shared_store(
     for (const std::string_view suffix : {".rdq", ".rdt", ".sqs"}) {
         for (const auto& [number, file] : numbered_files(data, directory, suffix)) {
             SharedStoreScan uncached;
-            auto* cache = data.scan_cache();
+            auto* cache = data.shared_scans();
             auto& scan = cache != nullptr ? cache->resume<SharedStoreScan>(data, file) : uncached;
             if (suffix == ".sqs") {
                 scan.complete_v2(data, file);

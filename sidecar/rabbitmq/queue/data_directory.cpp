@@ -8,8 +8,13 @@
 namespace hot_backup {
 
 void add_fingerprint(Checksum& sum, DataDirectory& data, std::string_view directory) {
-    for (const auto& file : data.list(directory)) {
-        std::string bytes = file.path + '\0';
+    add_fingerprint(sum, data, data.list(directory));
+}
+
+void add_fingerprint(Checksum& sum, DataDirectory& data, const std::vector<DataFile>& files) {
+    std::string bytes;
+    for (const auto& file : files) {
+        bytes.assign(file.path).push_back('\0');
         append_big_endian(bytes, file.size, 8);
         for (const auto& block : data.blocks(file)) {
             bytes.append(block.digest.bytes.begin(), block.digest.bytes.end());

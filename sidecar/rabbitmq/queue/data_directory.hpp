@@ -49,10 +49,13 @@ public:
     // without reading it, and what was found in the files of the earlier backups.
     virtual std::span<const FileBlock> blocks(const DataFile& /*file*/) { return {}; }
     virtual ScanCache* scan_cache() { return nullptr; }
+    // Where several queues are read: what was found in the files that they share.
+    virtual ScanCache* shared_scans() { return scan_cache(); }
 };
 
 // Adds the names and the blocks of the files below `directory`.
 void add_fingerprint(Checksum& sum, DataDirectory& data, std::string_view directory);
+void add_fingerprint(Checksum& sum, DataDirectory& data, const std::vector<DataFile>& files);
 
 // The files directly in `directory` that are named by a number and `suffix`, ordered by number.
 struct NumberedFile {

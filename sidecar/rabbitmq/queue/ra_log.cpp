@@ -6,7 +6,6 @@
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 #include "sidecar/rabbitmq/ra_segment.hpp"
-#include "sidecar/rabbitmq/wal_record.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>
@@ -31,18 +30,6 @@ std::vector<std::string> write_ahead_directories(const std::string& system) {
     const auto apart = system.substr(0, slash) + "_wal";
     return {system, apart, apart + system.substr(slash)};
 }
-
-struct WriteAheadScan {
-    struct Record {
-        RaEntry entry;
-        std::uint64_t term;
-        std::uint32_t writer;
-        std::uint32_t uid;  // in `uids`
-        std::uint64_t end() const { return std::uint64_t{entry.offset} + entry.size; }
-    };
-    std::deque<Record> records;
-    std::vector<std::string> uids;
-};
 
 }  // namespace
 
@@ -214,13 +201,17 @@ std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string&
 }
 
 RaLog RaSystem::open_server(const std::string& uid) {
-    const auto& newest = written_ahead(uid);
+    auto newest = written_ahead(uid);
     RaLog log(data_);
     log.directory_ = directory_ + '/' + uid;
     log.find_snapshot(log.directory_);
     log.files_ = write_ahead_logs_;
     for (const auto& segment : numbered_files(data_, log.directory_, ".segment")) {
         log.add_segment(segment.file);
+    }
+    if (log.size() == 0) {
+        log.entries_ = std::move(newest);
+        return log;
     }
     for (const auto& entry : newest.all()) {
         log.entries_.add(entry, newest.term_of(entry.index));
@@ -237,26 +228,39 @@ void RaSystem::add_fingerprint(Checksum& sum, const std::string& vhost, const st
         return;
     }
     hot_backup::add_fingerprint(sum, data_, member->directory);
-    if (const auto& newest = written_ahead(member->uid()); !newest.all().empty()) {
-        const auto& last = newest.all().back();
-        const auto blocks = data_.blocks(write_ahead_logs_[last.file]);
-        const auto block =
-            std::ranges::upper_bound(blocks, std::uint64_t{last.offset}, {}, &FileBlock::end);
-        std::string bytes = block != blocks.end() ? block->digest.hex() : std::string();
-        append_big_endian(bytes, last.index, 8);
-        append_big_endian(bytes, newest.term_of(last.index), 8);
-        sum.update(bytes);
+    scan_write_ahead_logs();
+    for (auto number = scans_.size(); number > 0; --number) {
+        const auto& file = write_ahead_logs_[number - 1];
+        if (const auto last = scans_[number - 1]->last_of(data_, file, member->uid())) {
+            const auto blocks = data_.blocks(file);
+            const auto block = std::ranges::upper_bound(blocks, last->offset, {}, &FileBlock::end);
+            std::string bytes = block != blocks.end() ? block->digest.hex() : std::string();
+            append_big_endian(bytes, last->index, 8);
+            append_big_endian(bytes, last->term, 8);
+            sum.update(bytes);
+            return;
+        }
+    }
+}
+
+void RaSystem::for_each_written_ahead(const std::string& vhost, const std::string& queue,
+                                      const std::function<void(const MessageLocation&)>& consume) {
+    if (const auto* member = find_member(vhost, queue)) {
+        const auto entries = written_ahead(member->uid());
+        for (const auto& entry : entries.all()) {
+            consume({&data_, &write_ahead_logs_[entry.file], entry.offset, entry.size});
+        }
     }
 }
 
 const RaSystem::Member* RaSystem::find_member(const std::string& vhost, const std::string& queue) {
     if (!members_) {
-        find_members();
+        members_ = find_members();
     }
-    const auto [member, end] = members_->equal_range({vhost, queue});
+    const auto [member, end] = members_->by_queue.equal_range({vhost, queue});
     if (member == end) {
-        if (unreadable_member_) {
-            std::rethrow_exception(unreadable_member_);
+        if (members_->unreadable) {
+            std::rethrow_exception(members_->unreadable);
         }
         return nullptr;
     }
@@ -266,22 +270,41 @@ const RaSystem::Member* RaSystem::find_member(const std::string& vhost, const st
     return &member->second;
 }
 
-const RaEntries& RaSystem::written_ahead(const std::string& uid) {
-    if (!scanned_) {
-        scan_write_ahead_logs();
+RaEntries RaSystem::written_ahead(const std::string& uid) {
+    scan_write_ahead_logs();
+    RaEntries entries;
+    for (std::size_t number = 0; number < scans_.size(); ++number) {
+        scans_[number]->for_each(data_, write_ahead_logs_[number], uid, [&](const auto& record) {
+            entries.add(ra_entry(record.index, number, record.offset, record.size, 0), record.term);
+        });
     }
-    return written_ahead_[uid];
+    return entries;
 }
 
-void RaSystem::find_members() {
-    constexpr std::string_view name = "/config";
-    decltype(members_)::value_type members;
-    for (const auto& file : data_.list(directory_)) {
+std::shared_ptr<const RaSystem::Members> RaSystem::find_members() {
+    auto configs = data_.list(directory_);
+    std::erase_if(configs, [&](const DataFile& file) {
         // Older versions of Ra create the file before they write it.
-        if (!file.path.ends_with(name) || file.size == 0 ||
-            file.path.find('/', directory_.size() + 1) != file.path.size() - name.size()) {
-            continue;
-        }
+        return !file.path.ends_with("/config") || file.size == 0 ||
+               file.path.find('/', directory_.size() + 1) != file.path.rfind('/');
+    });
+    auto* cache = data_.scan_cache();
+    if (cache == nullptr) {
+        return std::make_shared<Members>(parse_members(configs));
+    }
+    Checksum sum;
+    hot_backup::add_fingerprint(sum, data_, configs);
+    auto& known = cache->value_of<std::shared_ptr<Members>>(directory_);
+    if (!known || known->unreadable || known->configs != sum.digest()) {
+        known = std::make_shared<Members>(parse_members(configs));
+        known->configs = sum.digest();
+    }
+    return known;
+}
+
+RaSystem::Members RaSystem::parse_members(const std::vector<DataFile>& configs) {
+    Members members;
+    for (const auto& file : configs) {
         try {
             auto config = parse_ra_config(data_.read(file, 0, longest_ra_config));
             const auto machine = erlang::TermView::of_message(config).find("machine");
@@ -289,87 +312,35 @@ void RaSystem::find_members() {
             if (resource) {
                 std::pair<std::string, std::string> key((*resource)[1].binary(),
                                                         (*resource)[3].binary());
-                members.emplace(
+                members.by_queue.emplace(
                     std::move(key),
-                    Member{file.path.substr(0, file.path.size() - name.size()), std::move(config)});
+                    Member{file.path.substr(0, file.path.rfind('/')), std::move(config)});
             }
         } catch (const Error& error) {
             if (error.code() == ErrorCode::interrupted) {
                 throw;
             }
-            unreadable_member_ = std::current_exception();
+            members.unreadable = std::current_exception();
         }
     }
-    members_ = std::move(members);
+    return members;
 }
 
 void RaSystem::scan_write_ahead_logs() {
+    if (scanned_) {
+        return;
+    }
     for (const auto& place : write_ahead_directories(directory_)) {
         require_known_files(
             data_, place,
             place == directory_ ? DirectoryKind::raft_system : DirectoryKind::raft_wal);
     }
     write_ahead_logs_ = ra_write_ahead_logs(data_, directory_);
-    written_ahead_.clear();
-    for (std::size_t number = 0; number < write_ahead_logs_.size(); ++number) {
-        scan_write_ahead_log(number);
+    scans_.clear();
+    for (const auto& file : write_ahead_logs_) {
+        scans_.push_back(WalScan::of(data_, file));
     }
     scanned_ = true;
-}
-
-// It ends at zeros, or at a last record that is not whole.
-void RaSystem::scan_write_ahead_log(std::size_t number) {
-    constexpr std::uint64_t zeros_at_end = 24;
-    const auto& file = write_ahead_logs_[number];
-    WriteAheadScan uncached;
-    auto* cache = data_.scan_cache();
-    auto& scan = cache != nullptr ? cache->resume<WriteAheadScan>(data_, file) : uncached;
-    if (scan.records.empty()) {
-        if (const auto magic = data_.read(file, 0, 5); magic.size() == 5 && magic != wal_magic) {
-            unknown_ra_format(file);
-        }
-    }
-    struct Writer {
-        RaEntries* entries = nullptr;
-        std::uint32_t uid = 0;
-    };
-    std::map<std::uint64_t, Writer> writers;
-    for (const auto& [entry, term, id, uid] : scan.records) {
-        auto& writer = writers[id];
-        if (writer.entries == nullptr || writer.uid != uid) {
-            writer = {&written_ahead_[scan.uids[uid]], uid};
-        }
-        writer.entries->add(ra_entry(entry.index, number, entry.offset, entry.size, 0), term);
-    }
-    const auto read = [&](std::uint64_t at, std::uint64_t size) {
-        return data_.read(file, at, size);
-    };
-    const auto begin = scan.records.empty() ? wal_magic.size() : scan.records.back().end();
-    for (auto record = read_wal_record(read, begin); record && record->end <= file.size;
-         record = read_wal_record(read, record->end)) {
-        auto& writer = writers[record->writer];
-        if (record->uid_size) {
-            scan.uids.emplace_back(read(record->uid_offset, *record->uid_size));
-            writer = {&written_ahead_[scan.uids.back()],
-                      static_cast<std::uint32_t>(scan.uids.size() - 1)};
-        }
-        const auto checked = read(record->checked_offset, record->end - record->checked_offset);
-        if (writer.entries == nullptr ||
-            (record->adler32 != 0 && record->adler32 != adler32_of(checked))) {
-            if (read(record->end, zeros_at_end).find_first_not_of('\0') != std::string::npos) {
-                throw corrupt_file(file, record->checked_offset - 8,
-                                   "a record does not match its checksum");
-            }
-            return;
-        }
-        const auto entry = ra_entry(record->index, number, record->entry_offset,
-                                    record->end - record->entry_offset, 0);
-        writer.entries->add(entry, record->term);
-        if (cache != nullptr) {
-            scan.records.push_back(
-                {entry, record->term, static_cast<std::uint32_t>(record->writer), writer.uid});
-        }
-    }
 }
 
 }  // namespace hot_backup

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
+#include "sidecar/rabbitmq/queue/wal_scan.hpp"
 
 #include <deque>
 #include <exception>
@@ -112,6 +113,9 @@ public:
     RaLog open_server(const std::string& uid);
     // Adds what changes whenever the member's log does. Errors as of open().
     void add_fingerprint(Checksum& sum, const std::string& vhost, const std::string& queue);
+    // Where the member's entries are in the write-ahead logs. Errors as of open().
+    void for_each_written_ahead(const std::string& vhost, const std::string& queue,
+                                const std::function<void(const MessageLocation&)>& consume);
 
 private:
     struct Member {
@@ -119,20 +123,24 @@ private:
         std::string config;
         std::string uid() const { return directory.substr(directory.rfind('/') + 1); }
     };
+    struct Members {
+        std::multimap<std::pair<std::string, std::string>, Member> by_queue;
+        std::exception_ptr unreadable;  // may be any queue that is not among them
+        Digest configs;
+    };
 
     const Member* find_member(const std::string& vhost, const std::string& queue);
-    const RaEntries& written_ahead(const std::string& uid);
-    void find_members();
+    std::shared_ptr<const Members> find_members();
+    Members parse_members(const std::vector<DataFile>& configs);
+    RaEntries written_ahead(const std::string& uid);
     void scan_write_ahead_logs();
-    void scan_write_ahead_log(std::size_t number);
 
     DataDirectory& data_;
     std::string directory_;
-    std::optional<std::multimap<std::pair<std::string, std::string>, Member>> members_;
-    std::exception_ptr unreadable_member_;  // may be any queue that is not among them
+    std::shared_ptr<const Members> members_;
     bool scanned_ = false;
     std::vector<DataFile> write_ahead_logs_;
-    std::map<std::string, RaEntries> written_ahead_;  // by UID
+    std::vector<std::shared_ptr<WalScan>> scans_;  // of each of them
 };
 
 }  // namespace hot_backup

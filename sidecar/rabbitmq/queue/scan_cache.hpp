@@ -10,7 +10,7 @@
 
 namespace hot_backup {
 
-// A file has a value of one type. References stay valid until forget_deleted().
+// A file or directory has a value of one type. References stay valid until forget_deleted().
 class ScanCache {
 public:
     // The caller has to find out whether the value still holds.
@@ -37,7 +37,9 @@ public:
     }
 
     void forget_deleted(const DataDirectory& data) {
-        std::erase_if(files_, [&](const auto& file) { return !data.find(file.first); });
+        std::erase_if(files_, [&](const auto& file) {
+            return !data.find(file.first) && !data.has_directory(file.first);
+        });
     }
 
 private:
