@@ -8,10 +8,12 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <ctime>
 
 namespace hot_backup {
 namespace {
 
+constexpr std::uint64_t min_live_window = std::uint64_t{4} << 10;
 constexpr std::uint64_t live_window_size = std::uint64_t{256} << 10;
 
 [[noreturn]] void throw_unreadable(std::string_view path, int number) {
@@ -95,10 +97,33 @@ std::string_view LiveDirectory::read(const DataFile& file, std::uint64_t offset,
         window = std::next(windows_.begin(), static_cast<std::ptrdiff_t>(oldest_window_));
         oldest_window_ = (oldest_window_ + 1) % windows_.size();
         window->path = file.path;
+        window->bytes.clear();
     }
+    // The window grows while reads are sequential. In a shared file, a queue's may be far apart.
+    const bool follows = offset - window->offset <= window->bytes.size() + min_live_window;
+    const auto wanted = std::clamp<std::uint64_t>(follows ? 4 * window->bytes.size() : 0,
+                                                  min_live_window, live_window_size);
     window->offset = offset;
-    fill(*window, pinned, std::max(size, std::min(live_window_size, file.size - offset)));
+    fill(*window, pinned, std::max(size, std::min(wanted, file.size - offset)));
     return std::string_view(window->bytes).substr(0, size);
+}
+
+std::span<const FileBlock> LiveDirectory::blocks(const DataFile& file) {
+    // A file system may count whole seconds.
+    constexpr std::int64_t settled_seconds = 2;
+    auto& pinned = files_.at(file.path);
+    if (pinned.content || !message_store_number(file.path)) {
+        return {};
+    }
+    Window probe{file.path, 0, {}};
+    fill(probe, pinned, 0);
+    const auto [size, seconds, nanoseconds] = pinned.first_read.value();
+    if (seconds + settled_seconds >= std::time(nullptr)) {
+        return {};
+    }
+    pinned.block = {file.size, checksum(std::to_string(size) + ' ' + std::to_string(seconds) + ' ' +
+                                        std::to_string(nanoseconds))};
+    return {&pinned.block, 1};
 }
 
 // Compaction moves messages within the files of the message store, after which an offset from an

@@ -26,8 +26,9 @@ public:
     // Whether a subdirectory, by its relative path, is left out of listings.
     using Hidden = std::function<bool(std::string_view directory)>;
 
-    explicit LiveDirectory(Roots roots, Hidden hidden = {})
-        : roots_(std::move(roots)), hidden_(std::move(hidden)) {}
+    // `scans`, if any, outlives it, and serves successive views of one node.
+    explicit LiveDirectory(Roots roots, Hidden hidden = {}, ScanCache* scans = nullptr)
+        : roots_(std::move(roots)), hidden_(std::move(hidden)), scans_(scans) {}
 
     // A file that exists only in memory.
     void add_file(const std::string& path, const std::string& content) {
@@ -39,6 +40,9 @@ public:
     bool has_directory(std::string_view directory) const override;
     // Error failed: the message store has rewritten the file since its first read.
     std::string_view read(const DataFile& file, std::uint64_t offset, std::uint64_t size) override;
+    // Only for a file of the message store that has not changed lately: one block, by its status.
+    std::span<const FileBlock> blocks(const DataFile& file) override;
+    ScanCache* shared_scans() override { return scans_; }
 
 private:
     using Stamp = std::tuple<std::int64_t, std::int64_t, std::int64_t>;  // size, mtime
@@ -47,6 +51,7 @@ private:
         std::uint64_t size = 0;
         std::optional<std::string> content = {};  // of one that is about to be overwritten
         std::optional<Stamp> first_read = {};     // of a file of the message store
+        FileBlock block = {};
     };
     struct Window {
         std::string path;
@@ -63,6 +68,7 @@ private:
 
     Roots roots_;
     Hidden hidden_;
+    ScanCache* scans_;
     mutable std::map<std::string, File, std::less<>> files_;
     mutable std::set<std::string, std::less<>> listed_;
     std::array<Window, 4> windows_;  // a reader alternates between a few files

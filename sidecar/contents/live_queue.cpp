@@ -46,13 +46,16 @@ std::unique_ptr<QueueContents> open_live_contents(const LiveQueue& queue, LiveDi
     return open_stream(std::array<DataDirectory*, 1>{&data}, queue.directory);
 }
 
-void read_live_once(const LiveQueue& queue, const MessageView& view,
+void read_live_once(const LiveQueue& queue, const MessageView& view, ScanCache& scans,
                     const std::function<void(Message)>& consume) {
     const auto members = "quorum/" + queue.node + '/';
-    LiveDirectory data(queue.roots, [&](std::string_view directory) {
-        return directory.starts_with(members) &&
-               !(std::string(directory) + '/').starts_with(members + queue.directory + '/');
-    });
+    LiveDirectory data(
+        queue.roots,
+        [&](std::string_view directory) {
+            return directory.starts_with(members) &&
+                   !(std::string(directory) + '/').starts_with(members + queue.directory + '/');
+        },
+        &scans);
     BackupQueue messages(
         open_live_contents(queue, data),
         queue.type == QueueType::stream ? std::optional(view.stream) : std::nullopt, view.version);
@@ -60,17 +63,18 @@ void read_live_once(const LiveQueue& queue, const MessageView& view,
         throw_if_interrupted();
         consume(std::move(*message));
     }
+    scans.forget_deleted(data);
 }
 
 }  // namespace
 
-void read_live_queue(const LiveQueue& queue, const MessageView& view,
+void read_live_queue(const LiveQueue& queue, const MessageView& view, ScanCache& scans,
                      const std::function<void(Message)>& consume,
                      const std::function<void()>& restart) {
     raise_file_limit();
     for (int attempt = 1;; ++attempt) {
         try {
-            read_live_once(queue, view, consume);
+            read_live_once(queue, view, scans, consume);
             return;
         } catch (const Error& error) {
             throw_if_interrupted();
@@ -81,6 +85,7 @@ void read_live_queue(const LiveQueue& queue, const MessageView& view,
             }
         }
         std::this_thread::sleep_for(first_live_read_delay * (1 << (attempt - 1)));
+        scans = {};
         restart();
     }
 }

@@ -8,6 +8,7 @@
 #include "sidecar/contents/live_directory.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/rabbitmq/queue/scan_cache.hpp"
 #include "sidecar/rabbitmq/queue_type.hpp"
 
 namespace hot_backup {
@@ -32,8 +33,8 @@ struct MessageView {
 
 // Where the files changed in a way that the readers cannot follow, it calls `restart` and begins
 // again with the first message. Error failed: that happened every time, or the readers decline the
-// queue.
-void read_live_queue(const LiveQueue& queue, const MessageView& view,
+// queue. With the same `scans` for several queues, the files that they share are scanned once.
+void read_live_queue(const LiveQueue& queue, const MessageView& view, ScanCache& scans,
                      const std::function<void(Message)>& consume,
                      const std::function<void()>& restart);
 

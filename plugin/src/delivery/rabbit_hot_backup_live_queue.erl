@@ -21,6 +21,8 @@
 -define(ANSWER, 20000).
 %% The engine gives up a stream that is silent for a minute.
 -define(HEARTBEAT, 5000).
+%% How long the program waits for the next queue, with what it has found in the shared files.
+-define(LINGER, 3000).
 
 -spec run(request(), rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
 run(Request, HandOver) ->
@@ -106,22 +108,59 @@ describe(Node, Files, Request) ->
 %% On the node of the leader
 
 -spec read(Relay :: pid(), Description :: map()) -> ok.
+%% Hands the queue to the idle reader, or to a new one.
 read(Relay, Description) ->
-    Monitor = erlang:monitor(process, Relay),
-    Roots = [{Role, Path} || #{role := Role, path := Path} <- rabbit_hot_backup_compat:directories()],
-    case rabbit_hot_backup_program:start(["fingerprint"]) of
-        {ok, Program} ->
-            ok = complete_files(Description, Program),
-            ok = rabbit_hot_backup_program:tell(
-                   Program,
-                   Description#{node => atom_to_binary(node()),
-                                roots => maps:from_list(
-                                           [{<<"data">>, rabbit_hot_backup_compat:data_dir()}
-                                            | Roots])}),
-            follow(Program, Relay, Monitor);
-        {error, Error} ->
-            send(Relay, {error, Error})
+    _ = erlang:monitor(process, Relay),
+    Reader = case whereis(?MODULE) of
+                 undefined -> spawn(fun() -> await_queue(none) end);
+                 Idle -> Idle
+             end,
+    Monitor = erlang:monitor(process, Reader),
+    Reader ! {read, self(), Description},
+    receive
+        {Reader, accepted} -> forward(Reader, Relay);
+        {Reader, busy} -> erlang:demonitor(Monitor, [flush]), read(Relay, Description);
+        {'DOWN', Monitor, process, Reader, _} -> read(Relay, Description);
+        {'DOWN', _, process, Relay, _} -> ok
     end.
+
+-spec forward(Reader :: pid(), Relay :: pid()) -> ok.
+forward(Reader, Relay) ->
+    receive
+        {Reader, {item, _} = Item} -> send(Relay, Item), forward(Reader, Relay);
+        {Reader, Result} -> send(Relay, Result);
+        {'DOWN', _, process, Reader, Reason} -> exit(Reason);
+        {'DOWN', _, process, Relay, _} -> ok
+    end.
+
+-spec await_queue(rabbit_hot_backup_program:program() | none) -> ok.
+%% The program ends with this process. Any other message is the exit of an idle program.
+await_queue(Program) ->
+    receive
+        {read, Client, Description} ->
+            _ = whereis(?MODULE) =:= self() andalso unregister(?MODULE),
+            send(Client, accepted),
+            serve(Program, Client, Description);
+        _ -> ok
+    after ?LINGER -> ok
+    end.
+
+-spec serve(rabbit_hot_backup_program:program() | none, Client :: pid(), Description :: map()) -> ok.
+serve(none, Client, Description) ->
+    case rabbit_hot_backup_program:start(["fingerprint"]) of
+        {ok, Program} -> serve(Program, Client, Description);
+        {error, Error} -> send(Client, {error, Error})
+    end;
+serve(Program, Client, Description) ->
+    Monitor = erlang:monitor(process, Client),
+    Roots = [{Role, Path} || #{role := Role, path := Path} <- rabbit_hot_backup_compat:directories()],
+    ok = complete_files(Description, Program),
+    ok = rabbit_hot_backup_program:tell(
+           Program,
+           Description#{node => atom_to_binary(node()), stay => true,
+                        roots => maps:from_list(
+                                   [{<<"data">>, rabbit_hot_backup_compat:data_dir()} | Roots])}),
+    follow(Program, Client, Monitor).
 
 -spec complete_files(Description :: map(), rabbit_hot_backup_program:program()) -> ok.
 %% A classic queue also has transient messages in memory, and large ones in the shared stores.
@@ -141,27 +180,35 @@ complete_files(#{type := <<"classic">>, vhost := VHost64, queue := Name64}, Prog
 complete_files(_, _) ->
     ok.
 
--spec follow(rabbit_hot_backup_program:program(), Relay :: pid(), reference()) -> ok.
-%% The program ends with this process.
-follow(Program, Relay, Monitor) ->
+-spec follow(rabbit_hot_backup_program:program(), Client :: pid(), reference()) -> ok.
+follow(Program, Client, Monitor) ->
     receive
-        {'DOWN', Monitor, process, Relay, _} ->
+        {'DOWN', Monitor, process, Client, _} ->
             ok;
+        {read, Other, _} ->
+            send(Other, busy),
+            follow(Program, Client, Monitor);
         Message ->
             case rabbit_hot_backup_program:received(Message, Program) of
                 {printed, #{<<"message_type">> := <<"fingerprints">>, <<"data">> := Data}, Next} ->
-                    send(Relay, {item, #{fingerprints => Data}}),
-                    follow(Next, Relay, Monitor);
+                    send(Client, {item, #{fingerprints => Data}}),
+                    follow(Next, Client, Monitor);
                 {printed, #{<<"message_type">> := <<"restart">>}, Next} ->
-                    send(Relay, {item, #{restart => true}}),
-                    follow(Next, Relay, Monitor);
+                    send(Client, {item, #{restart => true}}),
+                    follow(Next, Client, Monitor);
+                {printed, #{<<"message_type">> := <<"complete">>}, Next} ->
+                    erlang:demonitor(Monitor, [flush]),
+                    %% Another reader may be idle already.
+                    _ = (catch register(?MODULE, self())),
+                    send(Client, done),
+                    await_queue(Next);
                 {printed, #{<<"message_type">> := <<"error">>} = Object, _} ->
-                    send(Relay, {error, rabbit_hot_backup_program:error_of(Object)});
-                {printed, _, Next} -> follow(Next, Relay, Monitor);
-                {more, Next} -> follow(Next, Relay, Monitor);
-                ignored -> follow(Program, Relay, Monitor);
-                {broken, Error} -> send(Relay, {error, Error});
-                {exited, 0} -> send(Relay, done);
-                {exited, Code} -> send(Relay, {error, rabbit_hot_backup_program:exited(Code)})
+                    send(Client, {error, rabbit_hot_backup_program:error_of(Object)});
+                {printed, _, Next} -> follow(Next, Client, Monitor);
+                {more, Next} -> follow(Next, Client, Monitor);
+                ignored -> follow(Program, Client, Monitor);
+                {broken, Error} -> send(Client, {error, Error});
+                {exited, 0} -> send(Client, done);
+                {exited, Code} -> send(Client, {error, rabbit_hot_backup_program:exited(Code)})
             end
     end.

@@ -1,5 +1,5 @@
 // `fingerprint`: what the plugin runs on the node of a queue's leader. It reads a description of
-// the queue from standard input: docs/internals/protocol.md, "Reading a live queue".
+// each queue from standard input: docs/internals/protocol.md, "Reading a live queue".
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/contents/live_queue.hpp"
@@ -8,8 +8,10 @@
 #include <iostream>
 
 namespace hot_backup {
+namespace {
 
-ExitCode fingerprint_command(Output& output) {
+// Returns whether the plugin may ask about another queue.
+bool fingerprint_next_queue(ScanCache& scans, Output& output) {
     constexpr std::size_t batch_size = 4096 * Fingerprint::encoded_size;
     Json request;
     // Names need not be UTF-8.
@@ -23,6 +25,9 @@ ExitCode fingerprint_command(Output& output) {
             break;
         }
         transient += decoded("transient");
+    }
+    if (request.is_null()) {
+        return false;
     }
     const LiveQueue queue{{decoded("vhost"), decoded("queue")},
                           AnyQueueType::from_name(request.at("type").get<std::string>()),
@@ -49,7 +54,7 @@ ExitCode fingerprint_command(Output& output) {
         batch.clear();
     };
     read_live_queue(
-        queue, {version.value_or(RabbitmqVersion{}), decoded("source_queue")},
+        queue, {version.value_or(RabbitmqVersion{}), decoded("source_queue")}, scans,
         [&](Message message) {
             const auto fingerprint = rules ? Fingerprint::of(stable_identity_of(message, *rules))
                                            : fingerprint_of(message);
@@ -63,6 +68,17 @@ ExitCode fingerprint_command(Output& output) {
             output.message({{"message_type", "restart"}});
         });
     print_batch();
+    return request.value("stay", false);
+}
+
+}  // namespace
+
+ExitCode fingerprint_command(Output& output) {
+    ScanCache scans;
+    while (fingerprint_next_queue(scans, output)) {
+        output.message({{"message_type", "complete"}});
+        output.finish();
+    }
     return exit_done;
 }
 
