@@ -1,17 +1,19 @@
 #include "sidecar/contents/backup_directory.hpp"
 
 #include "sidecar/rabbitmq/queue/transient_export.hpp"
+#include "sidecar/rabbitmq/queue/wal_scan.hpp"
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <set>
+#include <stdexcept>
 
 namespace hot_backup {
 namespace {
 
-constexpr std::uint64_t extent_cache_bytes = std::uint64_t{16} << 20;
-constexpr std::size_t extent_cache_entries = 256;
 constexpr std::uint64_t most_kept_bytes = std::uint64_t{256} << 20;
+constexpr std::uint64_t most_kept_of_first_backup = std::uint64_t{8} << 20;
 
 std::string_view first_component(std::string_view path) {
     return path.substr(0, path.find('/'));
@@ -40,159 +42,267 @@ std::uint64_t bytes_to_keep(const FileEntry& file, std::uint64_t offset, std::ui
     return size > 4 * usual_record && file.size - (offset + size) < stored_anew ? usual_record : 0;
 }
 
+using DigestSet = std::set<NodeCache::Extents::key_type>;
+
+DigestSet digests_to_keep(const FileEntry& file) {
+    DigestSet digests;
+    std::uint64_t offset = 0;
+    for (const auto& extent : file.extents) {
+        if (bytes_to_keep(file, offset, extent.size) > 0) {
+            digests.insert(extent.digest.bytes);
+        }
+        offset += extent.size;
+    }
+    return digests;
+}
+
+bool is_shared_by_queues(std::string_view path) {
+    return path.ends_with(".wal") || path.ends_with(".rdq") || path.ends_with(".sqs");
+}
+
+// "dir/0042.segment" for "dir/0041.segment". Empty if the file has no number.
+std::string next_numbered_path(std::string_view path) {
+    const auto name = path.rfind('/') + 1;
+    std::uint64_t number = 0;
+    const auto [rest, error] =
+        std::from_chars(path.data() + name, path.data() + path.size(), number);
+    if (error != std::errc()) {
+        return {};
+    }
+    const auto width = static_cast<std::size_t>(rest - path.data()) - name;
+    auto digits = std::to_string(number + 1);
+    digits.insert(0, width - std::min(width, digits.size()), '0');
+    return std::string(path).replace(name, width, digits);
+}
+
+// Whether it has only the index at the start of a Raft segment, or belongs to an index file.
+bool is_index_extent(FileExtent part) {
+    return is_in_queue_index(part.file->path,
+                             part.number == 0 ? part.extent().size - 1 : UINT64_MAX);
+}
+
 }  // namespace
 
 // A directory that the node kept outside its data directory replaces what is left of it inside.
 BackupDirectory::BackupDirectory(const Repository& repository, const std::string& backup_id,
                                  BeforeRead before_read, NodeCache* node)
-    : before_read_(std::move(before_read)), node_(node), reader_(repository, backup_id) {
+    : before_read_(std::move(before_read)),
+      node_(node),
+      table_(repository.read_manifest(backup_id).read_table(node != nullptr ? node->files
+                                                                            : FileTable())),
+      extents_(
+          {repository, backup_id}, [this](FileExtent read) { count_read(read); },
+          [this](FileExtent read) { return successor_of(read); }) {
     constexpr std::string_view data = "data/";
-    auto manifest = repository.read_manifest(backup_id);
-    std::set<std::string, std::less<>> outside;
-    while (auto entry = manifest.next_file()) {
-        if (entry->kind != "data" && entry->kind != "directory" && entry->kind != transient_kind) {
-            continue;
+    std::vector<File> outside;
+    files_.reserve(table_.files.size());
+    for (const auto* entry : table_.files) {
+        const std::string_view kind = entry->kind;
+        const std::string_view path = entry->path;
+        if (kind == "data" || kind == "directory" || kind == transient_kind ||
+            kind == wal_index_kind) {
+            const bool inside = path.starts_with(data);
+            (inside ? files_ : outside)
+                .push_back({path.substr(inside ? data.size() : 0), entry, kind == "directory"});
         }
-        const bool inside = entry->path.starts_with(data);
-        if (!inside) {
-            outside.emplace(first_component(entry->path));
-        }
-        auto path = entry->path.substr(inside ? data.size() : 0);
-        files_.insert_or_assign(std::move(path), File{std::move(*entry)});
     }
-    std::erase_if(files_, [&](const auto& file) {
-        return file.second.entry.path.starts_with(data) &&
-               outside.contains(first_component(file.first));
-    });
+    std::set<std::string_view> roots;
+    for (const auto& file : outside) {
+        roots.insert(first_component(file.path));
+    }
+    std::erase_if(files_,
+                  [&](const File& file) { return roots.contains(first_component(file.path)); });
+    const auto middle = files_.insert(files_.end(), outside.begin(), outside.end());
+    std::ranges::inplace_merge(files_, middle, {}, &File::path);
     if (node_ != nullptr) {
+        max_kept_bytes_ = node_->files.lists.empty() ? most_kept_of_first_backup : most_kept_bytes;
         forget_deleted();
+        node_->files = table_;
     }
 }
 
+// The two tables have the same entry for a file unless its list was rewritten.
 void BackupDirectory::forget_deleted() {
-    node_->scans.forget_deleted(*this);
-    NodeCache::Extents kept;
-    node_->kept_bytes = 0;
-    for (const auto& [path, file] : files_) {
-        std::uint64_t offset = 0;
-        for (const auto& extent : file.entry.extents) {
-            if (bytes_to_keep(file.entry, offset, extent.size) > 0) {
-                if (auto cached = node_->kept.extract(extent.digest.bytes)) {
-                    node_->kept_bytes += cached.mapped().size();
-                    kept.insert(std::move(cached));
-                }
+    auto current = table_.files.begin();
+    bool lost_files = false;
+    for (const auto* before : node_->files.files) {
+        while (current != table_.files.end() && *current != before &&
+               (*current)->path < before->path) {
+            ++current;
+        }
+        if (current != table_.files.end() && *current == before) {
+            ++current;
+            continue;
+        }
+        const bool remains = current != table_.files.end() && (*current)->path == before->path;
+        lost_files = lost_files || !remains;
+        const auto still_kept = remains ? digests_to_keep(**current) : DigestSet();
+        for (const auto& digest : digests_to_keep(*before)) {
+            if (const auto kept = node_->kept.find(digest);
+                kept != node_->kept.end() && !still_kept.contains(digest)) {
+                node_->kept_bytes -= kept->second.size();
+                node_->kept.erase(kept);
             }
-            offset += extent.size;
         }
     }
-    node_->kept = std::move(kept);
+    if (lost_files) {
+        node_->scans.forget_deleted(*this);
+    }
+}
+
+const BackupDirectory::File* BackupDirectory::find_file(std::string_view path) const {
+    const auto file = std::ranges::lower_bound(files_, path, {}, &File::path);
+    return file != files_.end() && file->path == path ? &*file : nullptr;
+}
+
+const BackupDirectory::File& BackupDirectory::file_of(const DataFile& file) const {
+    const auto* found = find_file(file.path);
+    return found != nullptr ? *found : throw std::out_of_range(file.path);
 }
 
 std::vector<DataFile> BackupDirectory::list(std::string_view directory) const {
     const auto prefix = std::string(directory) + '/';
     std::vector<DataFile> found;
-    for (auto file = files_.lower_bound(prefix);
-         file != files_.end() && file->first.starts_with(prefix); ++file) {
-        if (file->second.entry.kind != "directory") {
-            found.push_back({file->first, file->second.entry.size});
+    for (auto file = std::ranges::lower_bound(files_, std::string_view(prefix), {}, &File::path);
+         file != files_.end() && file->path.starts_with(prefix); ++file) {
+        if (!file->is_directory) {
+            found.push_back({std::string(file->path), file->entry->size});
         }
     }
     return found;
 }
 
 std::optional<DataFile> BackupDirectory::find(std::string_view path) const {
-    const auto file = files_.find(path);
-    if (file == files_.end() || file->second.entry.kind == "directory") {
+    const auto* file = find_file(path);
+    if (file == nullptr || file->is_directory) {
         return std::nullopt;
     }
-    return DataFile{file->first, file->second.entry.size};
+    return DataFile{std::string(path), file->entry->size};
 }
 
 bool BackupDirectory::has_directory(std::string_view directory) const {
-    const auto file = files_.find(directory);
-    return file != files_.end() && file->second.entry.kind == "directory";
+    const auto* file = find_file(directory);
+    return file != nullptr && file->is_directory;
+}
+
+// Calls `consume(number, offset, size)` for the part of each extent that the range covers.
+template <class Consume>
+void BackupDirectory::for_each_piece(const File& file, std::uint64_t offset, std::uint64_t size,
+                                     Consume consume) {
+    const auto& parts = blocks_of(file);
+    auto number = static_cast<std::size_t>(
+        std::ranges::upper_bound(parts, offset, {}, &FileBlock::end) - parts.begin());
+    for (; number < parts.size() && size > 0; ++number) {
+        const auto rest = parts[number].end - offset;
+        const auto piece = std::min(size, rest);
+        consume(number, file.entry->extents[number].size - rest, piece);
+        offset += piece;
+        size -= piece;
+    }
 }
 
 std::string_view BackupDirectory::read(const DataFile& file, std::uint64_t offset,
                                        std::uint64_t size) {
-    auto& stored = files_.at(file.path);
-    const auto& extents = stored.entry.extents;
-    const auto& parts = blocks_of(stored);
-    joined_.clear();
-    auto number = static_cast<std::size_t>(
-        std::ranges::upper_bound(parts, offset, {}, &FileBlock::end) - parts.begin());
-    for (; number < extents.size() && joined_.size() < size; ++number) {
-        const auto begin = parts[number].end - extents[number].size;
-        const auto piece = content_from(stored, number, offset + joined_.size() - begin)
-                               .substr(0, size - joined_.size());
-        if (joined_.empty() && (piece.size() == size || number + 1 == extents.size())) {
-            return piece;
-        }
-        joined_ += piece;
+    if (const auto start = offset - window_.offset; start < window_.content.size() &&
+                                                    size <= window_.content.size() - start &&
+                                                    file.path == window_.path) {
+        return window_.content.substr(start, size);
     }
-    return joined_;
+    const auto& stored = file_of(file);
+    size = std::min(size, stored.entry->size - std::min(offset, stored.entry->size));
+    std::string().swap(joined_);  // it may have held a large snapshot
+    std::string_view bytes = joined_;
+    for_each_piece(stored, offset, size, [&](auto number, auto start, auto length) {
+        bytes = read_piece(stored, number, start, length);
+        if (length < size) {
+            joined_.reserve(size);
+            bytes = joined_ += bytes;
+        }
+    });
+    return bytes;
 }
 
 std::span<const FileBlock> BackupDirectory::blocks(const DataFile& file) {
-    return blocks_of(files_.at(file.path));
+    return blocks_of(file_of(file));
 }
 
-const std::vector<FileBlock>& BackupDirectory::blocks_of(File& file) {
+const std::vector<FileBlock>& BackupDirectory::blocks_of(const File& file) {
     if (file.blocks.empty()) {
         std::uint64_t end = 0;
-        for (const auto& extent : file.entry.extents) {
+        for (const auto& extent : file.entry->extents) {
             file.blocks.push_back({end += extent.size, extent.digest});
         }
     }
     return file.blocks;
 }
 
-// Of the file's extent `number`, from `offset` in it to its end.
-std::string_view BackupDirectory::content_from(const File& file, std::size_t number,
-                                               std::uint64_t offset) {
-    const auto& extent = file.entry.extents[number];
-    const auto keep =
-        node_ != nullptr
-            ? bytes_to_keep(file.entry, file.blocks[number].end - extent.size, extent.size)
-            : 0;
-    if (keep == 0) {
-        return content_of(file, extent).substr(offset);
+std::string_view BackupDirectory::read_piece(const File& file, std::size_t number,
+                                             std::uint64_t offset, std::uint64_t size) {
+    const auto& extent = file.entry->extents[number];
+    if (const auto excerpt = excerpts_.find(extent, offset, size)) {
+        return *excerpt;
     }
-    const auto cached = node_->kept.find(extent.digest.bytes);
-    if (cached != node_->kept.end() && extent.size - offset <= cached->second.size()) {
-        return std::string_view(cached->second)
-            .substr(cached->second.size() - (extent.size - offset));
+    const auto begin = file.blocks[number].end - extent.size;
+    auto keep = node_ != nullptr ? bytes_to_keep(*file.entry, begin, extent.size) : 0;
+    if (keep > 0) {
+        if (const auto kept = node_->kept.find(extent.digest.bytes); kept != node_->kept.end()) {
+            const std::string_view tail = kept->second;
+            if (extent.size - offset <= tail.size()) {
+                return tail.substr(tail.size() - (extent.size - offset), size);
+            }
+            keep = 0;
+        }
     }
-    const auto content = content_of(file, extent);
-    if (cached == node_->kept.end() && node_->kept_bytes + keep <= most_kept_bytes) {
+    window_ = {};
+    const auto content = extents_.content_of({file.entry, number});
+    window_ = {file.path, begin, content};
+    excerpts_.fill(extent, content);
+    if (keep > 0 && node_->files.lists == table_.lists &&
+        node_->kept_bytes + keep <= max_kept_bytes_) {
         node_->kept_bytes += keep;
         node_->kept.emplace(extent.digest.bytes, content.substr(content.size() - keep));
     }
-    return content.substr(offset);
+    return content.substr(offset, size);
 }
 
-std::string_view BackupDirectory::content_of(const File& file, const Extent& extent) {
-    if (const auto cached = std::ranges::find(cache_, &extent, &CachedExtent::extent);
-        cached != cache_.end()) {
-        cache_.splice(cache_.begin(), cache_, cached);
-        return cached->content;
+// Messages continue in the file with the next number.
+FileExtent BackupDirectory::successor_of(FileExtent read) const {
+    if (is_index_extent(read)) {
+        return {};
+    }
+    if (++read.number == read.file->extents.size()) {
+        read = {table_.find(next_numbered_path(read.file->path)), 0};
+        if (read.file == nullptr || read.file->extents.empty()) {
+            return {};
+        }
+        read.number = is_index_extent(read) ? 1 : 0;
+    }
+    return read.number < read.file->extents.size() ? read : FileExtent();
+}
+
+void BackupDirectory::count_read(FileExtent read) {
+    constexpr int passes_of_one_queue = 3;  // the scan, the replay and the messages
+    const auto& extent = read.extent();
+    if (is_shared_by_queues(read.file->path) && ++times_read_[&extent] > passes_of_one_queue) {
+        reread_bytes_ += extent.size;
     }
     before_read_(extent.size);
-    const auto content = reader_.read(file.entry.path, extent);
-    std::string buffer;
-    while (!cache_.empty() && (cached_bytes_ + content.size() > extent_cache_bytes ||
-                               cache_.size() >= extent_cache_entries)) {
-        cached_bytes_ -= cache_.back().content.size();
-        // Memory of the same size is reused, which saves its page faults.
-        if (cache_.back().content.size() == content.size()) {
-            buffer = std::move(cache_.back().content);
-        }
-        cache_.pop_back();
+}
+
+bool BackupDirectory::rereads() const noexcept {
+    return reread_bytes_ >= std::uint64_t{16} << 20;
+}
+
+bool BackupDirectory::expect(const DataFile& file, std::uint64_t offset, std::uint64_t size) {
+    bool fits = true;
+    if (is_shared_by_queues(file.path)) {
+        const auto& stored = file_of(file);
+        window_ = {};
+        for_each_piece(stored, offset, size, [&](auto number, auto start, auto length) {
+            fits = excerpts_.expect(stored.entry->extents[number], start, length);
+        });
     }
-    buffer = content;
-    cached_bytes_ += content.size();
-    cache_.push_front({&extent, std::move(buffer)});
-    return cache_.front().content;
+    return fits;
 }
 
 }  // namespace hot_backup

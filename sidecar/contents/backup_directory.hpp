@@ -1,17 +1,17 @@
 // Backup directory: the files of one node of a backup, read at any offset without restoring them.
 #pragma once
 
+#include "sidecar/contents/extent_cache.hpp"
+#include "sidecar/contents/extent_excerpts.hpp"
 #include "sidecar/contents/node_cache.hpp"
 #include "sidecar/rabbitmq/queue/data_directory.hpp"
-#include "sidecar/repository/file_reader.hpp"
 
 #include <functional>
-#include <list>
 #include <map>
 
 namespace hot_backup {
 
-// Memory: the list of the files, and a cache of 16 MiB.
+// Memory: the list of the files, an ExtentCache, and ExtentExcerpts if expect() is used.
 class BackupDirectory final : public DataDirectory {
 public:
     // Called with the size of each extent before it is read. May throw.
@@ -27,29 +27,57 @@ public:
     std::string_view read(const DataFile& file, std::uint64_t offset, std::uint64_t size) override;
     std::span<const FileBlock> blocks(const DataFile& file) override;
     ScanCache* scan_cache() override { return node_ != nullptr ? &node_->scans : nullptr; }
+    ScanCache* shared_scans() override { return node_ != nullptr ? &node_->scans : &own_scans_; }
+
+    // All files of the backup, also those that are not the node's.
+    const FileTable& table() const noexcept { return table_; }
+
+    // Whether the files that queues share have been read more often than one queue needs.
+    bool rereads() const noexcept;
+    // Announces a later read; it is ignored unless queues share the file. False: there is no room.
+    bool expect(const DataFile& file, std::uint64_t offset, std::uint64_t size);
+    void forget_expected() { excerpts_ = {}; }
 
 private:
     struct File {
-        FileEntry entry;
-        std::vector<FileBlock> blocks = {};  // its extents, from the first use on
+        std::string_view path;
+        const FileEntry* entry = nullptr;
+        bool is_directory = false;
+        mutable std::vector<FileBlock> blocks = {};  // its extents, from the first use on
     };
-    struct CachedExtent {
-        const Extent* extent = nullptr;
-        std::string content;
+    // The extent that was read last.
+    struct Window {
+        std::string_view path;
+        std::uint64_t offset = 0;
+        std::string_view content;
     };
 
-    static const std::vector<FileBlock>& blocks_of(File& file);
+    static const std::vector<FileBlock>& blocks_of(const File& file);
+    const File* find_file(std::string_view path) const;
+    const File& file_of(const DataFile& file) const;
+    template <class Consume>
+    void for_each_piece(const File& file, std::uint64_t offset, std::uint64_t size,
+                        Consume consume);
     void forget_deleted();
-    std::string_view content_from(const File& file, std::size_t number, std::uint64_t offset);
-    std::string_view content_of(const File& file, const Extent& extent);
+    void count_read(FileExtent read);
+    FileExtent successor_of(FileExtent read) const;
+    std::string_view read_piece(const File& file, std::size_t number, std::uint64_t offset,
+                                std::uint64_t size);
 
     BeforeRead before_read_;
     NodeCache* node_;
-    std::map<std::string, File, std::less<>> files_;  // directories too
-    ExtentReader reader_;
-    std::list<CachedExtent> cache_;  // the last used one first
-    std::uint64_t cached_bytes_ = 0;
+    std::uint64_t max_kept_bytes_ = 0;
+    FileTable table_;
+    std::vector<File> files_;  // ordered by path; directories too
+    ExtentCache extents_;
+    Window window_;
     std::string joined_;  // of a read that spans extents
+
+    // For the files that queues share.
+    ScanCache own_scans_;
+    ExtentExcerpts excerpts_;
+    std::map<const Extent*, int> times_read_;
+    std::uint64_t reread_bytes_ = 0;
 };
 
 }  // namespace hot_backup

@@ -12,16 +12,6 @@
 namespace hot_backup {
 namespace {
 
-std::optional<std::int64_t> max_priority_of(const Queue& queue) {
-    for (const auto& argument : table_of(*queue.arguments)) {
-        if (const auto* value = argument.value->as<std::int64_t>();
-            value != nullptr && argument.name == "x-max-priority") {
-            return *value;
-        }
-    }
-    return std::nullopt;
-}
-
 constexpr std::uint64_t most_kept_entries = std::uint64_t{1} << 20;
 
 // An empty queue takes memory too.
@@ -86,16 +76,21 @@ BackupQueues::BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead 
     : backup_(backup),
       before_read_(std::move(before_read)),
       caches_(caches),
-      stored_metadata_(*backup.with_metadata().repository, backup.with_metadata().backup),
-      metadata_index_(SnapshotIndex::scan(stored_metadata_)) {}
+      metadata_(
+          *backup.with_metadata().repository, backup.with_metadata().backup,
+          open_node(backup.with_metadata()).directory.table(),
+          caches != nullptr ? &(*caches)[backup.with_metadata().summary.node].metadata : nullptr) {}
 
 std::unique_ptr<BackupQueue> BackupQueues::open(const QueueName& queue) {
     const auto& definition = definition_of(queue);
+    if (last_.first != queue) {
+        last_.second.reset();
+        plan_batch(queue);
+    }
     if (auto kept = kept_.extract(queue)) {
         kept_entries_ -= kept_entries_of(*kept.mapped());
         last_ = {queue, std::move(kept.mapped())};
-    } else if (!last_.second || last_.first != queue) {
-        last_.second.reset();
+    } else if (!last_.second) {
         last_ = {queue, open_contents(queue, definition)};
     }
     return messages_of(queue, last_.second);
@@ -232,18 +227,49 @@ Digest BackupQueues::fingerprint(const QueueName& queue, bool with_shared_store)
     return sum.digest();
 }
 
-const std::map<QueueName, BackupQueues::Definition>& BackupQueues::definitions() {
-    if (!definitions_) {
-        std::map<QueueName, Definition> all;
-        metadata().for_each(Category::queues, [&](const erlang::Term& record) {
-            const auto found = queue_of(record);
-            all.insert_or_assign(
-                QueueName{std::string(found.resource.vhost), std::string(found.resource.name)},
-                Definition{found.type, placement_of(record), max_priority_of(found)});
-        });
-        definitions_ = std::move(all);
+// Queues that share a write-ahead log or a message store may each need a little of every extent.
+// Once that shows, one pass over the extents serves this queue and as many of the following ones as
+// fit.
+void BackupQueues::plan_batch(const QueueName& first) {
+    if ((batch_ && first >= batch_->first && first <= batch_->second) ||
+        std::ranges::none_of(nodes_, [](auto& node) { return node.second.directory.rereads(); })) {
+        return;
     }
-    return *definitions_;
+    for (auto& [name, node] : nodes_) {
+        node.directory.forget_expected();
+    }
+    batch_ = {first, first};
+    for (auto queue = definitions().find(first);
+         queue != definitions().end() && expect_shared(queue->first, queue->second); ++queue) {
+        batch_->second = queue->first;
+    }
+}
+
+// False: not all of the queue's bytes in shared files fit.
+bool BackupQueues::expect_shared(const QueueName& queue, const Definition& definition) try {
+    bool fits = true;
+    const auto expect = [&](const MessageLocation& place) {
+        fits = fits && dynamic_cast<BackupDirectory&>(*place.data)
+                           .expect(*place.file, place.offset, place.size);
+    };
+    if (definition.type == QueueType::quorum) {
+        for (auto* member : members_of(definition.placement)) {
+            member->quorum_queues.for_each_written_ahead(queue.vhost, queue.name, expect);
+        }
+    } else if (definition.type == QueueType::classic) {
+        const auto contents = open_contents(queue, definition);
+        const auto counts = contents->counts();
+        for (std::uint64_t at = 0; fits && counts.in_shared_store > 0 && at < counts.messages;
+             ++at) {
+            expect(contents->locate(at));
+        }
+    }
+    return fits;
+} catch (const Error& error) {
+    if (!is_about_files(error) && error.code() != ErrorCode::not_found) {
+        throw;
+    }
+    return true;  // reported if the queue is opened
 }
 
 const BackupQueues::Definition& BackupQueues::definition_of(const QueueName& queue) {

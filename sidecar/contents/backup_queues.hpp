@@ -4,6 +4,7 @@
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/contents/absent_members.hpp"
 #include "sidecar/contents/backup_directory.hpp"
+#include "sidecar/contents/backup_metadata.hpp"
 #include "sidecar/contents/queue_lifecycle.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
@@ -60,7 +61,8 @@ public:
                  NodeCaches* caches = nullptr);
 
     // The backup's metadata, without another scan. This object outlives the result.
-    Snapshot metadata() { return {stored_metadata_, metadata_index_}; }
+    Snapshot metadata() { return metadata_.snapshot(); }
+    Digest queues_digest() { return metadata_.queues_digest(); }
 
     // Makes open() accept a minority of a queue's members, with one warning for each such queue.
     void allow_minority(MinorityWarning warn) { warn_of_minority_ = std::move(warn); }
@@ -97,11 +99,7 @@ public:
     Digest fingerprint(const QueueName& queue, bool with_shared_store);
 
 private:
-    struct Definition {
-        AnyQueueType type;
-        Placement placement;
-        std::optional<std::int64_t> max_priority;
-    };
+    using Definition = BackupMetadata::Definition;
     struct Node {
         BackupDirectory directory;
         RaSystem quorum_queues;
@@ -110,7 +108,9 @@ private:
              NodeCache* cache);
     };
 
-    const std::map<QueueName, Definition>& definitions();
+    const BackupMetadata::Definitions& definitions() { return metadata_.definitions(); }
+    void plan_batch(const QueueName& first);
+    bool expect_shared(const QueueName& queue, const Definition& definition);
     const Definition& definition_of(const QueueName& queue);
     std::unique_ptr<BackupQueue> messages_of(const QueueName& queue,
                                              std::shared_ptr<QueueContents> contents);
@@ -130,10 +130,9 @@ private:
     std::set<QueueName> read_from_minority_;
     BackupDirectory::BeforeRead before_read_;
     NodeCaches* caches_;
-    StoredSnapshot stored_metadata_;
-    SnapshotIndex metadata_index_;
-    std::optional<std::map<QueueName, Definition>> definitions_;  // from the first open() on
-    std::map<std::string, Node> nodes_;                           // those that were needed so far
+    std::map<std::string, Node> nodes_;  // those that were needed so far
+    BackupMetadata metadata_;
+    std::optional<std::pair<QueueName, QueueName>> batch_;  // its first and last queue
     std::pair<QueueName, std::shared_ptr<QueueContents>> last_;
     std::map<QueueName, std::shared_ptr<QueueContents>> kept_;
     std::uint64_t kept_entries_ = 0;

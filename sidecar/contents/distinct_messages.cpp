@@ -96,16 +96,22 @@ std::vector<std::string> DistinctMessages::warnings(const std::string& subject) 
 }
 
 std::optional<Message> DistinctMessages::visit_stored(const MessageLocation& location) {
-    const auto key = key_of(location);
-    if (key && current_ == nullptr) {
-        current_ = &stored_[location.data->scan_cache()];
-        previous_ = std::exchange(*current_, {});
-        current_->reserve(queue_->counts().messages);
+    const bool is_in_blocks = find_block(location);
+    if (is_in_blocks && current_ == nullptr) {
+        current_ = &known_[location.data->scan_cache()];
+        current_->rejected.begin_pass();
+        previous_ = std::exchange(current_->stored, {});
+        current_->stored.reserve(filter_.accepts ? previous_.size() : queue_->counts().messages);
         previous_index_ = KeyIndex();
         expected_ = 0;
     }
+    const auto range = is_in_blocks && filter_.accepts ? select_range(location) : std::nullopt;
+    if (range && current_->rejected.contains(*range)) {
+        return std::nullopt;
+    }
+    const auto key = is_in_blocks ? std::optional(key_of(location)) : std::nullopt;
     if (const auto* known = key ? find_previous(*key) : nullptr) {
-        current_->push_back(*known);
+        current_->stored.push_back(*known);
         // There may be more equal ones than ever before.
         if (known->first == none || count_equal(known->first)) {
             return std::nullopt;
@@ -117,8 +123,10 @@ std::optional<Message> DistinctMessages::visit_stored(const MessageLocation& loc
     auto message = queue_->read(position_);
     const auto [first, is_new] =
         !filter_.accepts || filter_.accepts(*message) ? identify(*message) : std::pair(none, false);
-    if (key) {
-        current_->push_back({*key, first});
+    if (range && first == none) {
+        current_->rejected.add(*range);
+    } else if (key) {
+        current_->stored.push_back({*key, first});
     }
     if (!is_new) {
         message.reset();
@@ -180,19 +188,41 @@ bool DistinctMessages::is_stream_copy(const Message& message) {
     return match != StreamCopies::Match::none;
 }
 
-// The digests of the blocks that hold the message, and where it is in them.
-std::optional<DistinctMessages::Key> DistinctMessages::key_of(const MessageLocation& location) {
+// Moves to the block in which the message begins. False: there is none.
+bool DistinctMessages::find_block(const MessageLocation& location) {
     if (location.file == nullptr) {
-        return std::nullopt;
+        return false;
     }
     if (location.file != file_) {
         file_ = location.file;
         blocks_ = location.data->blocks(*file_);
+        block_ = blocks_.size();
     }
-    auto block = std::ranges::upper_bound(blocks_, location.offset, {}, &FileBlock::end);
-    if (block == blocks_.end()) {
+    if (block_ == blocks_.size() || location.offset < block_begin_ ||
+        location.offset >= blocks_[block_].end) {
+        block_ = static_cast<std::size_t>(
+            std::ranges::upper_bound(blocks_, location.offset, {}, &FileBlock::end) -
+            blocks_.begin());
+        block_begin_ = block_ == 0 ? 0 : blocks_[block_ - 1].end;
+    }
+    return block_ < blocks_.size();
+}
+
+// Nothing if the message continues in the next block.
+std::optional<RejectedRanges::Range> DistinctMessages::select_range(
+    const MessageLocation& location) {
+    if (location.offset + location.size > blocks_[block_].end) {
         return std::nullopt;
     }
+    current_->rejected.select(blocks_[block_].digest);
+    const auto begin = location.offset - block_begin_;
+    return RejectedRanges::Range{static_cast<std::uint32_t>(begin),
+                                 static_cast<std::uint32_t>(begin + location.size)};
+}
+
+// The digests of the blocks that hold the message, and where it is in them.
+DistinctMessages::Key DistinctMessages::key_of(const MessageLocation& location) const {
+    auto block = blocks_.subspan(block_).begin();
     Key key{location.size, block->end - location.offset};
     for (; block != blocks_.end(); ++block) {
         const auto* digest = block->digest.bytes.data();

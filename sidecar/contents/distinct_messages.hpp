@@ -5,11 +5,12 @@
 // the backup with the most has. A stream's message is recognized by its offset and time, and in a
 // recreated stream by StreamCopies.
 //
-// Memory: about 50 bytes for each distinct message that is wanted, and 24 for each message that a
-// classic or quorum queue has in the last backup (60 while one is read).
+// Memory: about 50 bytes for each distinct message that is wanted, and 24 for each such message
+// that a classic or quorum queue has in the last backup (60 while one is read).
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/contents/rejected_ranges.hpp"
 #include "sidecar/contents/stream_copies.hpp"
 
 #include <deque>
@@ -72,6 +73,11 @@ private:
         Key key;                     // its location
         std::uint32_t first = none;  // in distinct_, of equal ones; none: it is not wanted
     };
+    // The messages of a node's last backup.
+    struct Known {
+        RejectedRanges rejected;
+        std::vector<Stored> stored;  // the wanted ones, and those that span blocks
+    };
     // A hash table of places in a sequence of elements that have a `key`.
     class KeyIndex {
     public:
@@ -92,7 +98,9 @@ private:
     std::optional<Message> visit_in_stream(const StreamPlace& place);
     bool is_stream_copy(const Message& message);
     std::pair<std::uint32_t, bool> identify(const Message& message);
-    std::optional<Key> key_of(const MessageLocation& location);
+    bool find_block(const MessageLocation& location);
+    std::optional<RejectedRanges::Range> select_range(const MessageLocation& location);
+    Key key_of(const MessageLocation& location) const;
     const Stored* find_previous(const Key& key);
     std::uint32_t add(const Key& identity);
     bool count_equal(std::uint32_t first);
@@ -106,7 +114,7 @@ private:
     KeyIndex identities_;              // of the first of equal ones
 
     // By node, since each backup of a cluster may be read from another member.
-    std::map<const ScanCache*, std::vector<Stored>> stored_;
+    std::map<const ScanCache*, Known> known_;
     StreamPlace newest_;  // the last offset, and the latest time, that were read of a stream
     StreamCopies stream_copies_;
     std::uint64_t copies_by_content_ = 0;
@@ -117,12 +125,14 @@ private:
     std::uint64_t next_position_ = 0;
     StreamPlace newest_before_;
     bool may_be_recreated_ = false;  // nothing of the stream has been seen yet
-    std::vector<Stored>* current_ = nullptr;
+    Known* current_ = nullptr;
     std::vector<Stored> previous_;
     std::size_t expected_ = 0;  // in previous_: behind the last one that was found
     KeyIndex previous_index_;   // made when it is first needed
     const DataFile* file_ = nullptr;
     std::span<const FileBlock> blocks_;  // of file_
+    std::size_t block_ = 0;              // in blocks_: where the current message begins
+    std::uint64_t block_begin_ = 0;
 };
 
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
 // Node cache: what one backup of a node leaves for the next, where many are read in order.
 #pragma once
 
+#include "sidecar/contents/backup_metadata.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 
 #include <map>
@@ -11,9 +12,12 @@ namespace hot_backup {
 struct NodeCache {
     using Extents = std::map<decltype(Digest::bytes), std::string>;  // contents by digest
 
+    FileTable files;
+    std::shared_ptr<BackupMetadata::Parsed> metadata;
     ScanCache scans;
     // What the next backup would read again: extents of indexes, and the ends of large extents at
-    // which a file goes on. At most 256 MiB.
+    // which a file goes on. At most 256 MiB, and 8 MiB of the first backup: most queues never
+    // change.
     Extents kept;
     std::uint64_t kept_bytes = 0;
 };

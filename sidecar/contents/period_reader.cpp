@@ -73,8 +73,11 @@ bool PeriodReader::open_next_backup() {
                 }
             });
         }
-        auto metadata = files_->metadata();
-        auto chosen = callbacks_.choose(metadata);
+        if (const auto digest = files_->queues_digest(); digest != last_choice_.first) {
+            auto metadata = files_->metadata();
+            last_choice_ = {digest, callbacks_.choose(metadata)};
+        }
+        auto chosen = last_choice_.second;
         std::erase_if(chosen,
                       [&](const QueueName& name) { return is_later && !files_->is_stream(name); });
         chosen_ = std::move(chosen);

@@ -13,7 +13,7 @@ namespace hot_backup {
 class PeriodReader final : public MessageSource {
 public:
     struct Callbacks {
-        // The queues to read of a backup.
+        // The queues to read of a backup. Not asked again while the backups define the same queues.
         std::function<std::vector<QueueName>(Snapshot& metadata)> choose;
         std::function<bool(const Message&)> accepts;  // none: all messages
         // A backup, a queue of it or some of its messages cannot be read. The error names them.
@@ -67,7 +67,8 @@ private:
     std::map<QueueName, Followed> followed_;
     std::vector<Backup> backups_;
     std::size_t next_backup_ = 0;
-    std::set<std::string> minority_warnings_;  // already reported
+    std::pair<Digest, std::vector<QueueName>> last_choice_;  // with BackupQueues::queues_digest()
+    std::set<std::string> minority_warnings_;                // already reported
 
     // Of the backup at hand.
     std::optional<BackupSet> backup_;

@@ -149,6 +149,12 @@ void Snapshot::for_each(Category category,
                   [&](const Item& item) { for_each_record(item, consume_or_skip); });
 }
 
+Digest Snapshot::digest_of(Category category) {
+    Checksum sum;
+    for_each_item(bit_of(category), [&](const Item& item) { sum.update(item.data); });
+    return sum.digest();
+}
+
 bool Snapshot::stands(const Item& item, std::uint64_t position) const {
     if (index_.last_deletions_.empty()) {
         return true;

@@ -16,6 +16,7 @@
 #pragma once
 
 #include "erlang_port/term.hpp"
+#include "sidecar/base/checksum.hpp"
 #include "sidecar/definitions/item.hpp"
 #include "sidecar/definitions/live_record_counter.hpp"
 #include "sidecar/definitions/skipped_record.hpp"
@@ -73,6 +74,8 @@ public:
     // Calls `consume` with each record of a category, in the order of the file. A record for which
     // it throws UnknownShape is skipped.
     void for_each(Category category, const std::function<void(const erlang::Term&)>& consume);
+    // Equal for two snapshots only if they have the same records of the category. Decodes none.
+    Digest digest_of(Category category);
     // By all calls so far. Whoever derives a result from the snapshot has to report them.
     const SkippedRecords& skipped() const noexcept { return skipped_; }
 

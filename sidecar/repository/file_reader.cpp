@@ -16,6 +16,14 @@ std::optional<std::string_view> FileReader::next() {
     return bytes;
 }
 
+PackReader& ExtentReader::pack_of(const Extent& extent) {
+    if (!pack_ || pack_->name() != extent.pack) {
+        pack_.reset();
+        pack_.emplace(repository_.open_pack(extent.pack.text()));
+    }
+    return *pack_;
+}
+
 std::string_view ExtentReader::read(const std::string& path, const Extent& extent) {
     if (extent.encoding && extent.encoding->codec != zstd_codec) {
         throw Error(
@@ -24,11 +32,7 @@ std::string_view ExtentReader::read(const std::string& path, const Extent& exten
             "Upgrade rabbitmq-hot-backup: this was written by a newer version.");
     }
     try {
-        if (!pack_ || pack_->name() != extent.pack) {
-            pack_.reset();
-            pack_.emplace(repository_.open_pack(extent.pack.text()));
-        }
-        return pack_->read_content(extent);
+        return pack_of(extent).read_content(extent);
     } catch (const Error& error) {
         const bool gone =
             error.code() == ErrorCode::damaged || error.code() == ErrorCode::not_found;

@@ -15,8 +15,12 @@ public:
     // The content of an extent of the file `path`, valid until the next call. Errors as of
     // FileReader::next().
     std::string_view read(const std::string& path, const Extent& extent);
+    // Its stored bytes, checked. Errors as of PackReader.
+    std::string_view read_stored(const Extent& extent) { return pack_of(extent).read(extent); }
 
 private:
+    PackReader& pack_of(const Extent& extent);
+
     const Repository& repository_;
     std::string backup_id_;
     std::optional<PackReader> pack_;

@@ -19,6 +19,11 @@ public:
     // The repository outlives it. Error not_found when there is no such backup or it has no
     // metadata.
     StoredSnapshot(const Repository& repository, const std::string& backup_id);
+    // Saves the search through the file lists.
+    StoredSnapshot(const Repository& repository, const std::string& backup_id,
+                   const FileTable& files);
+
+    const FileEntry& entry() const noexcept { return entry_; }
 
     void rewind() override;
     std::optional<std::string_view> next() override;

@@ -1,178 +1,176 @@
-// Measures the queue readers beside --boot, in one run: a node has a million messages of 1 KiB in
-// each of a classic queue, a quorum queue and a stream, and a queue of 100 of each type.
+// Measures the commands that read a backup, on two nodes: one with a million JSON messages of 1 KiB
+// in each of a classic queue, a quorum queue and a stream, and one with many quorum queues.
 //
 // Exits with status 1 when a goal is missed.
-#include "tests/bench/load.hpp"
+#include "sidecar/base/big_endian.hpp"
+#include "sidecar/base/text.hpp"
+#include "tests/bench/publisher.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
-#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
 
 #include <CLI/CLI.hpp>
 
 #include <cstdio>
-#include <filesystem>
 #include <functional>
 #include <limits>
-#include <string>
-#include <vector>
 
 namespace readers_bench {
 
 namespace {
 
+using Words = std::vector<std::string>;
+
 struct Options {
     std::size_t messages = 1'000'000;
+    std::size_t queues = 300;
     int rounds = 5;
-    int boot_rounds = 1;
-    std::filesystem::path repository;
+    std::string beside;
 };
 
 constexpr std::size_t body_size = 1024;
-constexpr std::size_t small_queue = 100;
 constexpr double no_goal = std::numeric_limits<double>::infinity();
 
-struct Cost {
-    double seconds = no_goal;
-    double megabytes_read = no_goal;
-    double peak_megabytes = 150;
-};
-
-struct Task {
-    std::string title;
-    std::vector<std::string> arguments;
-    Cost goal;
-    std::function<void()> clean_up = [] {};
-    // Takes minutes, so such a task runs once, and not with --boot.
-    std::function<void()> prepare = {};
-};
-
-// The kernel adds what a child has read to the counter of the shell that waits for it.
-Cost run_once(const std::vector<std::string>& arguments, const harness::Broker& target) {
-    std::vector<std::string> shell{"-c",
-                                   R"("$@" > /dev/null && sed -n 's/^rchar: //p' /proc/$$/io)",
-                                   "sh", harness::cli_path()};
-    shell.insert(shell.end(), arguments.begin(), arguments.end());
-    const auto result = harness::run("sh", shell, target.client_options(), std::chrono::hours(1));
-    bench::check(result, arguments.front());
-    return {result.wall.count(), std::stod(result.output) / 1e6,
-            static_cast<double>(result.peak_rss_kib) * 1024 / 1e6};
-}
-
-Cost measure(const Task& task, const std::vector<std::string>& arguments, int rounds,
-             const harness::Broker& target) {
-    std::vector<double> seconds;
-    std::vector<double> read;
-    std::vector<double> peak;
-    if (task.prepare) {
-        task.prepare();
-        rounds = 1;
+std::string order(std::size_t number, std::mt19937_64& random) {
+    constexpr std::array items{"lamp", "chair", "table", "garden hose", "notebook", "kettle", "cable", "winter coat"};
+    auto text = R"({"order":)" + std::to_string(number) + R"(,"lines":[)";
+    while (text.size() < body_size) {
+        text += R"({"id":")" + hot_backup::to_hex(hot_backup::to_big_endian(random(), 8)) +
+                R"(","item":")" + items.at(random() % items.size()) + R"(","count":)" +
+                std::to_string(random() % 9) + R"(,"price":)" + std::to_string(random() % 90'000) + "},";
     }
-    for (int round = 0; round < rounds; ++round) {
-        const auto cost = run_once(arguments, target);
-        task.clean_up();
-        seconds.push_back(cost.seconds);
-        read.push_back(cost.megabytes_read);
-        peak.push_back(cost.peak_megabytes);
-    }
-    return {bench::median(seconds), bench::median(read), bench::median(peak)};
+    return text.substr(0, body_size);
 }
 
-void print(const std::string& title, const Cost& cost, const char* verdict) {
-    std::printf("%-40s %8.2f s %8.1f MB read %6.0f MB of memory  %s\n", title.c_str(), cost.seconds,
-                cost.megabytes_read, cost.peak_megabytes, verdict);
-    std::fflush(stdout);
-}
+class Node {
+public:
+    explicit Node(const Options& options) : options_(options) {}
 
-void make_backup(const Options& options, const std::filesystem::path& repository) {
-    harness::Broker source;
-    for (const std::string type : {"classic", "quorum", "stream"}) {
-        std::printf("Filling the queues of type %s ...\n", type.c_str());
-        std::fflush(stdout);
-        bench::fill(source, "large." + type, type, options.messages, body_size);
-        bench::fill(source, "small." + type, type, small_queue, body_size);
-    }
-    bench::check(harness::run_cli(harness::create_arguments(source, repository),
-                                  source.client_options(), std::chrono::hours(1)),
-                 "the backup");
-}
+    const harness::Broker& broker() const noexcept { return broker_; }
+    bool met_goals() const noexcept { return met_goals_; }
 
-// The queue is complete but for its first ten messages.
-Task missing_task(const std::string& type, const harness::Broker& target,
-                  const std::filesystem::path& repository) {
-    const std::string large = "large." + type;
-    const std::vector<std::string> restore{"restore",     "latest",  "--into",
-                                           target.node(), "--queue", "//" + large};
-    Task task{"--missing, 10 of " + large, restore, {.seconds = 10}};
-    task.arguments.emplace_back("--missing");
-    task.prepare = [&target, restore, repository] {
-        auto all_but_ten = restore;
-        all_but_ten.insert(all_but_ten.end(),
-                           {"--message", "11-4000000000", "--repository", repository});
-        run_once(all_but_ten, target);
-    };
-    task.clean_up = [&target, large] {
-        harness::AmqpClient(target.amqp_port()).delete_queue(large);
-    };
-    return task;
-}
-
-std::vector<Task> tasks_for(const std::string& type, const harness::Broker& target,
-                            const std::filesystem::path& repository) {
-    const std::string small = "small." + type;
-    return {
-        {"first message of " + small,
-         {"messages", "latest", "--queue", "//" + small, "--count", "1"},
-         {.seconds = 0.2, .megabytes_read = 20}},
-        {"restore --into of " + small,
-         {"restore", "latest", "--into", target.node(), "--queue", "//" + small},
-         {.seconds = 1},
-         [&target, small] { harness::AmqpClient(target.amqp_port()).delete_queue(small); }},
-        {"--grep through large." + type,
-         {"messages", "latest", "--queue", "//large." + type, "--grep", "in no message"},
-         {.seconds = 5}},
-        missing_task(type, target, repository),
-    };
-}
-
-int run(const Options& options) {
-    const harness::Broker target;
-    const auto repository = options.repository.empty() ? target.repository() : options.repository;
-    if (!std::filesystem::exists(repository)) {
-        make_backup(options, repository);
-    }
-    bool all_met = true;
-    for (const std::string type : {"classic", "quorum", "stream"}) {
-        for (const auto& task : tasks_for(type, target, repository)) {
-            auto arguments = task.arguments;
-            arguments.insert(arguments.end(), {"--repository", repository});
-            const auto cost = measure(task, arguments, options.rounds, target);
-            const bool met = cost.seconds <= task.goal.seconds &&
-                             cost.megabytes_read <= task.goal.megabytes_read &&
-                             cost.peak_megabytes <= task.goal.peak_megabytes;
-            print(task.title, cost, met ? "met" : "MISSED");
-            all_met = all_met && met;
-            // A boot costs the same for each type.
-            if (type == "quorum" && options.boot_rounds > 0 && !task.prepare) {
-                arguments.emplace_back("--boot");
-                print("  with --boot", measure(task, arguments, options.boot_rounds, target), "");
-            }
+    // The queues take turns, as they do in production.
+    void fill(const Words& queues, const std::string& type, std::size_t messages) {
+        harness::AmqpClient client(broker_.amqp_port());
+        for (const auto& queue : queues) {
+            client.declare_queue(queue, {.arguments = {{"x-queue-type", {type}}}});
         }
+        bench::Publisher publisher(broker_.amqp_port(), body_size);
+        for (std::size_t number = 0; number < messages * queues.size(); ++number) {
+            while (publisher.is_full()) {
+                publisher.take_confirms(std::chrono::milliseconds(100));
+            }
+            publisher.set_body(order(number, random_));
+            publisher.send("", queues[number % queues.size()]);
+        }
+        publisher.wait();
     }
-    return all_met ? 0 : 1;
+
+    // Runs a shell command, in which $H is the program, $N the node and $R the repository. The kernel
+    // adds what a child has read to the counter of the shell that waits for it.
+    harness::Result run(const std::string& line, const std::string& program = harness::cli_path()) const {
+        auto result = harness::run("sh",
+            {"-c", "H=$1 N=$2 R=$3; { " + line + "; } > /dev/null && sed -n 's/^rchar: //p' /proc/$$/io", "sh",
+             program, broker_.node(), broker_.repository()},
+            broker_.client_options(), std::chrono::hours(1));
+        bench::check(result, line);
+        return result;
+    }
+
+    // Returns the median time.
+    double measure(const std::string& line, double goal, const std::function<void()>& prepare = [] {}) {
+        std::vector<double> seconds;
+        std::vector<double> beside;
+        harness::Result last;
+        for (int round = 0; round < options_.rounds; ++round) {
+            // A slow command of the other program runs once.
+            if (!options_.beside.empty() && line.starts_with("$H") && (beside.empty() || goal == no_goal)) {
+                prepare();
+                beside.push_back(run(line, options_.beside).wall.count());
+            }
+            prepare();
+            last = run(line);
+            seconds.push_back(last.wall.count());
+        }
+        const auto time = bench::median(seconds);
+        met_goals_ = met_goals_ && time <= goal;
+        std::printf("%6.2f s (beside %6.2f) %7.1f MB read %4.0f MB of memory %-6s %s\n", time,
+                    beside.empty() ? 0 : bench::median(beside), std::stod(last.output) / 1e6,
+                    static_cast<double>(last.peak_rss_kib) * 1024 / 1e6, time <= goal ? "" : "MISSED", line.c_str());
+        std::fflush(stdout);
+        return time;
+    }
+
+    void measure_backup() {
+        measure("$H create -n $N -r $R.full --new-repository", no_goal, [this] { run("rm -rf $R.full; sync"); });
+        run("$H create -n $N -r $R && $H create -n $N -r $R");
+    }
+
+private:
+    const Options& options_;
+    harness::Broker broker_;
+    std::mt19937_64 random_{std::random_device()()};
+    bool met_goals_ = true;
+};
+
+bool measure_long_queues(const Options& options) {
+    Node node(options);
+    const Words types{"classic", "quorum", "stream"};
+    for (const auto& type : types) {
+        node.fill({type}, type, options.messages);
+        node.fill({"small." + type}, type, 100);
+    }
+    node.measure_backup();
+    node.run("tar -c -C " + node.broker().data_directory().string() + " . | zstd -1 -T0 > $R.zst");
+    const std::string text = R"('"order":777,')";
+    const auto pipeline = node.measure("zstd -dc $R.zst | LC_ALL=C grep -acF " + text + " | cat", no_goal);
+    node.measure("$H search -r $R " + text, pipeline);
+    node.measure("$H verify latest -r $R", 2.2);
+    for (const auto& type : types) {
+        const auto messages = "$H messages latest -r $R --queue " + type;
+        node.measure("$H messages latest -r $R --count 1 --queue small." + type, 0.1);
+        node.measure(messages + (" --grep " + text), 1.5);
+        node.measure(messages, 5);
+        node.measure("$H restore latest -r $R --into $N --missing --queue " + type, 5, [&] {
+            harness::AmqpClient client(node.broker().amqp_port());
+            for (int taken = 0; taken < 10 && type != "stream"; ++taken) {
+                client.get(type);
+            }
+        });
+    }
+    return node.met_goals();
+}
+
+bool measure_many_queues(const Options& options, std::size_t count) {
+    std::printf("%zu quorum queues with 500 messages each\n", count);
+    Node node(options);
+    Words queues;
+    while (queues.size() < count) {
+        queues.push_back("q" + std::to_string(queues.size()));
+    }
+    node.fill(queues, "quorum", 500);
+    node.measure_backup();
+    node.measure("$H search -r $R absent", 4);
+    node.measure("$H restore latest -r $R --into $N --all --missing", 4);
+    return node.met_goals();
 }
 
 }  // namespace
 
 int command(int argc, char** argv) {
     Options options;
-    CLI::App app("Measures the queue readers beside --boot");
-    app.add_option("--messages", options.messages, "In each large queue")->capture_default_str();
+    CLI::App app("Measures the commands that read a backup");
+    app.add_option("--messages", options.messages, "In each long queue; 0: skip them")->capture_default_str();
+    app.add_option("--queues", options.queues, "Also measures a tenth of them; 0: neither")->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
-    app.add_option("--boot-rounds", options.boot_rounds)->capture_default_str();
-    app.add_option("--repository", options.repository, "Keep the backup there, and reuse it");
+    app.add_option("--beside", options.beside, "Another program to run on the long queues");
     CLI11_PARSE(app, argc, argv);
-    return run(options);
+    bool met = options.messages == 0 || measure_long_queues(options);
+    options.beside.clear();
+    for (const auto count : {options.queues / 10, options.queues}) {
+        met = (count == 0 || measure_many_queues(options, count)) && met;
+    }
+    return met ? 0 : 1;
 }
 
 }  // namespace readers_bench

@@ -23,6 +23,7 @@ add_hot_backup_test(transfer.parts
         queue_audit_test.cpp
         queue_lifecycle_test.cpp
         queue_pages_test.cpp
+        read_ahead_test.cpp
         selection_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
     LIBRARIES hot_backup_transfer)
@@ -41,6 +42,10 @@ add_hot_backup_test(transfer.command
     LABEL integration
     TIMEOUT 600
     SOURCES command_test.cpp filter_test.cpp harm_test.cpp identity_test.cpp missing_test.cpp period_test.cpp
+    LIBRARIES transfer_support)
+add_hot_backup_test(transfer.many_queues
+    LABEL integration
+    SOURCES many_queues_test.cpp
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.model
     LABEL integration

@@ -366,14 +366,17 @@ std::vector<PackUse> ManifestReader::uses() {
     return uses_of(bytes);
 }
 
-std::optional<ListedFile> ManifestReader::read_file() {
-    if (has_lists_ && !reader_) {
-        const Path packs = path().parent_path().parent_path() / "packs";
-        reader_.emplace(
-            [file_system = file_system_, packs](const std::string& name) {
+FileListsReader ManifestReader::open_lists(std::vector<FileList> lists) const {
+    const Path packs = path().parent_path().parent_path() / "packs";
+    return {[file_system = file_system_, packs](const std::string& name) {
                 return PackReader(*file_system, packs / (name + ".pack"), name);
             },
-            lists_, backup_id_);
+            std::move(lists), backup_id_};
+}
+
+std::optional<ListedFile> ManifestReader::read_file() {
+    if (has_lists_ && !reader_) {
+        reader_ = open_lists(lists_);
     }
     if (has_lists_) {
         return reader_->next();
@@ -389,10 +392,7 @@ std::optional<ListedFile> ManifestReader::next_listed() {
     try {
         auto file = read_file();
         if (!file) {
-            if (files_ != summary_.files || bytes_ != summary_.bytes ||
-                stored_bytes_ != summary_.stored_bytes) {
-                throw BadField("its files do not add up to its summary");
-            }
+            check_totals();
             return std::nullopt;
         }
         const FileEntry& entry = file->entry;
@@ -400,12 +400,33 @@ std::optional<ListedFile> ManifestReader::next_listed() {
             throw BadField("\"" + entry.path + "\" is out of order");
         }
         last_path_ = entry.path;
-        files_ += file->gone ? 0U : 1U;
-        bytes_ += entry.size;
-        for (const Extent& extent : entry.extents) {
-            stored_bytes_ += extent.stored_size();
+        if (!file->gone) {
+            add_to_totals(entry);
         }
         return file;
+    } catch (...) {
+        rethrow_list_error();
+    }
+}
+
+void ManifestReader::add_to_totals(const FileEntry& entry) {
+    ++files_;
+    bytes_ += entry.size;
+    for (const Extent& extent : entry.extents) {
+        stored_bytes_ += extent.stored_size();
+    }
+}
+
+void ManifestReader::check_totals() const {
+    if (files_ != summary_.files || bytes_ != summary_.bytes ||
+        stored_bytes_ != summary_.stored_bytes) {
+        throw BadField("its files do not add up to its summary");
+    }
+}
+
+void ManifestReader::rethrow_list_error() const {
+    try {
+        throw;
     } catch (const BadField& bad) {
         throw text_.damaged(bad.what());
     } catch (const Error& error) {

@@ -13,6 +13,7 @@
 #include "sidecar/repository/format/log_event.hpp"
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -157,6 +158,19 @@ Digest write_manifest(OpenFile& file, std::string_view backup_id, const Summary&
 std::vector<PackUse> read_uses(FileSystem& file_system, const Path& path,
                                const std::string& backup_id);
 
+// All files of a backup, in memory. The tables of successive backups share their common lists.
+struct FileTable {
+    struct List {
+        FileList stored;
+        std::deque<ListedFile> lines;
+    };
+    std::vector<std::shared_ptr<const List>> lists;
+    std::vector<const FileEntry*> files;  // in `lists`, ordered by path
+
+    // Null if there is none.
+    const FileEntry* find(std::string_view path) const;
+};
+
 class ManifestReader {
 public:
     // Checks the seal and reads the summary. Error not_found: no such manifest; damaged: it is not
@@ -182,6 +196,8 @@ public:
     std::optional<FileEntry> next_file();
     // The same with those that lists say to be gone.
     std::optional<ListedFile> next_listed();
+    // Instead of next_file(), with the same errors. Parses only the lists that `earlier` lacks.
+    FileTable read_table(const FileTable& earlier = {});
     // As FileListsReader::damage(), for what was read so far.
     std::string damaged_list() const { return reader_ ? reader_->damage() : std::string(); }
 
@@ -189,7 +205,12 @@ private:
     // Throws BadField when there is none.
     std::string next_line(const char* what);
     void read_lists();
+    FileListsReader open_lists(std::vector<FileList> lists) const;
     std::optional<ListedFile> read_file();
+    void add_to_totals(const FileEntry& entry);
+    void check_totals() const;
+    // Called in a handler: throws what the failure to read a file list means to the caller.
+    [[noreturn]] void rethrow_list_error() const;
 
     FileSystem* file_system_;
     ChecksummedTextReader text_;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace hot_backup {
 namespace {
@@ -27,7 +28,12 @@ public:
     void look_at(const std::string& id, bool only_streams) {
         try {
             const auto backup = find_backup_set(repositories_, id);
-            BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
+            BackupQueues files(
+                backup, [](std::uint64_t) { throw_if_interrupted(); }, &caches_);
+            if (const auto digest = files.queues_digest();
+                std::exchange(last_queues_, digest) == digest) {
+                return;
+            }
             auto metadata = files.metadata();
             auto chosen = selection_.choose(metadata);
             std::erase_if(chosen, [&](const QueueName& name) {
@@ -76,6 +82,8 @@ private:
     const std::vector<Repository>& repositories_;
     PeriodSelection selection_;
     const Exclusion& exclusion_;
+    NodeCaches caches_;
+    Digest last_queues_;
     std::set<QueueName> queues_;
     std::vector<QueueName> best_;
     std::string best_id_;
@@ -172,10 +180,12 @@ std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const 
 }
 
 bool PeriodSource::had_other_type(const QueueName& stream, const Poll& poll) const {
+    NodeCaches caches;
     return std::ranges::any_of(options_.period.backups, [&](const std::string& id) {
         try {
             const auto backup = find_backup_set(repositories_, id);
-            BackupQueues files(backup, [&](std::uint64_t) { poll(); });
+            BackupQueues files(
+                backup, [&](std::uint64_t) { poll(); }, &caches);
             return files.has_queue(stream) && !files.is_stream(stream);
         } catch (const Error& error) {
             if (error.code() == ErrorCode::interrupted) {

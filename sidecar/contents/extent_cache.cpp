@@ -1,0 +1,100 @@
+#include "sidecar/contents/extent_cache.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace hot_backup {
+
+std::string_view ExtentCache::content_of(FileExtent wanted) {
+    const auto cached = std::ranges::find(cached_, wanted, &Cached::source);
+    if (cached != cached_.end()) {
+        cached_.splice(cached_.begin(), cached_, cached);
+    } else {
+        auto buffer = make_room(wanted.extent().size);
+        if (auto content = take_read_ahead(wanted)) {
+            decompressor_.recycle(std::exchange(buffer, std::move(*content)));
+        } else {
+            before_read_(wanted);
+            buffer = reader_.read(wanted.file->path, wanted.extent());
+        }
+        cached_bytes_ += buffer.size();
+        cached_.push_front({wanted, std::move(buffer)});
+    }
+    if (cached == cached_.end() || wanted == expected_) {
+        follow(wanted);
+    }
+    return cached_.front().content;
+}
+
+std::optional<std::string> ExtentCache::take_read_ahead(FileExtent wanted) {
+    std::optional<std::string> content;
+    for (; std::ranges::find(ahead_, wanted) != ahead_.end(); ahead_.pop_front()) {
+        content = decompressor_.pop();
+    }
+    return content;
+}
+
+// An extent without a successor, such as an index, does not interrupt a run.
+void ExtentCache::follow(FileExtent wanted) {
+    const auto successor = successor_(wanted);
+    if (successor.file == nullptr && wanted != expected_) {
+        return;
+    }
+    if (std::exchange(expected_, successor) == wanted) {
+        run_bytes_ += wanted.extent().size;
+    } else {
+        run_bytes_ = ahead_end_ = 0;
+    }
+    constexpr std::uint64_t min_run = std::uint64_t{4} << 20;
+    if (run_bytes_ > min_run) {
+        read_ahead();
+    }
+}
+
+// At most as much as the run has read, which bounds the waste if it ends.
+void ExtentCache::read_ahead() {
+    constexpr std::uint64_t max_lead = std::uint64_t{64} << 20;
+    if (ahead_end_ <= run_bytes_) {
+        for (; !ahead_.empty(); ahead_.pop_front()) {
+            decompressor_.pop();
+        }
+        next_ahead_ = expected_;
+        ahead_end_ = run_bytes_;
+    }
+    while (next_ahead_.file != nullptr && !decompressor_.is_full() &&
+           ahead_end_ - run_bytes_ < std::min(run_bytes_, max_lead)) {
+        const auto next = std::exchange(next_ahead_, successor_(next_ahead_));
+        ahead_end_ += next.extent().size;
+        if (!decompressor_.accepts(next.extent())) {
+            continue;
+        }
+        before_read_(next);
+        try {
+            decompressor_.push(next.extent(), reader_.read_stored(next.extent()));
+            ahead_.push_back(next);
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
+            }
+            next_ahead_ = {};  // reported if the extent is needed
+        }
+    }
+}
+
+// Returns an evicted buffer of the same size, if there is one: reusing it saves page faults.
+std::string ExtentCache::make_room(std::uint64_t size) {
+    constexpr std::uint64_t max_bytes = std::uint64_t{16} << 20;
+    constexpr std::size_t max_entries = 256;
+    std::string buffer;
+    while (!cached_.empty() &&
+           (cached_bytes_ + size > max_bytes || cached_.size() >= max_entries)) {
+        cached_bytes_ -= cached_.back().content.size();
+        if (cached_.back().content.size() == size) {
+            buffer = std::move(cached_.back().content);
+        }
+        cached_.pop_back();
+    }
+    return buffer;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,64 @@
+// Extent cache: the extents of a backup that were read last. While reads are sequential, it
+// decompresses the following extents on the spare cores.
+#pragma once
+
+#include "sidecar/repository/file_reader.hpp"
+#include "sidecar/repository/format/decompressor.hpp"
+
+#include <functional>
+#include <list>
+
+namespace hot_backup {
+
+// One extent of a file, which outlives it.
+struct FileExtent {
+    const FileEntry* file = nullptr;  // null: none
+    std::size_t number = 0;
+
+    const Extent& extent() const { return file->extents[number]; }
+    bool operator==(const FileExtent&) const = default;
+};
+
+// Memory: 16 MiB, and a Decompressor.
+class ExtentCache {
+public:
+    // Called before each extent is read from the repository. May throw.
+    using BeforeRead = std::function<void(FileExtent)>;
+    // The extent that a sequential reader needs after this one, if any.
+    using Successor = std::function<FileExtent(FileExtent)>;
+
+    ExtentCache(ExtentReader reader, BeforeRead before_read, Successor successor)
+        : reader_(std::move(reader)),
+          before_read_(std::move(before_read)),
+          successor_(std::move(successor)) {}
+
+    // Valid until the next call. Errors as of ExtentReader, but only about this extent.
+    std::string_view content_of(FileExtent wanted);
+
+private:
+    struct Cached {
+        FileExtent source;
+        std::string content;
+    };
+
+    std::optional<std::string> take_read_ahead(FileExtent wanted);
+    void follow(FileExtent wanted);
+    void read_ahead();
+    std::string make_room(std::uint64_t size);
+
+    ExtentReader reader_;
+    BeforeRead before_read_;
+    Successor successor_;
+    std::list<Cached> cached_;  // the last used one first
+    std::uint64_t cached_bytes_ = 0;
+
+    // The current run of sequential reads.
+    FileExtent expected_;
+    std::uint64_t run_bytes_ = 0;
+    FileExtent next_ahead_;
+    std::uint64_t ahead_end_ = 0;   // as run_bytes_, at next_ahead_
+    std::deque<FileExtent> ahead_;  // in the decompressor
+    Decompressor decompressor_;
+};
+
+}  // namespace hot_backup
