@@ -114,6 +114,10 @@ if(HOT_BACKUP_STATIC)
     foreach(target hot_backup_object_storage hot_backup_salvage hot_backup_backup hot_backup_transfer)
         target_compile_options(${target} PRIVATE -Os $<$<BOOL:${has_stringop_strategy}>:-mstringop-strategy=libcall>)
     endforeach()
+    # In a large unit, GCC's budget for inlining runs out before it reaches the code for each message.
+    foreach(target erlang_port hot_backup_rabbitmq)
+        target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=early-inlining-insns=24>)
+    endforeach()
     # The CLI only parses and prints, and -Og compiles in two thirds of the time.
     target_compile_options(hot_backup_cli PRIVATE -Og)
     target_link_options(rabbitmq-hot-backup PRIVATE LINKER:--gc-sections)

@@ -52,11 +52,34 @@ std::optional<Message> BackupQueue::read(std::uint64_t position) {
         return std::nullopt;
     }
     const auto stored = contents_->read(position);
-    auto message = stream_ ? message_of_record(stored.bytes, *stream_, version_)
-                           : message_of_term(stored.bytes, version_);
+    auto message = decode(stored.bytes);
     message.state = stored.state;
     message.in_stream = stored.in_stream;
     return message;
+}
+
+Message BackupQueue::decode(std::string_view stored) const {
+    return stream_ ? message_of_record(stored, *stream_, version_)
+                   : message_of_term(stored, version_);
+}
+
+bool BackupQueue::rules_out(std::uint64_t position, const MakeMessageTest& make_test) {
+    if (!screen_) {
+        screen_ = std::make_unique<MessageScreen>(
+            *contents_, [this](std::string_view stored) { return decode(stored); }, make_test);
+    }
+    return screen_->rules_out(position);
+}
+
+// Only so many that the caller can poll in between.
+std::uint64_t BackupQueue::skip_rejected(const MakeMessageTest& make_test) {
+    constexpr std::uint64_t max_skipped = 1024;
+    const auto first = position_;
+    while (position_ < std::min(counts_.messages, first + max_skipped) &&
+           rules_out(position_, make_test)) {
+        ++position_;
+    }
+    return position_ - first;
 }
 
 std::uint64_t BackupQueue::skip(std::uint64_t count) {

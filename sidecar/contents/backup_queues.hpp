@@ -5,6 +5,7 @@
 #include "sidecar/contents/absent_members.hpp"
 #include "sidecar/contents/backup_directory.hpp"
 #include "sidecar/contents/backup_metadata.hpp"
+#include "sidecar/contents/message_screen.hpp"
 #include "sidecar/contents/queue_lifecycle.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
@@ -44,13 +45,19 @@ public:
 
     std::optional<Message> next() override { return read(position_++); }
     std::uint64_t skip(std::uint64_t count) override;
+    std::uint64_t skip_rejected(const MakeMessageTest& make_test) override;
+    // As in MessageScreen. The test is the same in each call.
+    bool rules_out(std::uint64_t position, const MakeMessageTest& make_test);
 
 private:
+    Message decode(std::string_view stored) const;
+
     std::shared_ptr<QueueContents> contents_;
     QueueCounts counts_;
     std::optional<std::string> stream_;
     RabbitmqVersion version_;
     std::uint64_t position_ = 0;
+    std::unique_ptr<MessageScreen> screen_;
 };
 
 class BackupQueues {

@@ -120,9 +120,8 @@ std::optional<Message> DistinctMessages::visit_stored(const MessageLocation& loc
         identify(*message);
         return message;
     }
-    auto message = queue_->read(position_);
-    const auto [first, is_new] =
-        !filter_.accepts || filter_.accepts(*message) ? identify(*message) : std::pair(none, false);
+    auto message = read_if_wanted();
+    const auto [first, is_new] = message ? identify(*message) : std::pair(none, false);
     if (range && first == none) {
         current_->rejected.add(*range);
     } else if (key) {
@@ -169,13 +168,23 @@ std::optional<Message> DistinctMessages::visit_in_stream(const StreamPlace& plac
     if (is_first && place.offset <= newest_before_.offset) {
         stream_copies_.recreate(filter_.poll);
     }
-    auto message = queue_->read(position_);
+    auto message = read_if_wanted();
     newest_ = {place.offset, std::max(newest_.time, place.time)};
-    if ((filter_.accepts && !filter_.accepts(*message)) ||
-        (filter_.skips_stream_copies && is_stream_copy(*message))) {
+    if (!message || (filter_.skips_stream_copies && is_stream_copy(*message))) {
         return std::nullopt;
     }
     add(identity);
+    return message;
+}
+
+std::optional<Message> DistinctMessages::read_if_wanted() {
+    if (filter_.make_test && queue_->rules_out(position_, filter_.make_test)) {
+        return std::nullopt;
+    }
+    auto message = queue_->read(position_);
+    if (filter_.accepts && !filter_.accepts(*message)) {
+        message.reset();
+    }
     return message;
 }
 

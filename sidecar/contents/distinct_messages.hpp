@@ -20,7 +20,8 @@
 namespace hot_backup {
 
 struct MessageFilter {
-    std::function<bool(const Message&)> accepts = {};  // none: all
+    MakeMessageTest make_test = {};  // none: all
+    MessageTest accepts = make_test ? make_test() : MessageTest();
     // Of a stream's messages, in milliseconds since 1970; both included.
     std::uint64_t earliest = 0;
     std::uint64_t latest = std::numeric_limits<std::uint64_t>::max();
@@ -96,6 +97,7 @@ private:
 
     std::optional<Message> visit_stored(const MessageLocation& location);
     std::optional<Message> visit_in_stream(const StreamPlace& place);
+    std::optional<Message> read_if_wanted();
     bool is_stream_copy(const Message& message);
     std::pair<std::uint32_t, bool> identify(const Message& message);
     bool find_block(const MessageLocation& location);

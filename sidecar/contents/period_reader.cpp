@@ -21,7 +21,7 @@ PeriodReader::PeriodReader(const std::vector<Repository>& repositories, Period p
     : repositories_(repositories),
       period_(std::move(period)),
       callbacks_(std::move(callbacks)),
-      filter_{.accepts = callbacks_.accepts,
+      filter_{.make_test = callbacks_.make_test,
               .key = std::move(key),
               .skips_stream_copies = callbacks_.warning != nullptr,
               .poll = [this] { callbacks_.before_read(0); }} {

@@ -15,7 +15,7 @@ public:
     struct Callbacks {
         // The queues to read of a backup. Not asked again while the backups define the same queues.
         std::function<std::vector<QueueName>(Snapshot& metadata)> choose;
-        std::function<bool(const Message&)> accepts;  // none: all messages
+        MakeMessageTest make_test;  // none: all messages
         // A backup, a queue of it or some of its messages cannot be read. The error names them.
         std::function<void(const Error&)> left_out;
         // As in BackupDirectory; also called with 0 for each queue.

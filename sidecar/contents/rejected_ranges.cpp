@@ -1,12 +1,14 @@
 #include "sidecar/contents/rejected_ranges.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 namespace hot_backup {
 
 void RejectedRanges::select(const Digest& block) {
-    if (selected_ == nullptr || selected_->first != block.bytes) {
+    if (selected_ == nullptr ||
+        std::memcmp(selected_->first.data(), block.bytes.data(), block.bytes.size()) != 0) {
         current_.insert(previous_.extract(block.bytes));
         selected_ = &*current_.try_emplace(block.bytes).first;
     }

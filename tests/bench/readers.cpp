@@ -32,12 +32,14 @@ constexpr std::size_t body_size = 1024;
 constexpr double no_goal = std::numeric_limits<double>::infinity();
 
 std::string order(std::size_t number, std::mt19937_64& random) {
-    constexpr std::array items{"lamp", "chair", "table", "garden hose", "notebook", "kettle", "cable", "winter coat"};
+    constexpr std::array items{"lamp",     "chair",  "table", "garden hose",
+                               "notebook", "kettle", "cable", "winter coat"};
     auto text = R"({"order":)" + std::to_string(number) + R"(,"lines":[)";
     while (text.size() < body_size) {
         text += R"({"id":")" + hot_backup::to_hex(hot_backup::to_big_endian(random(), 8)) +
                 R"(","item":")" + items.at(random() % items.size()) + R"(","count":)" +
-                std::to_string(random() % 9) + R"(,"price":)" + std::to_string(random() % 90'000) + "},";
+                std::to_string(random() % 9) + R"(,"price":)" + std::to_string(random() % 90'000) +
+                "},";
     }
     return text.substr(0, body_size);
 }
@@ -66,25 +68,30 @@ public:
         publisher.wait();
     }
 
-    // Runs a shell command, in which $H is the program, $N the node and $R the repository. The kernel
-    // adds what a child has read to the counter of the shell that waits for it.
-    harness::Result run(const std::string& line, const std::string& program = harness::cli_path()) const {
-        auto result = harness::run("sh",
-            {"-c", "H=$1 N=$2 R=$3; { " + line + "; } > /dev/null && sed -n 's/^rchar: //p' /proc/$$/io", "sh",
-             program, broker_.node(), broker_.repository()},
+    // Runs a shell command, in which $H is the program, $N the node and $R the repository. The
+    // kernel adds what a child has read to the counter of the shell that waits for it.
+    harness::Result run(const std::string& line,
+                        const std::string& program = harness::cli_path()) const {
+        auto result = harness::run(
+            "sh",
+            {"-c",
+             "H=$1 N=$2 R=$3; { " + line + "; } > /dev/null && sed -n 's/^rchar: //p' /proc/$$/io",
+             "sh", program, broker_.node(), broker_.repository()},
             broker_.client_options(), std::chrono::hours(1));
         bench::check(result, line);
         return result;
     }
 
     // Returns the median time.
-    double measure(const std::string& line, double goal, const std::function<void()>& prepare = [] {}) {
+    double measure(
+        const std::string& line, double goal, const std::function<void()>& prepare = [] {}) {
         std::vector<double> seconds;
         std::vector<double> beside;
         harness::Result last;
         for (int round = 0; round < options_.rounds; ++round) {
             // A slow command of the other program runs once.
-            if (!options_.beside.empty() && line.starts_with("$H") && (beside.empty() || goal == no_goal)) {
+            if (!options_.beside.empty() && line.starts_with("$H") &&
+                (beside.empty() || goal == no_goal)) {
                 prepare();
                 beside.push_back(run(line, options_.beside).wall.count());
             }
@@ -96,13 +103,15 @@ public:
         met_goals_ = met_goals_ && time <= goal;
         std::printf("%6.2f s (beside %6.2f) %7.1f MB read %4.0f MB of memory %-6s %s\n", time,
                     beside.empty() ? 0 : bench::median(beside), std::stod(last.output) / 1e6,
-                    static_cast<double>(last.peak_rss_kib) * 1024 / 1e6, time <= goal ? "" : "MISSED", line.c_str());
+                    static_cast<double>(last.peak_rss_kib) * 1024 / 1e6,
+                    time <= goal ? "" : "MISSED", line.c_str());
         std::fflush(stdout);
         return time;
     }
 
     void measure_backup() {
-        measure("$H create -n $N -r $R.full --new-repository", no_goal, [this] { run("rm -rf $R.full; sync"); });
+        measure("$H create -n $N -r $R.full --new-repository", no_goal,
+                [this] { run("rm -rf $R.full; sync"); });
         run("$H create -n $N -r $R && $H create -n $N -r $R");
     }
 
@@ -123,7 +132,8 @@ bool measure_long_queues(const Options& options) {
     node.measure_backup();
     node.run("tar -c -C " + node.broker().data_directory().string() + " . | zstd -1 -T0 > $R.zst");
     const std::string text = R"('"order":777,')";
-    const auto pipeline = node.measure("zstd -dc $R.zst | LC_ALL=C grep -acF " + text + " | cat", no_goal);
+    const auto pipeline =
+        node.measure("zstd -dc $R.zst | LC_ALL=C grep -acF " + text + " | cat", no_goal);
     node.measure("$H search -r $R " + text, pipeline);
     node.measure("$H verify latest -r $R", 2.2);
     for (const auto& type : types) {
@@ -160,8 +170,10 @@ bool measure_many_queues(const Options& options, std::size_t count) {
 int command(int argc, char** argv) {
     Options options;
     CLI::App app("Measures the commands that read a backup");
-    app.add_option("--messages", options.messages, "In each long queue; 0: skip them")->capture_default_str();
-    app.add_option("--queues", options.queues, "Also measures a tenth of them; 0: neither")->capture_default_str();
+    app.add_option("--messages", options.messages, "In each long queue; 0: skip them")
+        ->capture_default_str();
+    app.add_option("--queues", options.queues, "Also measures a tenth of them; 0: neither")
+        ->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
     app.add_option("--beside", options.beside, "Another program to run on the long queues");
     CLI11_PARSE(app, argc, argv);

@@ -23,10 +23,12 @@ struct SharedWal {
 
     void append(const std::string& uid, const std::string& entry) {
         const auto [writer, is_new] = writers.try_emplace(uid, writers.size());
-        const auto checked = to_big_endian(entries[uid].size() + 1, 8) + to_big_endian(1, 8) + entry;
+        const auto checked =
+            to_big_endian(entries[uid].size() + 1, 8) + to_big_endian(1, 8) + entry;
         bytes += to_big_endian(writer->second + (is_new ? 0 : 0x400000), 3);
         bytes += is_new ? to_big_endian(uid.size(), 2) + uid : "";
-        bytes += to_big_endian(hot_backup::adler32_of(checked), 4) + to_big_endian(entry.size(), 4) + checked;
+        bytes += to_big_endian(hot_backup::adler32_of(checked), 4) +
+                 to_big_endian(entry.size(), 4) + checked;
         entries[uid].push_back(bytes.size() - entry.size());
     }
 
@@ -35,15 +37,16 @@ struct SharedWal {
 
     void update_index(std::uint64_t max_bytes = UINT64_MAX) {
         directory.bytes_read = 0;
-        index() = hot_backup::WalScan::build_index(directory, file(), index(),
-                                       [&](std::uint64_t scanned) { return scanned < max_bytes; });
+        index() = hot_backup::WalScan::build_index(
+            directory, file(), index(), [&](std::uint64_t scanned) { return scanned < max_bytes; });
     }
 
     Offsets scan(const std::string& uid) {
         Offsets found;
         directory.bytes_read = 0;
-        hot_backup::WalScan::of(directory, file())->for_each(directory, file(), uid,
-                                        [&](const auto& record) { found.push_back(record.offset); });
+        hot_backup::WalScan::of(directory, file())
+            ->for_each(directory, file(), uid,
+                       [&](const auto& record) { found.push_back(record.offset); });
         return found;
     }
 };

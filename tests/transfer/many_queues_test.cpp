@@ -1,5 +1,5 @@
-// Queues whose messages alternate in the files that they share: the bytes read must not grow with the
-// product of the queues and the size of those files.
+// Queues whose messages alternate in the files that they share: the bytes read must not grow with
+// the product of the queues and the size of those files.
 #include "tests/harness/cli.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
@@ -25,7 +25,8 @@ void fill_alternately(harness::AmqpClient& client, const std::string& type) {
         if (number < queues) {
             client.declare_queue(queue, of_type(type));
         }
-        client.publish("", queue, (queue + " #" + std::to_string(number / queues)).append(body_size, '.'));
+        client.publish("", queue,
+                       (queue + " #" + std::to_string(number / queues)).append(body_size, '.'));
     }
 }
 
@@ -53,7 +54,8 @@ TEST_CASE("the files that many queues share are read a few times, not once for e
         since = hot_backup::to_text(hot_backup::now());
         REQUIRE(harness::create_backup(broker, broker.repository()).exit_code == 0);
     }
-    const auto small = run({"search", body(1), "--queue", "small", "--since", since}).line("summary");
+    const auto small =
+        run({"search", body(1), "--queue", "small", "--since", since}).line("summary");
     CHECK(small.at("messages") == 1);
     CHECK(small.at("bytes") < bytes_per_type / 2);
 
@@ -64,7 +66,8 @@ TEST_CASE("the files that many queues share are read a few times, not once for e
         CHECK(found.line("summary").at("bytes") < 8 * bytes_per_type);
         for (const auto& line : found.lines) {
             if (line.at("message_type") == "match") {
-                CHECK(line.at("excerpt").get<std::string>().starts_with(line.at("queue").get<std::string>() + " #7."));
+                CHECK(line.at("excerpt").get<std::string>().starts_with(
+                    line.at("queue").get<std::string>() + " #7."));
             }
         }
         REQUIRE(client.get(type + "9"));
@@ -74,9 +77,12 @@ TEST_CASE("the files that many queues share are read a few times, not once for e
     const std::string start = "{rabbit_hot_backup_program, start, 1}";
     broker.eval("erlang:trace_pattern(" + start + ", true, [call_count]).");
     for (const int missing : {2, 0}) {
-        CHECK(run({"restore", "latest", "--into", broker.node(), "--all", "--missing"}).line("summary").at("messages") == missing);
+        CHECK(run({"restore", "latest", "--into", broker.node(), "--all", "--missing"})
+                  .line("summary")
+                  .at("messages") == missing);
     }
-    CHECK(broker.eval("element(2, erlang:trace_info(" + start + ", call_count)) < 20.") == erlang::atom("true"));
+    CHECK(broker.eval("element(2, erlang:trace_info(" + start + ", call_count)) < 20.") ==
+          erlang::atom("true"));
     CHECK(consume_all(broker, "/", "quorum9").back().body.starts_with("quorum9 #0."));
     harness::wait_for("the end of the idle reader", 30s, [&] {
         return broker.eval("whereis(rabbit_hot_backup_live_queue).") == erlang::atom("undefined");

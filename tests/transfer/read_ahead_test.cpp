@@ -1,5 +1,6 @@
 // Reading a backup on several cores gives the same bytes and errors as on one.
 #include "sidecar/contents/backup_directory.hpp"
+#include "sidecar/contents/message_screen.hpp"
 #include "sidecar/contents/rejected_ranges.hpp"
 #include "sidecar/repository/maintenance/verify.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
@@ -23,7 +24,8 @@ std::string extent_content(std::uint64_t number) {
 }
 
 DataFile file_with(std::uint64_t extent) {
-    return {"store/" + std::to_string(extent / extents_per_file) + ".rdq", extents_per_file * extent_size};
+    return {"store/" + std::to_string(extent / extents_per_file) + ".rdq",
+            extents_per_file * extent_size};
 }
 
 // Extent 20 has wrong stored bytes, and extent 30 decompresses to the wrong content.
@@ -43,7 +45,8 @@ struct NumberedFiles {
             extent.offset += number == 20 ? 1 : 0;
             extent.digest = number == 30 ? checksum("other") : extent.digest;
             if (const auto file = file_with(number); extents.size() == extents_per_file) {
-                writer.add_entry({"data/" + file.path, "data", file.size, {}, std::exchange(extents, {}), {}});
+                writer.add_entry(
+                    {"data/" + file.path, "data", file.size, {}, std::exchange(extents, {}), {}});
             }
         }
         Summary summary;
@@ -54,7 +57,9 @@ struct NumberedFiles {
 
     void check(std::uint64_t number) {
         CAPTURE(number);
-        const auto read = [&] { return data.read(file_with(number), number % extents_per_file * extent_size, 9); };
+        const auto read = [&] {
+            return data.read(file_with(number), number % extents_per_file * extent_size, 9);
+        };
         if (number == 20 || number == 30) {
             REQUIRE_THROWS_WITH(read(), Catch::Contains(file_with(number).path + " is corrupt"));
         } else {
@@ -69,7 +74,8 @@ TEST_CASE("a decompressor returns extents in order, with any number of threads")
     Decompressor decompressor(GENERATE(0U, 1U, 7U));
     for (std::uint64_t number = 0; number < 30; ++number) {
         const auto content = extent_content(number);
-        decompressor.push({{}, 0, content.size(), checksum(content), {}}, number == 5 ? "corrupt" : compress(content));
+        decompressor.push({{}, 0, content.size(), checksum(content), {}},
+                          number == 5 ? "corrupt" : compress(content));
         if (number >= 8) {
             auto oldest = decompressor.pop().value_or("");
             REQUIRE((oldest == (number - 8 == 5 ? "" : extent_content(number - 8))));
@@ -101,6 +107,36 @@ TEST_CASE("verify finds what fails on another core") {
     CHECK_THAT(findings[0].reason, Catch::Contains("does not match its digest"));
     CHECK_THAT(findings[1].reason, Catch::Contains("does not decompress"));
     CHECK(findings[1].name == "data/store/7.rdq");
+}
+
+TEST_CASE("a screen rules out only what the test rejects, and nothing that is unreadable") {
+    struct Numbers final : QueueContents {
+        std::string text;
+        QueueCounts counts() const override { return {.messages = 40'000}; }
+        MessageLocation locate(std::uint64_t /*position*/) override { return {}; }
+        StoredMessage read(std::uint64_t position) override {
+            return {position == 9001 ? throw Error(ErrorCode::damaged, "corrupt")
+                                     : text = std::to_string(position)};
+        }
+    } numbers;
+    const auto test = [](const Message& message) {
+        return message.body == "39001" ? throw Error(ErrorCode::usage, "too slow")
+                                       : message.body.ends_with("00");
+    };
+    MessageScreen screen(
+        numbers,
+        [](std::string_view body) {
+            return Message{"", "", "", std::string(body)};
+        },
+        [&] { return test; }, GENERATE(1U, 7U));
+    std::uint64_t ruled_out = 0;
+    for (std::uint64_t position = 0; position < 40'000; position += position == 20'000 ? 700 : 1) {
+        if (screen.rules_out(position)) {
+            ++ruled_out;
+            REQUIRE((position % 100 != 0 && position != 9001 && position != 39'001));
+        }
+    }
+    CHECK(ruled_out > 0);
 }
 
 TEST_CASE("rejected ranges never cover a message that was not tested") {

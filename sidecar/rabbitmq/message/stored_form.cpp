@@ -39,8 +39,9 @@ std::string content_body(TermView content) {
         refuse_stored_form("it has no content");
     }
     const auto list = content[content.arity() - 1];
-    std::vector<TermView> fragments;
-    list.for_each([&](TermView fragment) { fragments.push_back(fragment); });
+    thread_local std::vector<TermView> fragments;
+    fragments.clear();
+    list.for_each([](TermView fragment) { fragments.push_back(fragment); });
     std::string body;
     body.reserve(list.bytes().size());
     std::for_each(fragments.rbegin(), fragments.rend(),

@@ -122,7 +122,8 @@ void refuse_stored_form(std::string_view what) {
 std::uint64_t integer_bits(TermView integer, unsigned divisor) {
     constexpr char small_big_tag = 110;
     const auto bytes = integer.bytes();
-    if (bytes.front() != small_big_tag) {
+    constexpr std::size_t longest_int64 = 3 + 7;
+    if (bytes.front() != small_big_tag || bytes.size() <= longest_int64) {
         return static_cast<std::uint64_t>(integer.integer() / std::int64_t{divisor});
     }
     // The tag, the length and the sign precede the digits, which are little-endian.

@@ -590,7 +590,7 @@ TermView message_in(TermView entry) {
     return command[command.is_record("e") ? 2 : command.is_record("enqueue") ? 3 : 5];
 }
 
-Backlog take_backlog(State& state) {
+Backlog backlog_of(const State& state) {
     Backlog backlog;
     auto& indexes = backlog.indexes;
     for (const auto& [key, consumer] : state.consumers) {
@@ -600,8 +600,17 @@ Backlog take_backlog(State& state) {
     }
     std::ranges::sort(indexes);
     backlog.ready_begin = indexes.size();
-    for (auto left = ready_count(state); left > 0; --left) {
-        indexes.push_back(take_ready(state).index);
+    indexes.reserve(indexes.size() + static_cast<std::size_t>(ready_count(state)));
+    if (state.ready.size() > 1) {
+        // Priorities may take turns.
+        for (auto rest = state; ready_count(rest) > 0;) {
+            indexes.push_back(take_ready(rest).index);
+        }
+    } else {
+        std::ranges::transform(state.returned, std::back_inserter(indexes), &Entry::index);
+        for (const auto& [priority, lane] : state.ready) {
+            std::ranges::transform(lane, std::back_inserter(indexes), &Entry::index);
+        }
     }
     backlog.delayed_begin = indexes.size();
     for (const auto& [key, entry] : state.delayed) {

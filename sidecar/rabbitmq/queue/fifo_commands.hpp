@@ -17,12 +17,11 @@ TermView message_in(TermView entry);
 
 // The messages that a queue owes, in the order of delivery: first those that consumers hold.
 struct Backlog {
-    std::deque<std::uint64_t> indexes;
+    std::vector<std::uint64_t> indexes;
     std::uint64_t ready_begin = 0;
     std::uint64_t delayed_begin = 0;
     std::uint64_t dead_letters_begin = 0;
 };
-// Removes the ready messages from the state.
-Backlog take_backlog(State& state);
+Backlog backlog_of(const State& state);
 
 }  // namespace hot_backup::fifo

@@ -45,7 +45,7 @@ struct EarlierReplay {
 };
 
 // Every entry counts: a member that is elected commits all that it has.
-fifo::State replay_log(const RaLog& log) {
+void replay_log(const RaLog& log, const std::function<void(const fifo::State&)>& consume) {
     auto* cache = log.data().scan_cache();
     auto* kept = cache != nullptr
                      ? &cache->value_of<std::optional<EarlierReplay>>(log.directory() + "/config")
@@ -59,10 +59,11 @@ fifo::State replay_log(const RaLog& log) {
             fifo::apply_entry(state, state.index + 1, erlang::TermView::of_message(bytes));
         });
     }
+    consume(state);
     if (kept != nullptr && log.has(state.index)) {
-        *kept = EarlierReplay{state, checksum(log.read(state.index))};
+        const auto last_entry = checksum(log.read(state.index));
+        *kept = EarlierReplay{std::move(state), last_entry};
     }
-    return state;
 }
 
 // The annotations are the last element of a message container.
@@ -79,14 +80,15 @@ void append_annotated(erlang::TermView message, fifo::Annotations added, std::st
 class QuorumContents final : public QueueContents {
 public:
     explicit QuorumContents(RaLog log) : log_(std::move(log)) {
-        auto state = replay_log(log_);
-        backlog_ = fifo::take_backlog(state);
+        replay_log(log_, [this](const fifo::State& state) {
+            backlog_ = fifo::backlog_of(state);
+            annotations_ = state.annotations;
+        });
         for (const auto index : backlog_.indexes) {
             if (!log_.has(index)) {
                 throw UnsupportedQueue("its log lacks message " + std::to_string(index));
             }
         }
-        annotations_ = std::move(state.annotations);
     }
 
     QueueCounts counts() const override {

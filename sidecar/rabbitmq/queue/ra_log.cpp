@@ -85,6 +85,10 @@ std::vector<DataFile> ra_write_ahead_logs(const DataDirectory& data, const std::
 // An index that comes again with the same term is a copy, from a log that was being moved into
 // segments or from a compaction. With another term, a new leader has replaced all from there on.
 void RaEntries::add(const RaEntry& entry, std::uint64_t term) {
+    if (!entries_.empty() && entry.index > entries_.back().index && term == last_term_) {
+        entries_.push_back(entry);
+        return;
+    }
     if (!entries_.empty() && entry.index <= entries_.back().index) {
         const auto place = std::ranges::lower_bound(entries_, entry.index, {}, &RaEntry::index);
         if (place->index == entry.index && term_of(entry.index) == term) {
@@ -105,6 +109,7 @@ void RaEntries::add(const RaEntry& entry, std::uint64_t term) {
         terms_.insert_or_assign(entry.index, term);
     }
     entries_.push_back(entry);
+    last_term_ = term;
 }
 
 const RaEntry* RaEntries::find(std::uint64_t index) const {

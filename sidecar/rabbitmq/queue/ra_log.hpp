@@ -38,11 +38,12 @@ public:
     const RaEntry* find(std::uint64_t index) const;
     // Of an entry that is there.
     std::uint64_t term_of(std::uint64_t index) const;
-    const std::deque<RaEntry>& all() const noexcept { return entries_; }
+    const std::vector<RaEntry>& all() const noexcept { return entries_; }
 
 private:
-    std::deque<RaEntry> entries_;
+    std::vector<RaEntry> entries_;
     std::map<std::uint64_t, std::uint64_t> terms_;  // by the first index that has each
+    std::uint64_t last_term_ = 0;                   // of entries_.back()
 };
 
 // A snapshot or a checkpoint.

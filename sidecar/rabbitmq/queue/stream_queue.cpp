@@ -144,21 +144,24 @@ public:
     QueueCounts counts() const override { return counts_; }
 
     StoredMessage read(std::uint64_t position) override {
-        auto place = locate(position).in_stream;
+        if (position - chunk_.first_position >= chunk_.records) {
+            records_.reset();
+            chunk_ = chunk_of(position);
+        }
         if (!records_) {
             load_chunk();
         }
-        place->chunk = chunk_data_;
-        return {.bytes = records_->at(position - chunk_.first_position),
-                .in_stream = std::move(place)};
+        const std::uint64_t record = position - chunk_.first_position;
+        return {.bytes = records_->at(record),
+                .in_stream = StreamPlace{chunk_.first_offset + record, chunk_.time, chunk_data_}};
     }
 
     MessageLocation locate(std::uint64_t position) override {
-        if (position - chunk_.first_position >= chunk_.records) {
-            find_chunk_of(position);
+        if (position - located_.first_position >= located_.records) {
+            located_ = chunk_of(position);
         }
-        const std::uint64_t record = position - chunk_.first_position;
-        return {.in_stream = StreamPlace{chunk_.first_offset + record, chunk_.time}};
+        const std::uint64_t record = position - located_.first_position;
+        return {.in_stream = StreamPlace{located_.first_offset + record, located_.time}};
     }
 
     // The newest segment begins with a snapshot, unless nothing was tracked before it.
@@ -270,11 +273,13 @@ private:
         return gap;
     }
 
-    void find_chunk_of(std::uint64_t position) {
-        records_.reset();
-        chunk_ = {};
-        const StreamSegment& segment = *std::prev(
+    const StreamSegment& segment_of(std::uint64_t position) const {
+        return *std::prev(
             std::ranges::upper_bound(segments_, position, {}, &StreamSegment::first_position));
+    }
+
+    const Chunk& chunk_of(std::uint64_t position) {
+        const StreamSegment& segment = segment_of(position);
         if (indexed_ != &segment) {
             indexed_ = nullptr;
             chunks_.clear();
@@ -282,12 +287,11 @@ private:
             for_each_chunk(segment, [&](const Chunk& chunk) { chunks_.push_back(chunk); });
             indexed_ = &segment;
         }
-        chunk_ =
-            *std::prev(std::ranges::upper_bound(chunks_, position, {}, &Chunk::first_position));
+        return *std::prev(std::ranges::upper_bound(chunks_, position, {}, &Chunk::first_position));
     }
 
     void load_chunk() {
-        const StreamSegment& segment = *indexed_;
+        const StreamSegment& segment = segment_of(chunk_.first_position);
         // A copy gets its snapshot only if it tracks something when its segment is full.
         const std::uint64_t least_padding =
             &segment != &segments_.back() &&
@@ -325,6 +329,7 @@ private:
     QueueCounts counts_{.unacknowledged = 0};
     const StreamSegment* indexed_ = nullptr;
     std::vector<Chunk> chunks_;  // of indexed_
+    Chunk located_;  // separate, since a search reads ahead of the message that it locates
     Chunk chunk_;
     std::shared_ptr<const StreamChunkData> chunk_data_;  // of chunk_
     std::optional<ChunkRecords> records_;                // of chunk_

@@ -115,7 +115,7 @@ private:
         const auto& settings = state.settings;
         has_limits_ = settings.max_length || settings.max_bytes || settings.message_ttl;
         sequences_ = state.publishers;
-        const auto owed = fifo::take_backlog(state);
+        const auto owed = fifo::backlog_of(state);
         backlog_.indexes.assign(owed.indexes.begin(), owed.indexes.end());
         // Dead letters become messages again, and their target may have them already.
         backlog_.loss.duplicates = owed.dead_letters_begin < owed.indexes.size();

@@ -5,20 +5,15 @@
 // again.
 #pragma once
 
+#include "sidecar/base/ordered_work.hpp"
 #include "sidecar/base/spare_cores.hpp"
 #include "sidecar/repository/format/file_entry.hpp"
-
-#include <condition_variable>
-#include <deque>
-#include <mutex>
-#include <thread>
 
 namespace hot_backup {
 
 class Decompressor {
 public:
-    // The threads start at the first push().
-    explicit Decompressor(unsigned threads = spare_cores()) : wanted_threads_(threads) {}
+    explicit Decompressor(unsigned threads = spare_cores()) : work_(threads) {}
 
     // Whether push() saves time: the extent is compressed with zstd, and there are threads.
     bool accepts(const Extent& extent) const noexcept;
@@ -36,20 +31,13 @@ private:
         Extent extent;
         std::string stored;
         std::string content;
-        std::optional<bool> intact = {};  // none: not finished
+        bool intact = false;
     };
 
-    void start_threads();
-    void run_next(std::unique_lock<std::mutex>& lock);
-
-    unsigned wanted_threads_;
     std::uint64_t pending_bytes_ = 0;
     std::deque<std::string> recycled_;
-    std::mutex mutex_;
-    std::condition_variable_any changed_;
     std::deque<Job> jobs_;
-    std::size_t started_ = 0;            // of jobs_, from the front
-    std::vector<std::jthread> threads_;  // last, so that they end first
+    OrderedWork work_;
 };
 
 }  // namespace hot_backup

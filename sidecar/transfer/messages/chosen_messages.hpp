@@ -24,6 +24,7 @@ private:
     MessageSource& reader_;
     std::vector<NumberRange> numbers_;
     ContentFilter filter_;
+    MakeMessageTest make_test_;
     FilterCaveats caveats_;
     std::function<void()> poll_;
     std::chrono::steady_clock::time_point next_poll_;

@@ -243,6 +243,17 @@ std::optional<std::string> ContentFilter::find_in_fields(const Message& message)
     return std::nullopt;
 }
 
+MakeMessageTest message_tests(const MessageChoice& choice) {
+    if (!choice.filters_content()) {
+        return {};
+    }
+    return [choice] {
+        return [filter = std::make_shared<ContentFilter>(choice)](const Message& message) {
+            return !filter->test(message).is_clear_miss();
+        };
+    };
+}
+
 void validate_filter(const MessageChoice& choice) {
     const ContentFilter compiled(choice);
 }

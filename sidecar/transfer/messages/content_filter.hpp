@@ -1,6 +1,7 @@
 // Content filter: tests a message against all conditions of a MessageChoice except its numbers.
 #pragma once
 
+#include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/transfer/messages/message_choice.hpp"
 #include "sidecar/transfer/messages/topic_pattern.hpp"
 
@@ -52,6 +53,9 @@ private:
     std::vector<PropertyCondition> properties_;
     std::optional<TopicPattern> routing_key_;
 };
+
+// Tests that reject only clear misses. None if the choice has no condition on the content.
+MakeMessageTest message_tests(const MessageChoice& choice);
 
 // Throws like the constructor, so that a command can fail before it starts.
 void validate_filter(const MessageChoice& choice);

@@ -110,6 +110,24 @@ const BodyCompression* detect_compression(std::string_view body, EncodingLabels&
     return found;
 }
 
+// Spares most messages the search for a signature, a byte order mark and the zeros of UTF-16.
+bool starts_like_plain_text(std::string_view body) {
+    static constexpr auto is_special = [] {
+        std::array<bool, 256> special{true};
+        for (const auto& format : body_compressions) {
+            special[format.signature.empty() ? 0
+                                             : static_cast<unsigned char>(format.signature[0])] =
+                true;
+        }
+        for (const auto mark :
+             {utf8_byte_order_mark, utf16be_byte_order_mark, utf16le_byte_order_mark}) {
+            special[static_cast<unsigned char>(mark[0])] = true;
+        }
+        return special;
+    }();
+    return body.size() > 1 && !is_special[static_cast<unsigned char>(body[0])] && body[1] != 0;
+}
+
 bool is_plain_body_text(std::string_view bytes) {
     return bytes.find('\0') == std::string_view::npos && is_utf8(bytes);
 }
@@ -154,6 +172,9 @@ std::string unsupported_body_encoding(std::string_view label) {
 
 DecodedBody::DecodedBody(const Message& message, std::size_t limit) : body_(message.body) {
     EncodingLabels labels(message.properties);
+    if (labels.all().empty() && starts_like_plain_text(body_)) {
+        return;
+    }
     const auto* format = detect_compression(body_, labels);
     if (format != nullptr && format->decompress == nullptr) {
         problem_ = unsupported_body_encoding(format->label);

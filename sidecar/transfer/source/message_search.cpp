@@ -8,8 +8,7 @@ SearchResult search_messages(const std::vector<Repository>& repositories, const 
     const ContentFilter filter(choice);
     PeriodReader reader(
         repositories, period,
-        {[&](Snapshot& metadata) { return selection.choose(metadata); },
-         [&](const Message& message) { return !filter.test(message).is_clear_miss(); },
+        {[&](Snapshot& metadata) { return selection.choose(metadata); }, message_tests(choice),
          callbacks.left_out, callbacks.before_read, nullptr, callbacks.minority},
         choice.match_by);
     SearchResult result;

@@ -163,12 +163,7 @@ std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const 
             std::erase_if(chosen, [&](const QueueName& other) { return other != queue; });
             return chosen;
         };
-    if (options_.filter.filters_content()) {
-        callbacks.accepts =
-            [filter = std::make_shared<ContentFilter>(options_.filter)](const Message& message) {
-                return !filter->test(message).is_clear_miss();
-            };
-    }
+    callbacks.make_test = message_tests(options_.filter);
     callbacks.left_out = options_.left_out;
     callbacks.warning = options_.warning;
     if (options_.allow_minority) {
