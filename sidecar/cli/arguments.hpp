@@ -54,6 +54,7 @@ struct PeriodArguments {
     std::optional<Timestamp> since;
     std::optional<Timestamp> until;
     std::string typed;  // both as typed, because "2 hours ago" is a different time in each run
+    bool consumed = false;
 };
 
 struct NodeArguments {

@@ -201,7 +201,8 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
     const auto origins = read_origins(repository);
     const auto& readable = origins.readable;
     require_source(repository, readable, source);
-    Period period{arguments.since, arguments.until};
+    Period period{
+        .since = arguments.since, .until = arguments.until, .consumed = arguments.consumed};
     const bool several = has_several_sources(readable);
     ChoiceRequest request{period.until, source, several ? destination() : RestoreDestination()};
     auto choice = choose_for_restore(readable, request);
@@ -230,6 +231,8 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
         if (instant >= period.since.value_or(instant)) {
             (instant <= period.until.value_or(instant) ? period.backups : period.later)
                 .push_back(id);
+        } else if (period.consumed) {
+            period.earlier = {id};
         }
     }
     if (period.backups.empty() && period.later.empty()) {
@@ -239,6 +242,11 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
                         (period.since ? " since " + moment_text(*period.since) : "") + " in " +
                         repository.directory().string(),
                     "See `rabbitmq-hot-backup list`.");
+    }
+    if (period.consumed && period.later.empty()) {
+        output.warning("messages that arrived after the last backup, at " +
+                       moment_text(instants.at(period.backups.back())) +
+                       ", are not included. To include them, create a backup first");
     }
     if (several && choice.chosen != nullptr) {
         output.note("only backups of " + printable(source_name(*choice.chosen)) + " are read");

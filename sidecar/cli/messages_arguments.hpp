@@ -25,7 +25,7 @@ struct MessagesArguments {
     bool serve = false;
     std::optional<std::string> page;  // a single request in the format of --serve
 
-    bool has_period() const noexcept { return period.since || period.until; }
+    bool has_period() const noexcept { return period.since || period.until || period.consumed; }
 };
 ExitCode messages_command(const MessagesArguments& arguments, Output& output);
 

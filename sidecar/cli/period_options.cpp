@@ -17,6 +17,17 @@ CLI::Option* add_limit(CLI::App& command, const char* name, std::optional<Timest
         ->type_name("TIME");
 }
 
+CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period) {
+    return command.add_flag_callback(
+        "--consumed",
+        [&period] {
+            period.consumed = true;
+            period.typed += " --consumed";
+        },
+        "Include the consumed messages of quorum queues that the backups still have. Gaps are "
+        "reported, with exit status 1.");
+}
+
 }  // namespace
 
 void add_restore_period(CLI::App& restore, PeriodArguments& period) {
@@ -29,6 +40,7 @@ void add_restore_period(CLI::App& restore, PeriodArguments& period) {
     }
     add_limit(restore, "--until", period.until, period.typed, "End of the period. Default: now.")
         ->needs(since);
+    add_consumed(restore, period)->needs(since);
 }
 
 void add_messages_period(CLI::App& messages, MessagesArguments& arguments) {
@@ -38,7 +50,8 @@ void add_messages_period(CLI::App& messages, MessagesArguments& arguments) {
                     "Instead of an ID: print each message found in any backup since this time, "
                     "once. For a stream: the messages written since then."),
           add_limit(messages, "--until", period.until, period.typed,
-                    "End of the period. Default: now.")}) {
+                    "End of the period. Default: now."),
+          add_consumed(messages, period)}) {
         limit->excludes("--at", "--boot", "--serve", "--page", "--from-directory");
     }
     messages
@@ -72,6 +85,7 @@ void bind_search(CLI::App& command, SearchArguments& arguments) {
               "stream: messages written since then.");
     add_limit(command, "--until", period.until, period.typed,
               "Search only backups up to this time.");
+    add_consumed(command, period);
     command
         .add_option("--source", arguments.source,
                     "Node, cluster, identity or timeline whose backups to search, if the "

@@ -162,7 +162,35 @@ std::unique_ptr<BackupQueue> BackupQueues::messages_of(const QueueName& queue,
     return std::make_unique<BackupQueue>(
         std::move(contents),
         definition_of(queue).type == QueueType::stream ? std::optional(queue.name) : std::nullopt,
-        RabbitmqVersion::of(backup_.rabbitmq_version).value_or(RabbitmqVersion{}));
+        version());
+}
+
+RabbitmqVersion BackupQueues::version() const {
+    return RabbitmqVersion::of(backup_.rabbitmq_version).value_or(RabbitmqVersion{});
+}
+
+std::set<std::string> BackupQueues::member_uids(const QueueName& queue) {
+    std::set<std::string> uids;
+    if (has_type(queue, QueueType::quorum)) {
+        for (auto* member : members_of(definition_of(queue).placement)) {
+            if (auto uid = member->quorum_queues.uid_of(queue.vhost, queue.name)) {
+                uids.insert(std::move(*uid));
+            }
+        }
+    }
+    return uids;
+}
+
+std::vector<RaLog> BackupQueues::open_logs(const std::set<std::string>& uids) {
+    std::vector<RaLog> logs;
+    for (const auto& node : backup_.nodes) {
+        for (const auto& uid : uids) {
+            if (auto log = open_node(node).quorum_queues.open_server(uid); log.last().second > 0) {
+                logs.push_back(std::move(log));
+            }
+        }
+    }
+    return logs;
 }
 
 QueueCounts BackupQueues::open_ahead(const QueueName& queue) {
@@ -218,9 +246,9 @@ bool BackupQueues::lacks_part(const QueueName& queue) {
     return absent.have_unavailable_part() && !absent.leave_majority();
 }
 
-bool BackupQueues::is_stream(const QueueName& queue) {
+bool BackupQueues::has_type(const QueueName& queue, QueueType type) {
     const auto definition = definitions().find(queue);
-    return definition != definitions().end() && definition->second.type == QueueType::stream;
+    return definition != definitions().end() && definition->second.type == type;
 }
 
 Digest BackupQueues::fingerprint(const QueueName& queue, bool with_shared_store) {

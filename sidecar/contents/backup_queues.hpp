@@ -90,6 +90,11 @@ public:
     std::unique_ptr<BackupQueue> open_member(const QueueName& queue, const std::string& node);
     // Of a quorum queue: a node for each different log that can win an election, longest first.
     std::vector<std::string> electable_members(const QueueName& queue);
+    // The UIDs of a quorum queue's members; none for any other name. Errors as above.
+    std::set<std::string> member_uids(const QueueName& queue);
+    // What the nodes still have of the logs with these UIDs, even if their queue was deleted.
+    std::vector<RaLog> open_logs(const std::set<std::string>& uids);
+    RabbitmqVersion version() const;
     // The data directories of all nodes, in the order of their names. This object outlives them.
     std::vector<DataDirectory*> directories();
 
@@ -99,7 +104,8 @@ public:
     std::map<QueueName, Lifecycle> irregular_lifecycles();
 
     bool has_queue(const QueueName& queue) { return definitions().contains(queue); }
-    bool is_stream(const QueueName& queue);
+    bool has_type(const QueueName& queue, QueueType type);
+    bool is_stream(const QueueName& queue) { return has_type(queue, QueueType::stream); }
     // Equal in two backups only if the queue has the same messages in both. A classic queue that
     // has messages in the shared store needs `with_shared_store`: they arrive there and leave while
     // its index stays the same. Cheaper than open(), and throws like it.

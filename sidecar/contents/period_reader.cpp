@@ -9,11 +9,6 @@ namespace {
 // A backup this long after the period has every stream message of it that later ones have.
 constexpr std::chrono::minutes stream_settling_time{1};
 
-std::uint64_t stream_time_of(Timestamp time) {
-    const auto since_1970 = std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch());
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(since_1970.count(), 0));
-}
-
 }  // namespace
 
 PeriodReader::PeriodReader(const std::vector<Repository>& repositories, Period period,
@@ -26,16 +21,16 @@ PeriodReader::PeriodReader(const std::vector<Repository>& repositories, Period p
               .skips_stream_copies = callbacks_.warning != nullptr,
               .poll = [this] { callbacks_.before_read(0); }} {
     if (period_.since) {
-        filter_.earliest = stream_time_of(*period_.since);
+        filter_.earliest = message_time_of(*period_.since);
     }
     if (period_.until) {
-        filter_.latest = stream_time_of(*period_.until);
+        filter_.latest = message_time_of(*period_.until);
     }
 }
 
 std::optional<Message> PeriodReader::next() {
     for (;;) {
-        if (open_) {
+        if (open_ || log_ != nullptr) {
             if (auto message = read_queue()) {
                 return message;
             }
@@ -50,16 +45,14 @@ std::optional<Message> PeriodReader::next() {
 
 // False: there is no other.
 bool PeriodReader::open_next_backup() {
-    const auto within = period_.backups.size();
-    const bool is_later = next_backup_ >= within;
-    if (next_backup_ == within + period_.later.size() ||
+    const bool is_earlier = next_backup_ < period_.earlier.size();
+    const bool is_later = next_backup_ >= ids_.size() - period_.later.size();
+    if (next_backup_ == ids_.size() ||
         (complete_ && period_.until &&
          backups_.back().instant > *period_.until + stream_settling_time)) {
         return false;
     }
-    const auto& id =
-        is_later ? period_.later[next_backup_ - within] : period_.backups[next_backup_];
-    ++next_backup_;
+    const auto& id = ids_[next_backup_++];
     files_.reset();
     chosen_.clear();
     next_queue_ = 0;
@@ -67,20 +60,10 @@ bool PeriodReader::open_next_backup() {
         backup_ = find_backup_set(repositories_, id);
         files_.emplace(*backup_, callbacks_.before_read, &caches_);
         if (callbacks_.minority) {
-            files_->allow_minority([this](const std::string& text) {
-                if (minority_warnings_.insert(text).second) {
-                    callbacks_.minority(text);
-                }
-            });
+            files_->allow_minority(
+                [this](const std::string& text) { warn_once(callbacks_.minority, text); });
         }
-        if (const auto digest = files_->queues_digest(); digest != last_choice_.first) {
-            auto metadata = files_->metadata();
-            last_choice_ = {digest, callbacks_.choose(metadata)};
-        }
-        auto chosen = last_choice_.second;
-        std::erase_if(chosen,
-                      [&](const QueueName& name) { return is_later && !files_->is_stream(name); });
-        chosen_ = std::move(chosen);
+        chosen_ = choose_queues(is_earlier, is_later);
         backups_.push_back({id, backup_->instant});
         complete_ = true;
     } catch (const Error& error) {
@@ -89,9 +72,57 @@ bool PeriodReader::open_next_backup() {
     return true;
 }
 
+std::vector<PeriodReader::Chosen> PeriodReader::choose_queues(bool is_earlier, bool is_later) {
+    if (const auto digest = files_->queues_digest(); digest != last_choice_.first) {
+        auto metadata = files_->metadata();
+        last_choice_ = {digest, callbacks_.choose(metadata)};
+    }
+    std::vector<Chosen> chosen;
+    for (const auto& [name, log] : logged_) {
+        if (log.is_following() && !files_->has_type(name, QueueType::quorum)) {
+            chosen.push_back({name, true});
+        }
+    }
+    for (const auto& name : last_choice_.second) {
+        const bool from_log = period_.consumed && files_->has_type(name, QueueType::quorum);
+        if (from_log || (!is_earlier && (!is_later || files_->is_stream(name)))) {
+            chosen.push_back({name, from_log});
+        }
+        if (period_.consumed && files_->has_type(name, QueueType::classic)) {
+            warn_once(
+                callbacks_.not_logged,
+                describe(name) + " is a classic queue, so its consumed messages cannot be read");
+        }
+    }
+    return chosen;
+}
+
+void PeriodReader::warn_once(const std::function<void(const std::string&)>& warn,
+                             const std::string& text) {
+    if (warnings_.insert(text).second) {
+        warn(text);
+    }
+}
+
+void PeriodReader::open_log(const QueueName& name) try {
+    auto& log = logged_.try_emplace(name, filter_, name, callbacks_.tracks_consumed, callbacks_.gap)
+                    .first->second;
+    const auto number = backups_.size() - 1;
+    log.begin(*files_, number, backups_[number].instant,
+              number > 0 ? std::optional(backups_[number - 1].instant) : std::nullopt);
+    log_ = &log;
+} catch (const Error& error) {
+    report_queue(error);
+}
+
 void PeriodReader::open_next_queue() {
-    const auto& name = chosen_[next_queue_++];
+    const auto& [name, from_log] = chosen_[next_queue_++];
     callbacks_.before_read(0);
+    damaged_ = false;
+    if (from_log) {
+        open_log(name);
+        return;
+    }
     following_ = &followed_.try_emplace(name, filter_, name.name).first->second;
     try {
         if (following_->fingerprint &&
@@ -102,7 +133,6 @@ void PeriodReader::open_next_queue() {
         following_->fingerprint.reset();
         open_ = files_->open(name);
         following_->messages.begin(*open_, backups_.size() - 1);
-        damaged_ = false;
     } catch (const Error& error) {
         report_queue(error);
     }
@@ -111,10 +141,10 @@ void PeriodReader::open_next_queue() {
 // Damage concerns only the messages that it has hit.
 std::optional<Message> PeriodReader::read_queue() {
     try {
-        if (auto message = following_->messages.next()) {
+        if (auto message = log_ != nullptr ? log_->next() : following_->messages.next()) {
             return message;
         }
-        if (!damaged_) {
+        if (open_ && !damaged_) {
             following_->uses_shared_store = open_->counts().in_shared_store > 0;
             following_->fingerprint = files_->fingerprint(queue(), following_->uses_shared_store);
         }
@@ -128,6 +158,7 @@ std::optional<Message> PeriodReader::read_queue() {
         }
     }
     open_.reset();
+    log_ = nullptr;
     return std::nullopt;
 }
 

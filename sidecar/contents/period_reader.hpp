@@ -1,10 +1,12 @@
 // Period reader: the messages that queues had in any backup of a period, each once, by backup, then
-// by queue, then by position. A stream's messages are chosen by their own time.
+// by queue, then by position. A stream's messages are chosen by their own time, and so are consumed
+// ones.
 //
 // It costs about what the backups store: a queue whose files have not changed is not opened, the
 // readers scan only what has changed (NodeCache), and so does DistinctMessages.
 #pragma once
 
+#include "sidecar/contents/consumed_messages.hpp"
 #include "sidecar/contents/distinct_messages.hpp"
 #include "sidecar/contents/period.hpp"
 
@@ -24,6 +26,10 @@ public:
         // stream count as messages of their own.
         std::function<void(const std::string&)> warning = {};
         MinorityWarning minority = {};
+        // Required for consumed messages: some may be in no backup; a queue keeps none.
+        std::function<void(const Error&)> gap = {};
+        std::function<void(const std::string&)> not_logged = {};
+        bool tracks_consumed = false;  // for last_seen()
     };
     struct Backup {
         std::string id;
@@ -36,12 +42,15 @@ public:
 
     std::optional<Message> next() override;
     // Of the message that next() gave.
-    const QueueName& queue() const { return chosen_.at(next_queue_ - 1); }
+    const QueueName& queue() const { return chosen_.at(next_queue_ - 1).queue; }
+    bool is_from_log() const { return chosen_.at(next_queue_ - 1).from_log; }
     // Those that were opened so far. The last has the message that next() gave.
     const std::vector<Backup>& backups() const noexcept { return backups_; }
-    // Of the `number`th message, counted from 0, that next() gave of the queue.
-    Sighting last_seen(const QueueName& name, std::size_t number) const {
-        return followed_.at(name).messages.last_seen(number);
+    // Of the `number`th message, counted from 0, that next() gave of the queue. Those from its log
+    // are counted separately, and have no position.
+    Sighting last_seen(const QueueName& name, std::size_t number, bool from_log = false) const {
+        return from_log ? logged_.at(name).last_seen(number)
+                        : followed_.at(name).messages.last_seen(number);
     }
 
 private:
@@ -51,35 +60,45 @@ private:
         std::optional<Digest> fingerprint;  // of its files, if its last pass read all of them
         bool uses_shared_store = false;
     };
+    struct Chosen {
+        QueueName queue;
+        bool from_log = false;
+    };
 
     bool open_next_backup();
+    std::vector<Chosen> choose_queues(bool is_earlier, bool is_later);
+    void open_log(const QueueName& name);
     void open_next_queue();
     std::optional<Message> read_queue();
+    void warn_once(const std::function<void(const std::string&)>& warn, const std::string& text);
     void report_doubts();
     void report(const Error& error, const std::string& what);
     void report_queue(const Error& error);
 
     const std::vector<Repository>& repositories_;
     Period period_;
+    std::vector<std::string> ids_ = period_.all_backups();
     Callbacks callbacks_;
     MessageFilter filter_;
     NodeCaches caches_;
     std::map<QueueName, Followed> followed_;
+    std::map<QueueName, ConsumedMessages> logged_;
     std::vector<Backup> backups_;
     std::size_t next_backup_ = 0;
     std::pair<Digest, std::vector<QueueName>> last_choice_;  // with BackupQueues::queues_digest()
-    std::set<std::string> minority_warnings_;                // already reported
+    std::set<std::string> warnings_;                         // already reported
 
     // Of the backup at hand.
     std::optional<BackupSet> backup_;
     std::optional<BackupQueues> files_;
-    std::vector<QueueName> chosen_;
+    std::vector<Chosen> chosen_;
     std::size_t next_queue_ = 0;
     bool complete_ = false;
 
     // Of the queue at hand.
     std::unique_ptr<BackupQueue> open_;
     Followed* following_ = nullptr;
+    ConsumedMessages* log_ = nullptr;  // instead of these two
     bool damaged_ = false;
 };
 

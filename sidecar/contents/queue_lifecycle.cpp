@@ -1,6 +1,7 @@
 #include "sidecar/contents/queue_lifecycle.hpp"
 
 #include "erlang_port/term_view.hpp"
+#include "sidecar/rabbitmq/queue/fifo_commands.hpp"
 #include "sidecar/rabbitmq/stream_files.hpp"
 
 #include <algorithm>
@@ -24,9 +25,8 @@ void for_each_recent_short_entry(const RaLog& log, const Consume& consume) {
 
 bool has_deletion_entry(const RaLog& log) {
     bool found = false;
-    for_each_recent_short_entry(log, [&](erlang::TermView entry) {
-        found = found || (entry.is_record("$ra_cluster") && entry[2].is_atom("delete"));
-    });
+    for_each_recent_short_entry(
+        log, [&](erlang::TermView entry) { found = found || fifo::is_deletion(entry); });
     return found;
 }
 

@@ -1,5 +1,6 @@
 // libFuzzer: whatever the files of a quorum queue hold, it is read or refused with an Error, and
 // their check never fails.
+#include "sidecar/rabbitmq/queue/log_follower.hpp"
 #include "sidecar/rabbitmq/salvage/raft_check.hpp"
 #include "tests/rabbitmq/ra_file_builders.hpp"
 
@@ -48,6 +49,12 @@ void read_queue(Input input, std::int64_t version, std::string_view content) {
     const auto queue = member.open();
     for (std::uint64_t position = 0; position < queue->counts().messages; ++position) {
         queue->read(position);
+    }
+    hot_backup::LogFollower follower({}, 0, [](auto, const auto&) {});
+    for (int backup = 0; backup < 2; ++backup) {
+        follower.begin({{member.log()}, backup, {}});
+        while (follower.next()) {
+        }
     }
 }
 

@@ -61,6 +61,10 @@ struct Member {
                                atom("noreply")})));
     }
 
+    hot_backup::RaLog log() {
+        return hot_backup::RaSystem(directory, "rabbit@a").open_server("UID");
+    }
+
     std::unique_ptr<hot_backup::QueueContents> open() {
         hot_backup::RaSystem system(directory, "rabbit@a");
         return hot_backup::open_quorum_queue(std::array{&system}, "/", "größe");

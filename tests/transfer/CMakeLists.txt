@@ -47,6 +47,11 @@ add_hot_backup_test(transfer.many_queues
     LABEL integration
     SOURCES many_queues_test.cpp
     LIBRARIES transfer_support)
+add_hot_backup_test(transfer.consumed
+    LABEL integration
+    TIMEOUT 600
+    SOURCES consumed_test.cpp
+    LIBRARIES transfer_support)
 add_hot_backup_test(transfer.model
     LABEL integration
     SOURCES rerouting_test.cpp restore_model_test.cpp

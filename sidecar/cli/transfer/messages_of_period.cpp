@@ -37,7 +37,7 @@ ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& 
     };
     PeriodSource source(
         repositories, files,
-        {period, selection, arguments.filter, left_out, warn, arguments.allow_minority});
+        {period, selection, arguments.filter, left_out, warn, arguments.allow_minority, left_out});
     const auto printed = MessagePrinter(arguments, output)
                              .print(*source.open(queue, throw_if_interrupted), queue, "the period");
     output.summary({{"backups", period.backups},

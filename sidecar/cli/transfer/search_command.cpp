@@ -23,7 +23,8 @@ void print_found(const FoundMessage& found, const SearchResult& result, Output& 
     const auto field = replace_invalid_utf8(found.excerpt.field);
     output.line(printable(describe(found.queue)));
     output.line("  first seen  " + sighting_text(first));
-    output.line("  last seen   " + sighting_text(last) + ", message " + std::to_string(number));
+    output.line("  last seen   " + sighting_text(last) +
+                (found.from_log ? ", in its log" : ", message " + std::to_string(number)));
     if (!field.empty()) {
         output.line("  found in    " + printable(field));
     }
@@ -38,7 +39,7 @@ void print_found(const FoundMessage& found, const SearchResult& result, Output& 
                     {"first_seen", to_text(first.instant)},
                     {"last_backup", last.id},
                     {"last_seen", to_text(last.instant)},
-                    {"number", number},
+                    {"number", found.from_log ? OrderedJson() : OrderedJson(number)},
                     {"exchange", replace_invalid_utf8(found.exchange)},
                     {"routing_key", replace_invalid_utf8(found.routing_key)},
                     {"body_bytes", found.body_bytes},
@@ -70,7 +71,7 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
     pins.add(repositories, period.all_backups());
     PeriodSelection selection(
         {arguments.queues, arguments.vhosts, arguments.queues.empty() && arguments.vhosts.empty()});
-    if (period.backups.empty()) {
+    if (period.backups.empty() && !period.consumed) {
         output.warning("there is no backup in the period, so only streams are searched");
     }
     std::vector<Error> errors;
@@ -86,8 +87,10 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
         output.progress("search", bytes += size, 0);
     };
     SearchCallbacks callbacks{left_out, before_read};
+    const auto warn = [&](const std::string& text) { output.warning(printable(text)); };
+    callbacks.not_logged = warn;
     if (arguments.allow_minority) {
-        callbacks.minority = [&](const std::string& text) { output.warning(printable(text)); };
+        callbacks.minority = warn;
     }
     const auto result =
         search_messages(repositories, period, selection, arguments.filter, callbacks);

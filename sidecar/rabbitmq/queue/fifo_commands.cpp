@@ -62,12 +62,12 @@ int priority_of(const State& state, std::optional<std::int64_t> priority) {
 }
 
 // A message out of its publisher's sequence is a duplicate, or will be sent again.
-void enqueue(State& state, std::optional<TermView> publisher, TermView sequence, TermView message,
+void enqueue(State& state, const Publication& publication, TermView message,
              std::optional<std::int64_t> size) {
-    const bool tracked = publisher && !publisher->is_atom("undefined");
+    const bool tracked = publication.publisher.has_value();
     if (tracked) {
-        auto& next = state.publishers.try_emplace(decode_pid(*publisher), 1).first->second;
-        if (sequence.integer() != next) {
+        auto& next = state.publishers.try_emplace(*publication.publisher, 1).first->second;
+        if (publication.sequence != next) {
             return;
         }
         ++next;
@@ -88,15 +88,14 @@ void enqueue(State& state, std::optional<TermView> publisher, TermView sequence,
     deliver_all(state);
 }
 
-// `{e, Sequence, Message, {PropertiesSize, BodySize}}`: the publisher is who gets the reply.
-void enqueue_sized(State& state, TermView command, TermView reply) {
-    const auto publisher = reply.is_record("notify") ? std::optional(reply[2]) : std::nullopt;
-    if (!publisher && state.version < 8) {
+// `{e, Sequence, Message, {PropertiesSize, BodySize}}`.
+void enqueue_sized(State& state, const Publication& publication, TermView command) {
+    if (!publication.publisher && state.version < 8) {
         throw UnsupportedQueue("its log has a message without a publisher");
     }
     const auto message = command[2];
     const auto size = command.after(message);
-    enqueue(state, publisher, command[1], message,
+    enqueue(state, publication, message,
             integer_of(size[1]) + (state.version >= 8 ? integer_of(size[0]) : 0));
 }
 
@@ -488,10 +487,10 @@ void apply_change(State& state, std::string_view name, TermView command) {
 
 void apply_command(State& state, TermView command, TermView reply) {
     const auto name = command[0].atom();
-    if (name == "e") {
-        enqueue_sized(state, command, reply);
-    } else if (name == "enqueue") {
-        enqueue(state, command[1], command[2], command[3], counted_size(command[3], state.version));
+    if (const auto publication = publication_in(command, reply); publication && name == "e") {
+        enqueue_sized(state, *publication, command);
+    } else if (publication) {
+        enqueue(state, *publication, command[3], counted_size(command[3], state.version));
     } else if (name == "settle") {
         settle(state, decode_consumer_key(command[1]), decode_ids(command[2]), std::nullopt);
     } else if (name == "discard") {
@@ -572,7 +571,7 @@ void apply_entry(State& state, std::uint64_t index, TermView entry) {
     if (kind == "$ra_cluster_change" || kind == "$ra_cluster") {
         return;
     }
-    state.now = optional_integer(entry[1].find("ts")).value_or(0);
+    state.now = time_of(entry);
     if (kind == "noop") {
         upgrade(state, std::max(state.version, entry[2].integer()));
     } else if (kind != "$usr") {
@@ -583,6 +582,28 @@ void apply_entry(State& state, std::uint64_t index, TermView entry) {
         const auto command = entry[2];
         apply_command(state, command, entry.after(command));
     }
+}
+
+std::int64_t time_of(TermView entry) {
+    return optional_integer(entry[1].find("ts")).value_or(0);
+}
+
+bool is_deletion(TermView entry) {
+    return entry.is_record("$ra_cluster") && entry[2].is_atom("delete");
+}
+
+// `{enqueue, Publisher, Sequence, Message}`, or `{e, Sequence, ...}` from whoever gets the reply.
+std::optional<Publication> publication_in(TermView command, TermView reply) {
+    if (command.is_record("e")) {
+        return reply.is_record("notify") ? Publication{decode_pid(reply[2]), command[1].integer()}
+                                         : Publication();
+    }
+    if (command.is_record("enqueue")) {
+        return command[1].is_atom("undefined")
+                   ? Publication()
+                   : Publication{decode_pid(command[1]), command[2].integer()};
+    }
+    return std::nullopt;
 }
 
 TermView message_in(TermView entry) {

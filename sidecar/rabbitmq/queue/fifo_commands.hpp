@@ -12,6 +12,18 @@ State initial_state(TermView config);
 // state; Error for a term of an unknown shape.
 void apply_entry(State& state, std::uint64_t index, TermView entry);
 
+// The leader's clock, in milliseconds since 1970.
+std::int64_t time_of(TermView entry);
+bool is_deletion(TermView entry);
+
+// A publisher's attempt to enqueue a message. The queue accepts only its next sequence number.
+struct Publication {
+    std::optional<Pid> publisher;  // none: untracked, and always accepted
+    std::int64_t sequence = 0;
+};
+// Nothing for any other command. `reply` follows the command in its entry.
+std::optional<Publication> publication_in(TermView command, TermView reply);
+
 // The stored message in an entry that enqueued one.
 TermView message_in(TermView entry);
 

@@ -205,6 +205,11 @@ std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string&
     return log;
 }
 
+std::optional<std::string> RaSystem::uid_of(const std::string& vhost, const std::string& queue) {
+    const auto* member = find_member(vhost, queue);
+    return member != nullptr ? std::optional(member->uid()) : std::nullopt;
+}
+
 RaLog RaSystem::open_server(const std::string& uid) {
     auto newest = written_ahead(uid);
     RaLog log(data_);

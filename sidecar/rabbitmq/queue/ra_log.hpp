@@ -74,6 +74,7 @@ public:
     // The term and index of the last entry: the member with the highest could win an election.
     std::pair<std::uint64_t, std::uint64_t> last() const;
     bool has(std::uint64_t index) const { return entries_.find(index) != nullptr; }
+    const RaEntries& entries() const noexcept { return entries_; }
     std::size_t size() const noexcept { return entries_.all().size(); }
 
     // Both are external terms, valid until the DataDirectory is read again. Error damaged; and
@@ -110,6 +111,8 @@ public:
 
     // Nothing if the node has no member of the queue. Throws UnsupportedQueue, and Error damaged.
     std::optional<RaLog> open(const std::string& vhost, const std::string& queue);
+    // Errors as of open().
+    std::optional<std::string> uid_of(const std::string& vhost, const std::string& queue);
     // Whatever is left of any server's log, without its config. Errors as of open().
     RaLog open_server(const std::string& uid);
     // Adds what changes whenever the member's log does. Errors as of open().

@@ -100,17 +100,18 @@ OrderedJson to_json(const Period& period) {
     const auto text = [](const std::optional<Timestamp>& time) {
         return time ? to_text(*time) : "";
     };
-    return {{"since", text(period.since)},
-            {"until", text(period.until)},
-            {"backups", period.backups},
-            {"later", period.later}};
+    return {{"since", text(period.since)}, {"until", text(period.until)},
+            {"backups", period.backups},   {"later", period.later},
+            {"consumed", period.consumed}, {"earlier", period.earlier}};
 }
 
 Period period_of(const OrderedJson& line) {
     return {parse_timestamp(line.at("since").get<std::string>()),
             parse_timestamp(line.at("until").get<std::string>()),
             line.at("backups").get<std::vector<std::string>>(),
-            line.at("later").get<std::vector<std::string>>()};
+            line.at("later").get<std::vector<std::string>>(),
+            line.value("consumed", false),
+            line.value("earlier", std::vector<std::string>())};
 }
 
 QueueJournal journal_entry_of(const OrderedJson& line) {

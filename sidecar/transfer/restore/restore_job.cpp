@@ -68,6 +68,7 @@ public:
         }
         // These keep neither the journal nor the pins: another attempt could not fix them.
         fail(gaps_.losses());
+        fail(log_gaps_);
         result_.plan = std::move(plan_);
         return std::move(result_);
     }
@@ -126,10 +127,15 @@ private:
                 listener_.warning(text);
             }
         };
+        const auto gap = [this](const Error& error) {
+            if (period_errors_.insert(error.what()).second) {
+                log_gaps_.push_back(error);
+            }
+        };
         return std::make_unique<PeriodSource>(
             repositories_, files_,
             PeriodSource::Options{*period_, scope_.selection, request_.messages, left_out, warn,
-                                  request_.allow_minority});
+                                  request_.allow_minority, gap});
     }
 
     // Replaces the selected queue with the destinations of its messages.
@@ -507,6 +513,7 @@ private:
     std::optional<RoutedSource> routed_;
     MessageChoice choice_ = request_.messages;  // what is left to filter after routing
     QueueGaps gaps_;
+    Failures log_gaps_;
     QueueSurvey survey_;
     TransferPlan plan_;
     std::chrono::steady_clock::time_point planned_at_;

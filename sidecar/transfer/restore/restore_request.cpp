@@ -164,7 +164,7 @@ std::optional<Period> find_interrupted_period(const RestoreRequest& request,
         return period;
     }
     // --missing is the way to finish a restore that has lost a backup.
-    for (auto* ids : {&period->backups, &period->later}) {
+    for (auto* ids : {&period->earlier, &period->backups, &period->later}) {
         std::erase_if(*ids, [&](const std::string& id) {
             const bool deleted = !repository.has_backup(id);
             if (deleted) {

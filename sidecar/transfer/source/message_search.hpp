@@ -10,6 +10,7 @@ struct FoundMessage {
     QueueName queue;
     std::size_t first_backup = 0;
     Sighting last = {};
+    bool from_log = false;  // then it has no position
     std::string exchange;
     std::string routing_key;
     std::uint64_t body_bytes = 0;
@@ -26,6 +27,7 @@ struct SearchCallbacks {
     std::function<void(const Error&)> left_out;  // all as for PeriodReader
     BackupDirectory::BeforeRead before_read;
     MinorityWarning minority = {};
+    std::function<void(const std::string&)> not_logged = {};
 };
 
 // Throws like ContentFilter.

@@ -146,14 +146,17 @@ std::string find_definitions(const std::vector<Repository>& repositories, const 
         search.look_at(*id, false);
     }
     for (auto id = period.later.begin(); id != period.later.end() && !search.has_found(); ++id) {
-        search.look_at(*id, true);
+        search.look_at(*id, !period.consumed);
+    }
+    if (!period.earlier.empty() && !search.has_found()) {
+        search.look_at(period.earlier.back(), false);
     }
     return search.result(period);
 }
 
 std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const Poll& poll) {
     auto period = options_.period;
-    if (!definitions_.is_stream(queue)) {
+    if (!period.consumed && !definitions_.is_stream(queue)) {
         period.later.clear();
     }
     PeriodReader::Callbacks callbacks;
@@ -165,7 +168,8 @@ std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const 
         };
     callbacks.make_test = message_tests(options_.filter);
     callbacks.left_out = options_.left_out;
-    callbacks.warning = options_.warning;
+    callbacks.gap = options_.gap;
+    callbacks.warning = callbacks.not_logged = options_.warning;
     if (options_.allow_minority) {
         callbacks.minority = options_.warning;
     }
@@ -175,20 +179,22 @@ std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const 
 }
 
 bool PeriodSource::had_other_type(const QueueName& stream, const Poll& poll) const {
+    const auto& period = options_.period;
     NodeCaches caches;
-    return std::ranges::any_of(options_.period.backups, [&](const std::string& id) {
-        try {
-            const auto backup = find_backup_set(repositories_, id);
-            BackupQueues files(
-                backup, [&](std::uint64_t) { poll(); }, &caches);
-            return files.has_queue(stream) && !files.is_stream(stream);
-        } catch (const Error& error) {
-            if (error.code() == ErrorCode::interrupted) {
-                throw;
-            }
-            return false;  // the period reader reports it
-        }
-    });
+    return std::ranges::any_of(period.consumed ? period.all_backups() : period.backups,
+                               [&](const std::string& id) {
+                                   try {
+                                       const auto backup = find_backup_set(repositories_, id);
+                                       BackupQueues files(
+                                           backup, [&](std::uint64_t) { poll(); }, &caches);
+                                       return files.has_queue(stream) && !files.is_stream(stream);
+                                   } catch (const Error& error) {
+                                       if (error.code() == ErrorCode::interrupted) {
+                                           throw;
+                                       }
+                                       return false;  // the period reader reports it
+                                   }
+                               });
 }
 
 }  // namespace hot_backup

@@ -30,8 +30,9 @@ private:
 };
 
 // The newest backup of the period that has all queues that the selection means in any of them; for
-// streams that none of them has, the first later one. Error usage: there is none. Backups that
-// cannot be read are passed over, and their error is thrown if no other has the queues.
+// streams and consumed messages, else the first later one or the earlier one. Error usage: there is
+// none. Backups that cannot be read are passed over, and their error is thrown if no other has the
+// queues.
 std::string find_definitions(const std::vector<Repository>& repositories, const Period& period,
                              const Selection& selection, const Exclusion& exclusion = {});
 
@@ -46,6 +47,7 @@ public:
         std::function<void(const Error&)> left_out;  // a backup or queue cannot be read
         std::function<void(const std::string&)> warning;
         bool allow_minority = false;
+        std::function<void(const Error&)> gap = {};  // as for PeriodReader
     };
 
     // `definitions`: the backup of find_definitions(). It and the repositories outlive the source.
