@@ -9,6 +9,8 @@
 #include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
+#include <deque>
+#include <thread>
 
 namespace hot_backup {
 namespace {
@@ -85,14 +87,20 @@ std::vector<std::string> Removal::manifests_of(const std::string& backup_id) {
 
 std::vector<std::string> Removal::delete_manifests(const std::vector<std::string>& backup_ids,
                                                    const std::function<void()>& before_each) {
-    // In a store the lock of the marks costs more than a deletion; but others wait for it.
-    constexpr std::size_t under_one_lock = 20;
+    // Taking the lock of the marks and listing the pins costs more than a deletion, and grows with
+    // the repository. So batches grow too, but are cut short in time, because others wait for it.
+    constexpr std::size_t shortest_batch = 20;
+    constexpr std::chrono::seconds longest_hold{1};
+    const std::size_t under_one_lock = std::max(shortest_batch, backup_ids.size() / 20);
     const auto last_manifest = last_of(repository_.list_manifests());
     const auto newest = std::max(last_manifest, last_of(repository_.clusters()));
     std::vector<std::string> deleted;
     Housekeeping deletions;
-    for (auto next = backup_ids.begin(); next != backup_ids.end();) {
-        std::vector<std::pair<std::string, std::vector<std::string>>> batch;
+    std::deque<std::pair<std::string, std::vector<std::string>>> batch;
+    for (auto next = backup_ids.begin(); next != backup_ids.end() || !batch.empty();) {
+        if (!batch.empty()) {
+            std::this_thread::sleep_for(std::chrono::milliseconds(100));  // lets a waiter in
+        }
         for (; next != backup_ids.end() && batch.size() < under_one_lock; ++next) {
             for (const std::string& id : batch.emplace_back(*next, manifests_of(*next)).second) {
                 note_uses(repository_, id, used_);
@@ -101,7 +109,12 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
         // From the look at the mark until the manifest is gone, nobody protects the backup.
         const AnnotationsLock annotations_lock(repository_);
         const auto pins = honored_pins(repository_, honored_);
-        for (const auto& [id, manifests] : batch) {
+        const auto deadline = std::chrono::steady_clock::now() + longest_hold;
+        for (std::size_t done = 0; !batch.empty() && (done < shortest_batch ||
+                                                      std::chrono::steady_clock::now() < deadline);
+             ++done) {
+            const auto [id, manifests] = std::move(batch.front());
+            batch.pop_front();
             before_each();
             if (!reason_to_keep(repository_, id, pins)) {
                 if (last_of(manifests) == last_manifest) {
