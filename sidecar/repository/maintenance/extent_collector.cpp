@@ -78,14 +78,9 @@ ExtentCollector::ParsedList ExtentCollector::parse(const FileList& list, bool is
     return parsed;
 }
 
-void ExtentCollector::add(const std::string& manifest_id) {
+std::vector<ExtentCollector::ParsedList>& ExtentCollector::lists_of(ManifestReader& manifest) {
     const auto collect_one = [this](const Extent& extent) { collect(extent); };
-    auto manifest = repository_.read_manifest(manifest_id);
     const auto& lists = manifest.lists();
-    if (lists.empty()) {
-        read_extents(manifest, collect_one);
-        return;
-    }
     auto& parsed = lists_[manifest.summary().node];
     parsed.erase(std::ranges::mismatch(parsed, lists, {}, &ParsedList::list).in1, parsed.end());
     for (auto list = lists.begin() + std::ssize(parsed); list != lists.end(); ++list) {
@@ -93,21 +88,56 @@ void ExtentCollector::add(const std::string& manifest_id) {
         std::ranges::for_each(list->copy, collect_one);
     }
     while (parsed.size() < lists.size()) {
-        parsed.push_back(parse(lists[parsed.size()], parsed.empty(), manifest_id));
+        parsed.push_back(parse(lists[parsed.size()], parsed.empty(), manifest.backup_id()));
     }
+    return parsed;
+}
+
+bool ExtentCollector::is_superseded(const File& file, std::span<const ParsedList> later) {
+    return std::ranges::any_of(later, [&](const ParsedList& list) {
+        return std::ranges::binary_search(list.paths, file.path.bytes, {}, &Digest::bytes);
+    });
+}
+
+void ExtentCollector::add(const std::string& manifest_id) {
+    const auto collect_one = [this](const Extent& extent) { collect(extent); };
+    auto manifest = repository_.read_manifest(manifest_id);
+    if (manifest.lists().empty()) {
+        read_extents(manifest, collect_one);
+        return;
+    }
+    auto& parsed = lists_of(manifest);
     for (auto list = parsed.begin(); list != parsed.end(); ++list) {
         std::erase_if(list->pending, [&](const File& file) {
-            const bool superseded =
-                std::any_of(list + 1, parsed.end(), [&](const ParsedList& later) {
-                    return std::ranges::binary_search(later.paths, file.path.bytes, {},
-                                                      &Digest::bytes);
-                });
+            const bool superseded = is_superseded(file, {list + 1, parsed.end()});
             if (!superseded) {
                 std::ranges::for_each(file.extents, collect_one);
             }
             return !superseded;
         });
     }
+}
+
+bool ExtentCollector::names_any(const std::string& manifest_id,
+                                const std::function<bool(const Extent&)>& is_wanted) {
+    auto manifest = repository_.read_manifest(manifest_id);
+    bool found = false;
+    if (manifest.lists().empty()) {
+        read_extents(manifest, [&](const Extent& extent) { found = found || is_wanted(extent); });
+        return found;
+    }
+    const auto has_wanted = [&](const std::vector<Extent>& extents) {
+        return std::ranges::any_of(extents, std::cref(is_wanted));
+    };
+    const auto& parsed = lists_of(manifest);
+    for (auto list = parsed.begin(); list != parsed.end() && !found; ++list) {
+        found =
+            has_wanted(list->list.extents) || has_wanted(list->list.copy) ||
+            std::ranges::any_of(list->pending, [&](const File& file) {
+                return has_wanted(file.extents) && !is_superseded(file, {list + 1, parsed.end()});
+            });
+    }
+    return found;
 }
 
 std::vector<Extent> ExtentCollector::take(const std::string& pack) {

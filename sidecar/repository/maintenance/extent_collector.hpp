@@ -20,6 +20,10 @@ public:
     void add(const std::string& manifest_id);
     // By offset, each once.
     std::vector<Extent> take(const std::string& pack);
+    // Whether the backup names a wanted extent of the packs. Order and errors as of add(), which is
+    // not called on the same collector.
+    bool names_any(const std::string& manifest_id,
+                   const std::function<bool(const Extent&)>& is_wanted);
 
 private:
     struct File {
@@ -37,6 +41,9 @@ private:
     };
 
     ParsedList parse(const FileList& list, bool is_first, const std::string& manifest_id) const;
+    // Parses those that the node's last backup did not have.
+    std::vector<ParsedList>& lists_of(ManifestReader& manifest);
+    static bool is_superseded(const File& file, std::span<const ParsedList> later);
     void collect(const Extent& extent);
 
     const Repository& repository_;

@@ -2,6 +2,7 @@
 
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/codec.hpp"
+#include "sidecar/repository/maintenance/extent_collector.hpp"
 #include "sidecar/repository/maintenance/pack_editor.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 
@@ -177,21 +178,22 @@ std::set<std::string> backups_with_recorded_damage(const Repository& repository)
     }
     std::erase_if(corrupt, [](const auto& pack) { return pack.second.empty(); });
     std::set<std::string> users;
+    std::vector<std::string> packs;
     if (!corrupt.empty()) {
         LivePacks live(repository, repository.list_manifests());
         for (const auto& pack : corrupt) {
+            packs.push_back(pack.first);
             std::ranges::copy(live.users_of(pack.first), std::inserter(users, users.end()));
         }
     }
     std::set<std::string> damaged;
+    ExtentCollector extents(repository, packs);
     for (const std::string& id : users) {
         bool is_hit = false;
         try {
-            auto manifest = repository.read_manifest(id);
-            read_extents(manifest, [&](const Extent& extent) {
+            is_hit = extents.names_any(id, [&](const Extent& extent) {
                 const auto pack = corrupt.find(extent.pack.text());
-                is_hit =
-                    is_hit || (pack != corrupt.end() && contains(pack->second, piece_of(extent)));
+                return pack != corrupt.end() && contains(pack->second, piece_of(extent));
             });
         } catch (const Error& error) {
             if (!is_damage(error) && error.code() != ErrorCode::not_found) {
