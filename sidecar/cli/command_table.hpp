@@ -148,7 +148,10 @@ constexpr std::tuple command_table{
         .examples = "  sudo rabbitmq-hot-backup history --queue orders --since \"2 hours ago\"\n"
                     "  sudo rabbitmq-hot-backup history --deleted\n",
         .bind = bind_history,
-        .traits = query_traits,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = true,
+                    .cache = arguments.exact ? CacheUse::none : CacheUse::routine};
+        },
         .run = history_command,
     },
     CommandEntry<VerifyArguments>{

@@ -18,7 +18,7 @@ enum class RepositorySetup {
     locate,     // if no repository was given, use the node's repository and key
 };
 
-// Only scheduled and monitoring commands use the cache. See enable_object_cache().
+// Only `history` and scheduled and monitoring commands use the cache. See enable_object_cache().
 enum class CacheUse { none, occasional, routine };
 
 struct CommandTraits {

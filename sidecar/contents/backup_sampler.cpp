@@ -2,9 +2,8 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/parallel.hpp"
-#include "sidecar/repository/maintenance/backup_set.hpp"
-#include "sidecar/repository/stored_snapshot.hpp"
-#include "sidecar/repository/stored_statistics.hpp"
+#include "sidecar/contents/listing_cache.hpp"
+#include "sidecar/repository/annotations.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -61,32 +60,30 @@ std::vector<std::size_t> sampling_order(const std::vector<const BackupOrigin*>& 
     return order;
 }
 
-std::vector<StoredVhost> list_stored_queues(const BackupSet& backup) {
-    std::vector<QueueStatistics> statistics;
-    for (const auto& node : backup.nodes) {
-        read_statistics(*node.repository, node.backup,
-                        [&](QueueStatistics queue) { statistics.push_back(std::move(queue)); });
-    }
-    const auto& holder = backup.with_metadata();
-    StoredSnapshot stored(*holder.repository, holder.backup);
-    Snapshot snapshot(stored, SnapshotIndex::scan(stored));
-    auto vhosts = list_queues(snapshot, holder.summary.rabbitmq_version, std::move(statistics));
-    // The metadata still has the queues of a missing node, but their messages cannot be restored.
-    std::set<std::pair<std::string_view, std::string_view>> lost;
-    for (const AffectedQueue& queue : backup.affected) {
-        if (queue.present == 0) {
-            lost.emplace(queue.vhost, queue.name);
+}  // namespace
+
+// The cache must not hide corruption that a verification has found since it was filled.
+struct BackupSampler::Sources {
+    explicit Sources(const BackupSeries& series) {
+        try {
+            annotations.emplace(series.repositories.front());
+            const auto is_intact = [](const Repository& other) {
+                return AnnotationIndex(other).damaged_packs().empty();
+            };
+            if (series.cache && annotations->damaged_packs().empty() &&
+                std::all_of(series.repositories.begin() + 1, series.repositories.end(),
+                            is_intact)) {
+                cache.emplace(series.repositories, reader, *series.cache);
+            }
+        } catch (const Error&) {
+            throw_if_interrupted();
         }
     }
-    for (StoredVhost& vhost : vhosts) {
-        std::erase_if(vhost.queues, [&](const StoredQueue& queue) {
-            return lost.contains({vhost.name, queue.statistics.name});
-        });
-    }
-    return vhosts;
-}
 
-}  // namespace
+    std::optional<AnnotationIndex> annotations;
+    ListingReader reader;
+    std::optional<ListingCache> cache;
+};
 
 ReadDeadline::ReadDeadline(const std::optional<ReadBudget>& budget) {
     if (budget) {
@@ -96,9 +93,12 @@ ReadDeadline::ReadDeadline(const std::optional<ReadBudget>& budget) {
 
 BackupSampler::BackupSampler(const BackupSeries& series, Consume consume)
     : series_(series),
+      sources_(std::make_unique<Sources>(series)),
       consume_(std::move(consume)),
       order_(sampling_order(series.backups)),
       tried_(series.backups.size()) {}
+
+BackupSampler::~BackupSampler() = default;
 
 void BackupSampler::sample(const ReadDeadline& deadline) {
     for (std::size_t age = 0; age < tried_.size() && unreadable_.size() == age; ++age) {
@@ -122,9 +122,17 @@ void BackupSampler::read(std::size_t index) {
     }
     const auto& id = series_.backups[index]->id;
     try {
-        auto vhosts = list_stored_queues(find_backup_set(series_.repositories, id));
+        throw_if_interrupted();
+        auto& [annotations, reader, cache] = *sources_;
+        const auto verified = (annotations ? annotations->read(id)
+                                           : read_annotations(series_.repositories.front(), id))
+                                  .verified;
+        const bool damaged = verified && verified->findings > 0;
+        const auto queues = cache && !damaged
+                                ? cache->read(*series_.backups[index])
+                                : reader.read(find_backup_set(series_.repositories, id));
         const std::lock_guard lock(mutex_);
-        consume_(index, std::move(vhosts));
+        consume_(index, queues, damaged);
     } catch (const Error& error) {
         throw_if_interrupted();
         if (series_.repositories.front().has_backup(id)) {  // not pruned since it was listed

@@ -1,11 +1,12 @@
 // Backup sampler: lists the queues of as many of a broker's backups as a time budget allows, the
 // most telling ones first.
 //
-// Listing a backup's queues takes a pass over its file lists and its metadata, which is too much
-// for thousands of backups in object storage. The order is: the newest backups; those between which
-// the manifests' totals of queues or messages dropped most; then ever finer samples of the rest.
+// Listing a backup that is not cached takes several reads, which is too much for thousands of
+// backups in object storage. The order is: the newest backups; those between which the manifests'
+// totals of queues or messages dropped most; then ever finer samples of the rest.
 #pragma once
 
+#include "sidecar/contents/backup_listing.hpp"
 #include "sidecar/contents/message_counts.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
 
@@ -19,6 +20,7 @@ struct BackupSeries {
     const std::vector<Repository>& repositories;  // the first has the backups, others have parts
     std::vector<const BackupOrigin*> backups;     // of one lineage, oldest first
     std::optional<ReadBudget> budget;             // none: everything is read and counted
+    std::optional<Path> cache = {};               // the directory of the local cache
 };
 
 // The end of a time budget.
@@ -35,11 +37,13 @@ private:
 // Backups are known by their index in the series.
 class BackupSampler {
 public:
-    // Gets the queues of each backup that could be read, with the broker's statistics. Calls never
-    // overlap.
-    using Consume = std::function<void(std::size_t index, std::vector<StoredVhost> vhosts)>;
+    // Gets the queues of each backup that could be read, and whether its last verification had
+    // findings. Calls never overlap.
+    using Consume =
+        std::function<void(std::size_t index, const BackupListing& queues, bool damaged)>;
 
     BackupSampler(const BackupSeries& series, Consume consume);
+    ~BackupSampler();
 
     // Reads in order() until the deadline; the newest readable backup in any case.
     void sample(const ReadDeadline& deadline);
@@ -56,7 +60,10 @@ public:
     const std::vector<UnreadableBackup>& unreadable() const noexcept { return unreadable_; }
 
 private:
+    struct Sources;
+
     const BackupSeries& series_;
+    std::unique_ptr<Sources> sources_;
     Consume consume_;
     std::vector<std::size_t> order_;
     std::mutex mutex_;  // of what follows, and of consume_

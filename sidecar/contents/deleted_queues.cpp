@@ -38,14 +38,18 @@ std::optional<std::size_t> next_to_bisect(const Sightings& sightings,
 DeletedQueues find_deleted_queues(const BackupSeries& series, bool with_newest) {
     Sightings sightings;
     std::set<std::size_t> read;
-    BackupSampler sampler(series, [&](std::size_t index, std::vector<StoredVhost> vhosts) {
+    std::map<std::string, std::size_t> last_with_catalogue;
+    BackupSampler sampler(series, [&](std::size_t index, const BackupListing& queues, bool) {
         read.insert(index);
-        for (auto& vhost : vhosts) {
-            for (auto& queue : vhost.queues) {
-                auto& sighting = sightings[{vhost.name, queue.statistics.name}];
-                if (index >= sighting.index) {
-                    sighting = {index, std::move(queue)};
-                }
+        auto& last = last_with_catalogue[queues.catalogue->id()];
+        if (index < last) {
+            return;
+        }
+        last = index;
+        for (std::size_t position = 0; position < queues.depths.size(); ++position) {
+            auto& sighting = sightings[queues.catalogue->entries()[position].name];
+            if (index >= sighting.index) {
+                sighting = {index, queues.queue(position)};
             }
         }
     });

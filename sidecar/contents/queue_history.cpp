@@ -1,13 +1,15 @@
 #include "sidecar/contents/queue_history.hpp"
 
 #include "sidecar/base/nearest.hpp"
-#include "sidecar/repository/annotations.hpp"
 
 #include <algorithm>
 #include <map>
 
 namespace hot_backup {
 namespace {
+
+// In a longer series, a queue's own count at the flush is checked only where it matters.
+constexpr std::size_t longest_counted_series = 50;
 
 std::optional<std::uint64_t> depth_of(const QueueDepth& depth) {
     return depth.queue ? messages_of(*depth.queue) : std::nullopt;
@@ -25,9 +27,8 @@ public:
     HistoryReader(const BackupSeries& series, const std::vector<QueueName>& names)
         : series_(series),
           names_(names),
-          found_(names.size()),
-          sampler_(series, [this](std::size_t index, std::vector<StoredVhost> vhosts) {
-              take(index, std::move(vhosts));
+          sampler_(series, [this](std::size_t index, const BackupListing& queues, bool damaged) {
+              take(index, queues, damaged);
           }) {}
 
     QueueHistory read() {
@@ -41,9 +42,11 @@ public:
             const ReadDeadline deadline(series_.budget);
             refine_falls(deadline, SIZE_MAX);
             for (const std::size_t index : sampler_.order()) {
-                if (!deadline.has_passed() && is_uncounted(index)) {
+                if (!deadline.has_passed() && is_worth_counting(index)) {
                     count(index);
-                    refine_falls(deadline, SIZE_MAX);
+                    if (series_.budget) {
+                        refine_falls(deadline, SIZE_MAX);
+                    }
                 }
             }
             refine_falls(ReadDeadline(series_.budget), 1);
@@ -54,44 +57,46 @@ public:
 private:
     struct Point {
         QueueDepth depth;
-        bool counted = false;  // or tried to
+        bool counted = false;         // or tried to
+        bool lags = true;             // the recorded depth is not from the flush
+        std::size_t name = SIZE_MAX;  // the first of the names that the backup has
     };
 
-    void take(std::size_t index, std::vector<StoredVhost> vhosts) {
-        const bool is_first = points_.empty();
+    void take(std::size_t index, const BackupListing& queues, bool damaged) {
+        if (points_.empty()) {
+            newest_queues_ = queues.catalogue;
+        }
         auto& point = points_[index];
         point.depth.backup = series_.backups[index];
-        for (auto& vhost : vhosts) {
-            for (auto& queue : vhost.queues) {
-                if (is_first) {
-                    newest_names_.push_back(vhost.name + '/' + queue.statistics.name);
-                }
-                const auto name = std::ranges::find_if(names_, [&](const QueueName& wanted) {
-                    return wanted.name == queue.statistics.name && wanted.vhost == vhost.name;
-                });
-                if (name == names_.end()) {
-                    continue;
-                }
-                const auto number = static_cast<std::size_t>(name - names_.begin());
-                if (!chosen_) {
-                    found_[number].emplace(index, std::move(queue));
-                } else if (number == *chosen_) {
-                    point.depth.queue = std::move(queue);
-                }
+        for (std::size_t name = 0; name < names_.size(); ++name) {
+            const auto position = queues.catalogue->find(names_[name]);
+            if (position && name == chosen_.value_or(name)) {
+                point.name = name;
+                point.depth.queue = queues.queue(*position);
+                point.depth.damaged = damaged;
+                point.lags = queues.depths[*position].basis != RecordedDepth::Basis::flush;
+                return;
             }
         }
     }
 
     bool choose_name() {
-        const auto first = std::ranges::find_if(found_, [](const auto& in) { return !in.empty(); });
-        if (first == found_.end()) {
-            return false;
+        for (const auto& [index, point] : points_) {
+            if (point.name < chosen_.value_or(SIZE_MAX)) {
+                chosen_ = point.name;
+            }
         }
-        chosen_ = static_cast<std::size_t>(first - found_.begin());
-        for (auto& [index, queue] : *first) {
-            points_.at(index).depth.queue = std::move(queue);
+        for (auto& [index, point] : points_) {
+            if (point.name != chosen_) {
+                point.depth = {point.depth.backup};
+            }
         }
-        return true;
+        return chosen_.has_value();
+    }
+
+    bool is_worth_counting(std::size_t index) const {
+        return is_uncounted(index) && (!series_.budget || points_.at(index).lags ||
+                                       series_.backups.size() <= longest_counted_series);
     }
 
     bool is_uncounted(std::size_t index) const {
@@ -102,9 +107,7 @@ private:
     void count(std::size_t index) {
         auto& point = points_.at(index);
         point.counted = true;
-        point.depth.damaged =
-            sampler_.count(index, {&*point.depth.queue}) ||
-            was_found_damaged(series_.repositories.front(), point.depth.backup->id);
+        point.depth.damaged |= sampler_.count(index, {&*point.depth.queue});
     }
 
     // The nearest backup from `before` back that is not damaged, while the queue has messages.
@@ -181,13 +184,20 @@ private:
         }
     }
 
+    std::string similar_name() const {
+        std::vector<std::string> known;
+        for (const auto& [name, type] : newest_queues_->entries()) {
+            known.push_back(name.vhost + '/' + name.name);
+        }
+        return nearest(names_.back().vhost + '/' + names_.back().name, known);
+    }
+
     QueueHistory finish() {
         QueueHistory history;
         history.unreadable = sampler_.unreadable();
         history.unread = sampler_.unread();
         if (!chosen_) {
-            history.similar =
-                nearest(names_.back().vhost + '/' + names_.back().name, newest_names_);
+            history.similar = newest_queues_ ? similar_name() : "";
             return history;
         }
         history.queue = names_[*chosen_];
@@ -207,9 +217,8 @@ private:
 
     const BackupSeries& series_;
     const std::vector<QueueName>& names_;
-    std::vector<std::map<std::size_t, StoredQueue>> found_;  // for each name, until one is chosen
     std::optional<std::size_t> chosen_;
-    std::vector<std::string> newest_names_;
+    std::shared_ptr<const QueueCatalogue> newest_queues_;
     std::map<std::size_t, Point> points_;  // of the backups that were read
     BackupSampler sampler_;
 };

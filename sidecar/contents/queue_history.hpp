@@ -1,8 +1,9 @@
 // Queue history: the depth of one queue across a broker's backups, and where it fell.
 //
-// Depths start as the broker's statistics, which lag by seconds: a backup taken just after a purge
-// still has the old number. So the backups on both sides of a fall are counted first, in the
-// queue's files, which may move the fall; the backup that a fall recommends has the messages.
+// Depths start as the numbers that the backups record. Those may be the broker's statistics, which
+// lag by seconds: a backup taken just after a purge still has the old number. So the backups on
+// both sides of a fall are counted first, in the queue's files, which may move the fall; the backup
+// that a fall recommends has the messages. Counts from files are never cached.
 #pragma once
 
 #include "sidecar/contents/backup_sampler.hpp"

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/json.hpp"
+#include "sidecar/base/json_value.hpp"
 #include "sidecar/base/text.hpp"
 
 #include <algorithm>
@@ -30,6 +31,12 @@ constexpr std::array<std::pair<const char*, Number>, 12> numeric_statistics{{
     {"expected_transient", &QueueStatistics::expected_transient},
 }};
 
+Error bad_statistics_line(std::uint64_t number, const std::string& reason) {
+    return {ErrorCode::damaged,
+            "line " + std::to_string(number) + " of the queue statistics " + reason,
+            "Verify the backup. If it is intact, report this as a bug."};
+}
+
 }  // namespace
 
 std::string to_line(const QueueStatistics& queue) {
@@ -50,14 +57,14 @@ void QueueStatisticsReader::add(std::string_view piece) {
     for (;;) {
         const auto end = piece.find('\n');
         if (begun_.size() + std::min(end, piece.size()) > longest_line) {
-            refuse("is too long");
+            throw bad_statistics_line(lines_ + 1, "is too long");
         }
         if (end == std::string_view::npos) {
             begun_ += piece;
             return;
         }
         begun_ += piece.substr(0, end);
-        take_line(begun_);
+        consume_(parse_statistics_line(begun_, ++lines_));
         begun_.clear();
         piece.remove_prefix(end + 1);
     }
@@ -65,44 +72,37 @@ void QueueStatisticsReader::add(std::string_view piece) {
 
 void QueueStatisticsReader::finish() const {
     if (!begun_.empty()) {
-        refuse("is truncated");
+        throw bad_statistics_line(lines_ + 1, "is truncated");
     }
 }
 
-void QueueStatisticsReader::take_line(std::string_view line) {
-    const auto json = Json::parse(line, nullptr, false);
-    if (!json.is_object()) {
-        refuse("is not a JSON object");
+QueueStatistics parse_statistics_line(std::string_view line, std::uint64_t number) {
+    const auto json = JsonValue::parse(line);
+    if (!json || !json->is_object()) {
+        throw bad_statistics_line(number, "is not a JSON object");
     }
-    const auto text = [&](const char* key) -> const std::string& {
-        const auto found = json.find(key);
-        if (found == json.end() || !found->is_string()) {
-            refuse(std::string("has no \"") + key + '"');
+    const auto text = [&](const char* key) {
+        const auto found = json->member(key);
+        if (!found || !found->text()) {
+            throw bad_statistics_line(number, std::string("has no \"") + key + '"');
         }
-        return found->get_ref<const std::string&>();
+        return *found->text();
     };
     QueueStatistics queue;
     queue.vhost = text("vhost");
     queue.name = text("name");
-    for (const auto& [key, number] : numeric_statistics) {
-        const auto found = json.find(key);
-        if (found == json.end()) {
-            continue;
+    for (const auto& [key, field] : numeric_statistics) {
+        if (const auto found = json->member(key)) {
+            queue.*field = found->number();
+            if ((queue.*field).value_or(UINT64_MAX) > INT64_MAX) {
+                throw bad_statistics_line(
+                    number, std::string("has a \"") + key + "\" that is not from 0 to 2^63 - 1");
+            }
         }
-        if (!found->is_number_unsigned() || found->get<std::uint64_t>() > INT64_MAX) {
-            refuse(std::string("has a \"") + key + "\" that is not from 0 to 2^63 - 1");
-        }
-        queue.*number = found->get<std::uint64_t>();
     }
-    queue.unflushed = json.value("unflushed", Json()) == true;
-    ++lines_;
-    consume_(std::move(queue));
-}
-
-void QueueStatisticsReader::refuse(const std::string& reason) const {
-    throw Error(ErrorCode::damaged,
-                "line " + std::to_string(lines_ + 1) + " of the queue statistics " + reason,
-                "Verify the backup. If it is intact, report this as a bug.");
+    const auto unflushed = json->member("unflushed");
+    queue.unflushed = unflushed && unflushed->source() == "true";
+    return queue;
 }
 
 }  // namespace hot_backup

@@ -36,6 +36,8 @@ struct QueueStatistics {
 
 // The line, with its line feed. Names are written as replace_invalid_utf8() makes them.
 std::string to_line(const QueueStatistics& queue);
+// The reverse, without the line feed. Error damaged names the line's `number`.
+QueueStatistics parse_statistics_line(std::string_view line, std::uint64_t number);
 
 // Takes the content in pieces of any size and hands out a queue for each line. Memory: a line.
 // Error damaged: that is no such file; it names the line.
@@ -49,9 +51,6 @@ public:
     void finish() const;
 
 private:
-    void take_line(std::string_view line);
-    [[noreturn]] void refuse(const std::string& reason) const;
-
     Consume consume_;
     std::string begun_;  // of a line whose end is yet to come
     std::uint64_t lines_ = 0;

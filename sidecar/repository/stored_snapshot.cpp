@@ -5,9 +5,10 @@
 namespace hot_backup {
 
 StoredSnapshot::StoredSnapshot(const Repository& repository, const std::string& backup_id)
-    : repository_(repository),
-      backup_id_(backup_id),
-      entry_(repository.find_file(backup_id, snapshot_path)) {}
+    : StoredSnapshot(repository, backup_id, repository.find_file(backup_id, snapshot_path)) {}
+
+StoredSnapshot::StoredSnapshot(const Repository& repository, std::string backup_id, FileEntry entry)
+    : repository_(repository), backup_id_(std::move(backup_id)), entry_(std::move(entry)) {}
 
 void StoredSnapshot::rewind() {
     reader_.emplace(repository_, entry_, backup_id_);

@@ -19,6 +19,8 @@ public:
     // The repository outlives it. Error not_found when there is no such backup or it has no
     // metadata.
     StoredSnapshot(const Repository& repository, const std::string& backup_id);
+    // For a caller that has already found the file.
+    StoredSnapshot(const Repository& repository, std::string backup_id, FileEntry entry);
 
     void rewind() override;
     std::optional<std::string_view> next() override;

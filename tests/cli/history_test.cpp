@@ -3,6 +3,7 @@
 #include "sidecar/contents/deleted_queues.hpp"
 #include "sidecar/contents/queue_history.hpp"
 #include "sidecar/repository/annotations.hpp"
+#include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 #include "tests/cli/released.hpp"
@@ -13,6 +14,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <fstream>
+#include <future>
 #include <map>
 
 namespace history_cases {
@@ -29,7 +32,9 @@ using Depths = std::map<std::string, std::uint64_t>;
 struct Backups {
     harness::TempDir files;
     std::filesystem::path directory = files / "r";
+    std::filesystem::path cache = files / "cache";
     std::vector<std::string> ids;
+    std::function<void(QueueStatistics&)> adjust = [](QueueStatistics&) {};
 
     void add(const Depths& depths, const std::string& node = "rabbit@here",
              const std::string& identity = "one") {
@@ -45,6 +50,7 @@ struct Backups {
             counted.vhost = "/";
             counted.name = name;
             counted.ready = depth;
+            adjust(counted);
             statistics += to_line(counted);
             records.push_back(in_table("rabbit_durable_queue",
                                        snapshot_builder::queue("/", name, erlang::list({}))));
@@ -61,6 +67,7 @@ struct Backups {
         summary.identity.id = identity;
         summary.rabbitmq_version = "4.0.5";
         summary.instant = time;
+        summary.stamp = {random_uuid(), sequence_at(time)};
         summary.counts.queues = depths.size();
         writer.publish(summary);
         ids.push_back(writer.id());
@@ -69,7 +76,8 @@ struct Backups {
     harness::CliResult run(std::vector<std::string> arguments) const {
         arguments.insert(arguments.begin(), "history");
         arguments.insert(arguments.end(), {"-r", directory});
-        return harness::run_cli(arguments, {{{"TZ", "UTC0"}}, {}, {}});
+        return harness::run_cli(
+            arguments, {{{"TZ", "UTC0"}, {"RABBITMQ_HOT_BACKUP_CACHE_DIR", cache}}, {}, {}});
     }
 
     // One field of each JSON line of a type.
@@ -87,6 +95,10 @@ struct Backups {
 };
 
 using Texts = std::vector<std::string>;
+
+std::vector<Path> cache_entries(const Path& cache) {
+    return {std::filesystem::directory_iterator(cache / "history"), {}};
+}
 
 }  // namespace
 
@@ -198,7 +210,8 @@ TEST_CASE("the sampler starts with the newest backups and with drops, and counts
     const auto origins = read_origins(repositories.front()).readable;
     const BackupSeries series{repositories, lineages_of(origins).front().backups, ReadBudget{}};
     std::vector<std::size_t> read;
-    BackupSampler sampler(series, [&](std::size_t index, const auto&) { read.push_back(index); });
+    BackupSampler sampler(series,
+                          [&](std::size_t index, const auto&, bool) { read.push_back(index); });
     auto order = sampler.order();
     REQUIRE(order.size() == 30);
     order.resize(11);
@@ -209,6 +222,106 @@ TEST_CASE("the sampler starts with the newest backups and with drops, and counts
     CHECK(sampler.unread_between(0, 29) == 15U);
     CHECK(read_queue_history(series, {{"/", "orders"}}).unread == 29);
     CHECK(find_deleted_queues(series, false).unread == 29);
+}
+
+TEST_CASE("history is the same with an empty, full, corrupt, shared or unusable cache") {
+    Backups backups;
+    backups.add({{"orders", 500}, {"old", 7}});
+    backups.add({{"orders", 600}, {"old", 7}});
+    backups.add({{"orders", 0}});
+    const auto print = [&] {
+        return backups.run({"--queue", "orders"}).output + backups.run({"--deleted"}).output;
+    };
+    const auto expected = backups.run({"--queue", "orders", "--exact"}).output +
+                          backups.run({"--deleted", "--exact"}).output;
+    REQUIRE_THAT(expected, Contains("Dropped from ~600") && Contains("//old"));
+    CHECK(!std::filesystem::exists(backups.cache));
+
+    auto other = std::async(std::launch::async, print);
+    CHECK(print() == expected);
+    CHECK(other.get() == expected);
+    CHECK(cache_entries(backups.cache).size() == 5);  // three backups and two sets of names
+    for (const auto& entry : cache_entries(backups.cache)) {
+        const auto intact = harness::read_file(entry);
+        cli_test::flip_last_bit(entry);
+        CHECK(print() == expected);
+        std::filesystem::resize_file(entry, 10);
+        CHECK(print() == expected);
+        CHECK(harness::read_file(entry) == intact);
+    }
+    backups.cache = backups.directory / "repository.json";
+    CHECK(print() == expected);
+}
+
+TEST_CASE("the history cache follows deletions and reused IDs") {
+    Backups backups;
+    backups.add({{"orders", 500}});
+    backups.add({{"orders", 600}});
+    CHECK_THAT(backups.run({"--queue", "orders"}).output, Contains("~600"));
+    const auto id = backups.ids.back();
+    std::filesystem::remove(backups.directory / "manifests" / (id + ".manifest"));
+    backups.ids.pop_back();
+    CHECK(backups.column({"--queue", "orders"}, "depth", "backup") == backups.ids);
+    backups.add({{"orders", 700}});
+    REQUIRE(backups.ids.back() == id);
+    CHECK_THAT(backups.run({"--queue", "orders"}).output, Contains("~700") && !Contains("~600"));
+}
+
+TEST_CASE("a long history reads only the packs that matter, and the cache hides no known damage") {
+    Backups backups;
+    backups.adjust = [](QueueStatistics& queue) {
+        queue.held_persistent = std::exchange(queue.ready, 1);
+    };
+    for (std::uint64_t minute = 0; minute < 60; ++minute) {
+        backups.add({{"orders", minute <= 40 ? 100 + minute : 5}});
+    }
+    const auto& ids = backups.ids;
+    const auto repository = Repository::open(posix_file_system(), backups.directory);
+    const auto lose_pack = [&](std::size_t index) {
+        std::filesystem::resize_file(repository.pack_path(ids[index] + ".0001"), pack_header_size);
+    };
+    const Texts query{"--queue", "orders"};
+    const auto expected = backups.run(query).output;
+    CHECK_THAT(expected, Contains("Dropped from ~140 to ~5"));
+
+    lose_pack(10);
+    CHECK(backups.run(query).output == expected);
+    CHECK(backups.column({"--queue", "orders", "--exact"}, "passed_over", "backup") ==
+          Texts{ids[10]});
+    lose_pack(40);
+    CHECK(backups.column(query, "fall", "restore_from") == Texts{ids[39]});
+    write_damage_record(repository, ids[10] + ".0001", {});
+    CHECK(backups.column(query, "passed_over", "backup") == Texts{ids[10], ids[40]});
+}
+
+TEST_CASE("the history cache is encrypted if the repository is, and has a size limit") {
+    for (const std::string name : {"chain", "encrypted"}) {
+        const cli_test::ReleasedSample sample(name, "be909c6");
+        const auto print = [&](const char* size) {
+            return harness::run_cli(
+                       sample.with_key({"history", "--queue", "quorum", "-r", sample.path()}),
+                       {{{"RABBITMQ_HOT_BACKUP_CACHE_DIR", sample / "cache"},
+                         {"RABBITMQ_HOT_BACKUP_CACHE_SIZE", size}},
+                        {},
+                        {}})
+                .output;
+        };
+        const auto contents = [&] {
+            std::string all;
+            for (const auto& entry : cache_entries(sample / "cache")) {
+                all += harness::read_file(entry);
+            }
+            return all;
+        };
+        const auto expected = print("1KiB");
+        CHECK(contents().empty());
+        CHECK(print("1MiB") == expected);
+        const auto cached = contents();
+        REQUIRE(!cached.empty());
+        CHECK((cached.find("quorum") == std::string::npos) == (name == "encrypted"));
+        CHECK(print("1MiB") == expected);
+        CHECK(contents() == cached);  // a miss would be encrypted with a new nonce
+    }
 }
 
 }  // namespace history_cases

@@ -10,6 +10,7 @@ main([Directory]) ->
                {fuzz_cloud_settings, cloud_settings()}, {fuzz_external_term, external_terms()},
                {fuzz_json_value, json_texts()}, {fuzz_message_input, json_texts()},
                {fuzz_content_filter, encoded_messages()}, {fuzz_xml, xml_documents()},
+               {fuzz_backup_listing, [[json("[['/','q','quorum']]\n"), <<0:256, 2, 500:64>>]]},
                {fuzz_node_configuration, configuration_files()}],
     [write(filename:join([Directory, Target, integer_to_list(erlang:phash2(Seed))]), Seed)
      || {Target, Seeds} <- Targets, Seed <- Seeds],

@@ -6,6 +6,7 @@
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/storage/object/object_cache.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 
 #include <algorithm>
@@ -87,8 +88,11 @@ void name_other_lineages(const std::vector<Lineage>& lineages, const Lineage& sh
 
 BackupSeries series_of(const std::vector<Repository>& repositories, const Lineage& lineage,
                        const HistoryArguments& wanted) {
-    return {repositories, lineage.backups,
-            wanted.exact ? std::nullopt : std::optional(default_read_budget(repositories.front()))};
+    if (wanted.exact) {
+        return {repositories, lineage.backups, std::nullopt};
+    }
+    return {repositories, lineage.backups, default_read_budget(repositories.front()),
+            configured_cache_directory()};
 }
 
 void show_deleted_queues(const std::vector<Repository>& repositories,

@@ -92,10 +92,13 @@ void print_depths(const QueueHistory& history, Output& output) {
     std::size_t folded = 0;
     for (std::size_t row = 0; row < cells.size(); ++row) {
         const auto& depth = history.depths[row];
-        auto json = depth_json("depth", *depth.backup, depth.queue ? &*depth.queue : nullptr);
-        json["present"] = depth.queue.has_value();
-        json["damaged"] = depth.damaged;
-        output.message(json);
+        if (output.json()) {
+            auto json = depth_json("depth", *depth.backup, depth.queue ? &*depth.queue : nullptr);
+            json["present"] = depth.queue.has_value();
+            json["damaged"] = depth.damaged;
+            output.message(json);
+            continue;
+        }
         if (cells.size() > longest_full_table && row > 0 && row + 1 < cells.size() &&
             !depth.damaged && cells[row] == cells[row - 1] && cells[row] == cells[row + 1]) {
             ++folded;
@@ -151,8 +154,8 @@ void print_limits(std::size_t estimated, std::size_t unread, Output& output) {
     if (estimated > 0) {
         output.line("");
         output.line(plural(estimated, "count is", "counts are") +
-                    " from the broker's statistics (~) or unknown (?). --exact lifts the time "
-                    "limit on counting.");
+                    " as reported by the broker (~) or unknown (?). --exact counts the messages in "
+                    "every backup.");
     }
     if (unread > 0) {
         output.warning(plural(unread, "backup was", "backups were") +

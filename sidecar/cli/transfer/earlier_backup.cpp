@@ -6,6 +6,7 @@
 #include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/contents/queue_history.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/storage/object/object_cache.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 
 #include <algorithm>
@@ -15,6 +16,7 @@ namespace {
 
 constexpr std::size_t most_earlier_searches = 3;
 constexpr std::chrono::seconds earlier_search_time{4};
+constexpr std::ptrdiff_t nearby_manifests = 100;
 
 // The possible meanings of one --queue.
 using QueueMeanings = std::vector<QueueName>;
@@ -67,6 +69,49 @@ std::string earlier_backup_advice(const QueueHistory& history, const QueueDepth&
                : text;
 }
 
+// The backups from shortly before the chosen one on. None if no others exist, or if IDs may not
+// give the order of their data.
+std::vector<BackupOrigin> nearby_origins(const Repository& repository, const std::string& chosen) {
+    std::vector<std::string> ids;
+    std::ranges::merge(repository.list_manifests(), repository.clusters(), std::back_inserter(ids));
+    const auto place = std::ranges::lower_bound(ids, chosen);
+    if (place - ids.begin() <= nearby_manifests) {
+        return {};
+    }
+    ids.erase(ids.begin(), place - nearby_manifests);
+    auto origins = read_origins_of(repository, ids).readable;
+    if (std::ranges::any_of(origins, [&](const BackupOrigin& origin) {
+            return origin.offline || origin.timeline != origins.front().timeline;
+        })) {
+        origins.clear();
+    }
+    return origins;
+}
+
+// Nothing if none of the backups has messages of the queue; empty if the chosen one does.
+std::optional<std::string> advice_among(const std::vector<BackupOrigin>& origins,
+                                        const EarlierBackupSearch& search,
+                                        const QueueMeanings& names) {
+    const BackupSeries series{
+        search.repositories, history_up_to(origins, search.backup),
+        ReadBudget{default_read_budget(search.repositories.front()).bytes, earlier_search_time},
+        configured_cache_directory()};
+    if (series.backups.empty()) {
+        return std::nullopt;
+    }
+    const auto history = read_queue_history(series, names);
+    const auto last =
+        std::find_if(history.depths.rbegin(), history.depths.rend(), [](const QueueDepth& depth) {
+            return depth.queue && !depth.damaged && messages_of(*depth.queue) > 0U;
+        });
+    if (last == history.depths.rend()) {
+        return std::nullopt;
+    }
+    return last->backup->id == search.backup
+               ? ""
+               : earlier_backup_advice(history, *last, search.arguments);
+}
+
 std::vector<std::string> search_earlier_backups(const EarlierBackupSearch& search,
                                                 std::vector<QueueMeanings> queues) try {
     const auto& request = search.arguments.request;
@@ -75,19 +120,20 @@ std::vector<std::string> search_earlier_backups(const EarlierBackupSearch& searc
         return {};
     }
     queues.resize(std::min(queues.size(), most_earlier_searches));
-    const auto origins = read_origins(search.repositories.front());
-    const BackupSeries series{
-        search.repositories, history_up_to(origins.readable, search.backup),
-        ReadBudget{default_read_budget(search.repositories.front()).bytes, earlier_search_time}};
+    const auto& repository = search.repositories.front();
+    const auto nearby = nearby_origins(repository, search.backup);
+    std::vector<BackupOrigin> all;
     std::vector<std::string> advice;
     for (const auto& names : queues) {
-        const auto history = read_queue_history(series, names);
-        const auto last = std::find_if(
-            history.depths.rbegin(), history.depths.rend(), [](const QueueDepth& depth) {
-                return depth.queue && !depth.damaged && messages_of(*depth.queue) > 0U;
-            });
-        if (last != history.depths.rend() && last->backup->id != search.backup) {
-            advice.push_back(earlier_backup_advice(history, *last, search.arguments));
+        auto text = advice_among(nearby, search, names);
+        if (!text) {
+            if (all.empty()) {
+                all = read_origins(repository).readable;
+            }
+            text = advice_among(all, search, names);
+        }
+        if (text && !text->empty()) {
+            advice.push_back(std::move(*text));
         }
     }
     return advice;

@@ -115,6 +115,16 @@ bool is_written_before(const UnreadableBackup& backup, const BackupOrigin& origi
     return backup.id < origin.id && sequence_at(time_of_backup(backup.id)) <= origin.sequence;
 }
 
+std::optional<BackupOrigin> origin_unless_part(const Repository& repository,
+                                               const std::string& id) {
+    if (repository.has_cluster(id)) {
+        return origin_of(id, repository.read_cluster(id));
+    }
+    const auto manifest = repository.read_manifest(id);
+    return manifest.summary().part ? std::nullopt
+                                   : std::optional(origin_of(id, manifest.summary()));
+}
+
 }  // namespace
 
 void assign_lineages(const Repository& repository, std::vector<BackupOrigin>& origins,
@@ -161,20 +171,29 @@ std::vector<UnreadableBackup> RepositoryOrigins::unreadable_after(
 
 RepositoryOrigins read_origins(const Repository& repository, std::size_t samples,
                                const NodeState& node) {
-    const auto ids = repository.list();
+    // list() opens every manifest to leave out the parts, which pays only if there are many.
+    const auto ids =
+        repository.clusters().empty() ? repository.list_manifests() : repository.list();
+    return read_origins_of(repository, ids, samples, node);
+}
+
+RepositoryOrigins read_origins_of(const Repository& repository, const std::vector<std::string>& ids,
+                                  std::size_t samples, const NodeState& node) {
     std::vector<std::optional<BackupOrigin>> read(ids.size());
     std::vector<std::string> problems(ids.size());
     for_each_index(ids.size(), repository.file_system().reads_at_once(), [&](std::size_t index) {
         throw_if_interrupted();
         try {
-            read[index] = origin_in_manifest(repository, ids[index]);
+            read[index] = origin_unless_part(repository, ids[index]);
         } catch (const Error& error) {
-            if (error.code() != ErrorCode::not_found) {  // deleted since it was listed
+            // not_found: it was deleted since it was listed.
+            if (error.code() != ErrorCode::not_found && !repository.cluster_of(ids[index])) {
                 problems[index] = error.what();
             }
         }
     });
     RepositoryOrigins origins;
+    origins.readable.reserve(ids.size());
     for (std::size_t index = 0; index < ids.size(); ++index) {
         if (read[index]) {
             origins.readable.push_back(std::move(*read[index]));

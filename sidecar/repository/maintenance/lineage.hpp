@@ -47,6 +47,9 @@ struct RepositoryOrigins {
 
 RepositoryOrigins read_origins(const Repository& repository, std::size_t samples = usual_samples,
                                const NodeState& node = {});
+// The same for some backups only. `ids` are sorted; those of parts are ignored.
+RepositoryOrigins read_origins_of(const Repository& repository, const std::vector<std::string>& ids,
+                                  std::size_t samples = usual_samples, const NodeState& node = {});
 
 // The backups of one lineage. It points into the origins that it was made of.
 struct Lineage {

@@ -65,6 +65,10 @@ StoredObject retention_entry(const StoredObject& object) {
     return {retention_key(object.key), iso_time({}).size(), object.tag, object.written};
 }
 
+StoredObject value_entry(const std::string& key, std::uint64_t size) {
+    return {key, size, "value", {}};
+}
+
 }  // namespace
 
 ObjectCache::ObjectCache(const std::filesystem::path& directory, std::string location,
@@ -93,6 +97,11 @@ std::string ObjectCache::checksum_of(const StoredObject& object, std::string_vie
 }
 
 std::optional<std::string> ObjectCache::find(const StoredObject& object) const {
+    auto bytes = read_entry(object);
+    return bytes && bytes->size() == object.size ? std::move(bytes) : std::nullopt;
+}
+
+std::optional<std::string> ObjectCache::read_entry(const StoredObject& object) const {
     if (!accepts(object)) {
         return std::nullopt;
     }
@@ -104,7 +113,11 @@ std::optional<std::string> ObjectCache::find(const StoredObject& object) const {
         !is_younger(status, limits_.age)) {
         return std::nullopt;
     }
-    std::string entry(entry_header_size + object.size, '\0');
+    const auto size = static_cast<std::uint64_t>(status.st_size);
+    if (size < entry_header_size || size - entry_header_size > limits_.object_bytes) {
+        return std::nullopt;
+    }
+    std::string entry(size, '\0');
     if (retry([&] { return ::read(file.number(), entry.data(), entry.size()); }) !=
         std::ssize(entry)) {
         return std::nullopt;
@@ -147,6 +160,14 @@ StoreTime ObjectCache::find_retention(const StoredObject& object) const {
 void ObjectCache::put_retention(const StoredObject& object) {
     put(retention_entry(object),
         iso_time(std::chrono::floor<std::chrono::seconds>(object.retained_until)));
+}
+
+std::optional<std::string> ObjectCache::find_value(const std::string& key) const {
+    return read_entry(value_entry(key, 0));
+}
+
+void ObjectCache::put_value(const std::string& key, std::string_view bytes) {
+    put(value_entry(key, bytes.size()), bytes);
 }
 
 bool ObjectCache::make_room(std::uint64_t bytes) {

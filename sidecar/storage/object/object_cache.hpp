@@ -42,7 +42,13 @@ public:
     StoreTime find_retention(const StoredObject& object) const;
     void put_retention(const StoredObject& object);
 
+    // Values that are not copies of objects. A key always stands for the same value.
+    std::optional<std::string> find_value(const std::string& key) const;
+    void put_value(const std::string& key, std::string_view bytes);
+
 private:
+    // Of any size.
+    std::optional<std::string> read_entry(const StoredObject& object) const;
     std::string name_of(const std::string& key) const;
     std::string checksum_of(const StoredObject& object, std::string_view bytes) const;
     bool make_room(std::uint64_t bytes);
