@@ -20,6 +20,7 @@ add_executable(bench
     pause.cpp
     plan.cpp
     readers.cpp
+    replayed_backups.cpp
     standby.cpp
     store.cpp
     transfer.cpp

@@ -1,9 +1,11 @@
-// Measures what a repository costs with its size: a backup of a node with many queues while little
-// changes, and the commands of those who look after thousands of backups. The node is a directory
-// that looks like one, and the plugin a double: no broker could write so much in an evening.
+// Measures what a repository costs with its size. For a backup of very many queues, the node is a
+// directory that looks like one, and the plugin a double. The commands run on thousands of replayed
+// backups of a real broker with quorum queues.
 #include "sidecar/backup/backup.hpp"
-#include "sidecar/repository/annotations.hpp"
+#include "sidecar/base/text.hpp"
 #include "tests/backup/plugin_double.hpp"
+#include "tests/bench/load.hpp"
+#include "tests/bench/replayed_backups.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
 #include "tests/harness/cli.hpp"
@@ -32,7 +34,8 @@ struct Options {
     std::size_t written = 300;
     std::size_t backups = 10'000;
     std::size_t rounds = 5;
-    std::string repository;
+    std::size_t quorum_queues = 300;
+    bool skip_periods = false;
 };
 
 double seconds_since(Clock::time_point begin) {
@@ -69,8 +72,7 @@ private:
 // One backup after the other, of a node that remembers them.
 class Series {
 public:
-    explicit Series(const Node& node, const fs::path& kept = {})
-        : directory_(kept.empty() ? files_ / "repository" : fs::absolute(kept)) {
+    explicit Series(const Node& node) {
         behaviour_.payloads = engine_test::small_snapshot();
         behaviour_.data_dir = node.directory();
     }
@@ -80,13 +82,8 @@ public:
         const auto record = std::make_shared<engine_test::Record>();
         hot_backup::Broker broker(std::make_unique<engine_test::PluginDouble>(behaviour_, record));
         const auto begin = Clock::now();
-        const auto made = hot_backup::back_up(broker, hot_backup::posix_file_system(),
-                                              {directory(), {}, {}, {}}, {});
+        hot_backup::back_up(broker, hot_backup::posix_file_system(), {directory(), {}, {}, {}}, {});
         const double seconds = seconds_since(begin);
-        // As the schedule leaves it.
-        record_check(hot_backup::Repository::open(hot_backup::posix_file_system(), directory()),
-                     made.id, hot_backup::CheckKind::verified,
-                     {hot_backup::now(), 0, 1, 1, "0.1.0", ""});
         behaviour_.published = {record->published.value()};
         behaviour_.repository_id = record->remembered;
         return seconds;
@@ -96,7 +93,7 @@ public:
 
 private:
     const harness::TempDir files_;
-    const fs::path directory_;
+    const fs::path directory_ = files_ / "repository";
     engine_test::Behaviour behaviour_;
 };
 
@@ -128,9 +125,10 @@ void measure_queues(const Options& options) {
          }));
 }
 
-double run(const Series& series, std::vector<std::string> arguments) {
-    arguments.insert(arguments.end(), {"--repository", series.directory().string()});
-    const auto result = harness::run_cli(arguments, {}, std::chrono::minutes(10));
+double time_command(const fs::path& repository, std::vector<std::string> arguments,
+                    const harness::ProcessOptions& options = {}) {
+    arguments.insert(arguments.end(), {"--repository", repository.string()});
+    const auto result = harness::run_cli(arguments, options, std::chrono::minutes(30));
     bench::check(result, arguments.front());
     return result.wall.count();
 }
@@ -141,31 +139,31 @@ double create(const harness::Broker& broker, const fs::path& repository) {
     return result.wall.count();
 }
 
-void measure_create(const harness::Broker& broker, const Series& series, const Options& options) {
+void measure_create(const harness::Broker& broker, const fs::path& repository,
+                    const Options& options) {
     const harness::TempDir other;
     std::vector<double> among_few;
     std::vector<double> among_all;
     for (std::size_t round = 0; round < 3 * options.rounds; ++round) {
         among_few.push_back(create(broker, other.path()));
-        among_all.push_back(create(broker, series.directory()));
+        among_all.push_back(create(broker, repository));
     }
     tell("create in a new repository", bench::median(among_few));
     tell("create in this one", bench::median(among_all));
 }
 
 // What the page asks for its first view.
-void measure_page(const harness::Broker& broker, const Series& series, const Options& options) {
-    broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"" +
-                series.directory().string() + "\").");
+void measure_page(const harness::Broker& broker, const fs::path& repository,
+                  const Options& options) {
+    broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"" + repository.string() +
+                "\").");
     // What changed within a minute of the last change is read again: by a schedule one backup,
     // here hundreds.
     std::this_thread::sleep_for(std::chrono::minutes(1));
-    run(series, {"delete", "latest"});
-    const auto view = [&] {
+    time_command(repository, {"delete", "latest"});
+    const auto get = [&](const std::vector<std::string>& paths) {
         const auto begin = Clock::now();
-        for (const std::string path :
-             {"timeline", "status", "jobs", "settings", "backups?page=1&page_size=60",
-              "backups?page=2&page_size=60"}) {
+        for (const auto& path : paths) {
             const auto answer = harness::HttpClient(broker.management_port())
                                     .request("GET", "/api/hot-backup/" + path);
             if (answer.status != 200) {
@@ -174,34 +172,89 @@ void measure_page(const harness::Broker& broker, const Series& series, const Opt
         }
         return seconds_since(begin);
     };
+    const auto view = [&] {
+        return get({"timeline", "status", "jobs", "settings", "backups?page=1&page_size=60",
+                    "backups?page=2&page_size=60"});
+    };
     tell("the page, before the node has read the list", view());
     tell("the page", median_of(options.rounds, view));
     tell("the page after a backup", median_of(options.rounds, [&] {
-             create(broker, series.directory());
-             run(series, {"verify", "latest"});
+             create(broker, repository);
+             time_command(repository, {"verify", "latest"});
              return view();
+         }));
+    const auto history = [&] { return get({"history?vhost=%2F&queue=q2"}); };
+    tell("a queue's history on the page", history());
+    tell("a queue's history on the page after a backup", median_of(options.rounds, [&] {
+             create(broker, repository);
+             return history();
          }));
 }
 
-void measure_backups(const Options& options) {
-    Node node(10);
-    Series series(node, options.repository);
-    for (std::size_t backup = 0; backup < options.backups; ++backup) {
-        node.write(backup % 10);
-        series.back_up();
+void write_repository(const harness::Broker& broker, const fs::path& repository,
+                      const Options& options) {
+    const harness::TempDir source;
+    const bench::Replay replay{source.path(), "q1", options.backups};
+    for (std::size_t queue = 1; queue <= options.quorum_queues; ++queue) {
+        bench::fill(broker, 'q' + std::to_string(queue), "quorum", 500, replay.body_size);
     }
-    tell("list", median_of(options.rounds, [&] { return run(series, {"list"}); }));
-    tell("list --json", median_of(options.rounds, [&] { return run(series, {"list", "--json"}); }));
+    create(broker, replay.source);
+    bench::fill(broker, replay.queue, "quorum", replay.backups * replay.messages_per_backup,
+                replay.body_size);
+    create(broker, replay.source);
+    bench::replay_backups(replay, repository);
+}
+
+void measure_queries(const fs::path& repository, const Options& options) {
+    const harness::TempDir cache;
+    const harness::ProcessOptions cached{
+        {{"RABBITMQ_HOT_BACKUP_CACHE_DIR", cache.path().string()}}, {}, {}};
+    tell("history with an empty cache",
+         time_command(repository, {"history", "--queue", "q1"}, cached));
+    const std::vector<std::vector<std::string>> commands{
+        {"history", "--queue", "q1"}, {"history", "--queue", "q2"},
+        {"history", "--deleted"},     {"list"},
+        {"list", "--json"},           {"prune", "--keep-last", "1", "--dry-run"}};
+    for (const auto& command : commands) {
+        tell(hot_backup::joined(command, " "),
+             median_of(options.rounds, [&] { return time_command(repository, command, cached); }));
+    }
+}
+
+void measure_periods(const harness::Broker& broker, const fs::path& repository) {
+    const auto search = harness::run_cli(
+        {"search", "not in any message", "--queue", "q1", "--repository", repository, "--json"}, {},
+        std::chrono::minutes(30));
+    if (search.line("summary").is_null()) {
+        bench::check(search, "search");
+    }
+    tell("search in one queue", search.wall.count());
+    tell("restore --since --dry-run of one queue",
+         time_command(repository,
+                      {"restore", "--since", "2020-01-01 00:00", "--queue", "q1", "--dry-run",
+                       "--into", broker.node()},
+                      broker.client_options()));
+}
+
+void measure_backups(const Options& options) {
     const harness::Broker broker({.plugins = {"rabbitmq_management"}});
-    measure_page(broker, series, options);
-    measure_create(broker, series, options);
-    tell("delete", median_of(options.rounds, [&] { return run(series, {"delete", "latest"}); }));
+    const harness::TempDir files;
+    const auto repository = files / "repository";
+    write_repository(broker, repository, options);
+    measure_queries(repository, options);
+    if (!options.skip_periods) {
+        measure_periods(broker, repository);
+    }
+    measure_page(broker, repository, options);
+    measure_create(broker, repository, options);
+    tell("delete", median_of(options.rounds, [&] {
+             return time_command(repository, {"delete", "latest"});
+         }));
     const auto left =
-        hot_backup::Repository::open(hot_backup::posix_file_system(), series.directory())
-            .list()
-            .size();
+        hot_backup::Repository::open(hot_backup::posix_file_system(), repository).list().size();
     tell("prune of a tenth",
-         run(series, {"prune", "--keep-last", std::to_string(left - left / 10)}));
+         time_command(repository, {"prune", "--keep-last", std::to_string(left - left / 10)}));
+    tell("prune of the rest", time_command(repository, {"prune", "--keep-last", "1"}));
 }
 
 }  // namespace
@@ -213,8 +266,9 @@ int command(int argc, char** argv) {
     app.add_option("--written", options.written, "queues between two backups")
         ->capture_default_str();
     app.add_option("--backups", options.backups, "0: leave that out")->capture_default_str();
-    app.add_option("--repository", options.repository,
-                   "one that is kept, and added to by the next run");
+    app.add_option("--quorum-queues", options.quorum_queues, "in those backups")
+        ->capture_default_str();
+    app.add_flag("--skip-periods", options.skip_periods, "leave out search and restore --since");
     app.add_option("--rounds", options.rounds)->capture_default_str();
     CLI11_PARSE(app, argc, argv);
     if (options.queues > 0) {
