@@ -125,6 +125,7 @@ bool is_better_depth(const RecordedDepth& depth, const RecordedDepth& other) {
 
 BackupListing ListingReader::read(const BackupSet& backup) {
     std::vector<Files> files;
+    files.reserve(backup.nodes.size());
     for (const auto& node : backup.nodes) {
         files.push_back(find_files(node));
     }
