@@ -17,7 +17,10 @@ std::optional<std::int64_t> max_priority_of(const Queue& queue) {
 
 BackupMetadata::BackupMetadata(const Repository& repository, const std::string& backup_id,
                                const FileTable& files, std::shared_ptr<Parsed>* carried)
-    : stored_(repository, backup_id, files) {
+    : stored_(repository, backup_id,
+              files.find(snapshot_path) != nullptr
+                  ? *files.find(snapshot_path)
+                  : repository.find_file(backup_id, snapshot_path)) {
     const auto earlier = carried != nullptr ? *carried : nullptr;
     const auto& extents = stored_.entry().extents;
     if (earlier && earlier->extents == extents) {

@@ -5,15 +5,10 @@
 namespace hot_backup {
 
 StoredSnapshot::StoredSnapshot(const Repository& repository, const std::string& backup_id)
-    : StoredSnapshot(repository, backup_id, {}) {}
+    : StoredSnapshot(repository, backup_id, repository.find_file(backup_id, snapshot_path)) {}
 
-StoredSnapshot::StoredSnapshot(const Repository& repository, const std::string& backup_id,
-                               const FileTable& files)
-    : repository_(repository),
-      backup_id_(backup_id),
-      entry_(files.find(snapshot_path) != nullptr
-                 ? *files.find(snapshot_path)
-                 : repository.find_file(backup_id, snapshot_path)) {}
+StoredSnapshot::StoredSnapshot(const Repository& repository, std::string backup_id, FileEntry entry)
+    : repository_(repository), backup_id_(std::move(backup_id)), entry_(std::move(entry)) {}
 
 void StoredSnapshot::rewind() {
     reader_.emplace(repository_, entry_, backup_id_);
