@@ -140,6 +140,14 @@ Broker::BackupOrder backup_order(const MapFields& fields) {
     if (fields.find("part")) {
         const auto part = fields.object("part");
         order.part = {part.text("cluster_backup"), part.text("coordinator"), part.texts("missing")};
+        if (part.find("lock_share")) {
+            const auto share = part.object("lock_share");
+            if (share.count("rank") >= share.count("parts")) {
+                MapFields::throw_unexpected("share of the lock", "rank");
+            }
+            order.part->lock_share = {share.text("token"), share.count("rank"),
+                                      share.count("parts")};
+        }
     }
     return order;
 }
@@ -185,6 +193,7 @@ Broker::Broker(std::unique_ptr<erlang::Channel> channel, std::function<void()> i
     const auto info = connection_.hello(
         make_map({{"program", erlang::binary("rabbitmq-hot-backup")},
                   {"version", erlang::binary(program_version)},
+                  {"shares_lock", erlang::atom("true")},
                   {"os_pid", erlang::integer(static_cast<std::uint64_t>(::getpid()))}}));
     identity_ = node_identity(MapFields("hello", info));
 }

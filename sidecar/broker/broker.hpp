@@ -12,6 +12,7 @@
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/format/manifest.hpp"
 #include "sidecar/repository/format/node_state.hpp"
+#include "sidecar/repository/lock_holder.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -164,9 +165,10 @@ struct JobOutcome {
 
 // A part in the backup of a whole cluster.
 struct PartOrder {
-    std::string cluster_backup;        // its ID
-    std::string coordinator;           // the node that was asked for it
-    std::vector<std::string> missing;  // nodes of the cluster that are not in it
+    std::string cluster_backup;                // its ID
+    std::string coordinator;                   // the node that was asked for it
+    std::vector<std::string> missing;          // nodes of the cluster that are not in it
+    std::optional<LockShare> lock_share = {};  // none if a node runs an older version
 };
 
 class Broker {

@@ -21,13 +21,19 @@ constexpr std::chrono::milliseconds next_look_in_store{250};
 }  // namespace
 
 Lock::Lock(FileSystem& file_system, const Path& directory, std::string_view command,
-           const ProcessIdentity& self, std::string_view group)
+           const ProcessIdentity& self, std::string_view group,
+           const std::optional<LockShare>& share)
     : file_system_(file_system),
       directory_(directory),
       self_{self, std::string(command), to_text(now()), std::string(group), {}} {
     if (group.empty()) {
         file_ = std::make_unique<LockFile>(file_system_, lock_path(), directory_, self_);
         refuse_strangers();
+        return;
+    }
+    if (share && is_in_store(directory_)) {
+        self_.share = share;
+        take_share();
         return;
     }
     const auto moment = take_moment();
@@ -74,16 +80,35 @@ void Lock::exclusively(const std::function<void()>& step) const {
     step();
 }
 
+void Lock::take_share() {
+    file_ = take_when_free(lock_path(), self_);
+    if (!file_system_.status(leases())) {
+        return;
+    }
+    refresh_listing(file_system_, leases());
+    if (!file_system_.list(leases()).empty()) {
+        // A stale lease looks live while another part examines it.
+        exclusively([&] { refuse_strangers(); });
+    }
+    // A holder may have finished after the listing that showed the directory.
+    refresh_listing(file_system_, directory_);
+}
+
 std::unique_ptr<LockFile> Lock::take_moment() const {
+    LockHolder self = self_;
+    self.moment = true;
+    self.share.reset();
+    return take_when_free(share() ? directory_ / "step" : lock_path(), self);
+}
+
+std::unique_ptr<LockFile> Lock::take_when_free(const Path& path, const LockHolder& self) const {
     const bool in_store = is_in_store(directory_);
     const auto deadline =
         std::chrono::steady_clock::now() + (in_store ? longest_step_in_store : longest_step);
-    LockHolder self = self_;
-    self.moment = true;
     bool was_for_long = false;
     for (int tries = 0;; ++tries) {
         try {
-            return std::make_unique<LockFile>(file_system_, lock_path(), directory_, self);
+            return std::make_unique<LockFile>(file_system_, path, directory_, self);
         } catch (const Error& error) {
             // One that has just taken it may not have said so yet.
             const auto* held = dynamic_cast<const HeldByOther*>(&error);
@@ -102,7 +127,7 @@ std::unique_ptr<LockFile> Lock::take_moment() const {
 
 std::vector<Lock::Lease> Lock::read_leases() const {
     std::vector<Lease> found;
-    const bool is_part_in_store = !group().empty() && is_in_store(directory_);
+    const bool is_part_in_store = has_lease() && is_in_store(directory_);
     // The directory is there from the first part on.
     if (!is_part_in_store && !file_system_.status(leases())) {
         return found;
@@ -132,14 +157,14 @@ std::vector<Lock::Lease> Lock::read_leases() const {
 
 void Lock::refuse_strangers() const {
     for (const auto& [path, holder] : read_leases()) {
-        if (group().empty() || holder.group != group()) {
+        if (!has_lease() || holder.group != group()) {
             throw locked_error(directory_, path, holder, self_.process);
         }
     }
 }
 
 std::string Lock::begin_of_others() const {
-    return group().empty() || read_leases().empty() ? std::string() : group();
+    return has_lease() && read_leases().empty() ? std::string() : group();
 }
 
 std::string Lock::last_chosen_by_others() const {
@@ -162,13 +187,15 @@ void Lock::choose(std::string_view backup_id) const {
 
 std::unique_ptr<Lock> wait_for_lock(FileSystem& file_system, const Path& directory,
                                     std::string_view command, std::chrono::milliseconds patience,
-                                    const LockWait& wait, std::string_view group) {
+                                    const LockWait& wait, std::string_view group,
+                                    const std::optional<LockShare>& share) {
     constexpr std::chrono::milliseconds longest_pause = std::chrono::seconds(30);
     std::chrono::milliseconds pause = std::chrono::seconds(1);
     const auto deadline = std::chrono::steady_clock::now() + patience;
     for (;;) {
         try {
-            return std::make_unique<Lock>(file_system, directory, command, this_process(), group);
+            return std::make_unique<Lock>(file_system, directory, command, this_process(), group,
+                                          share);
         } catch (const Error& error) {
             const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
                 deadline - std::chrono::steady_clock::now());

@@ -1,9 +1,10 @@
 // The lock: at most one process writes to a repository, but for those that write parts of the same
-// cluster backup. docs/internals/format.md, "The lock", "Leases".
+// cluster backup. docs/internals/format.md, "The lock".
 //
 // Readers take no lock. Who writes a backup of a node, or deletes, has the file `lock` for as long
 // as it works. Who writes a part of a cluster backup has a lease of its own, and `lock` only for
-// steps that concern the whole repository: the parts form a group.
+// steps that concern the whole repository: the parts form a group. In object storage, where taking
+// turns costs many requests, parts that have a LockShare hold `lock` together instead.
 #pragma once
 
 #include "sidecar/repository/lock_holder.hpp"
@@ -24,9 +25,11 @@ public:
     // Takes the lock of the repository in `directory`, from a dead holder where need be. `command`
     // is what the holder is said to be doing: "create", "delete". `group` is the ID of the cluster
     // backup of which a part is written; empty: nobody else may write meanwhile. Error locked:
-    // another holds it; the message names host, pid, command and since when.
+    // another holds it; the message names host, pid, command and since when. `share` is given
+    // to all of the group or to none, and is ignored in a directory.
     Lock(FileSystem& file_system, const Path& directory, std::string_view command,
-         const ProcessIdentity& self = this_process(), std::string_view group = {});
+         const ProcessIdentity& self = this_process(), std::string_view group = {},
+         const std::optional<LockShare>& share = {});
     ~Lock();
     Lock(const Lock&) = delete;
     Lock& operator=(const Lock&) = delete;
@@ -39,10 +42,10 @@ public:
     // Waits for that up to ten seconds, in a store a minute; then Error locked. Steps do not nest.
     void exclusively(const std::function<void()>& step) const;
 
-    // The next three are for such steps.
+    // The next three are for such steps. With a share, only the first applies, and at any time.
 
     // The ID above which everything belongs to others of the group that are at work; empty when
-    // there are none.
+    // there can be none.
     std::string begin_of_others() const;
     // The highest ID that others of the group have chosen; empty: none.
     std::string last_chosen_by_others() const;
@@ -50,12 +53,17 @@ public:
     void choose(std::string_view backup_id) const;
 
     const std::string& group() const noexcept { return self_.group; }
+    const std::optional<LockShare>& share() const noexcept { return self_.share; }
     // The lock's file.
     const Path& path() const noexcept;
 
 private:
     Path lock_path() const { return directory_ / "lock"; }
     Path leases() const { return directory_ / "writers"; }
+    bool has_lease() const { return !group().empty() && !share(); }
+    void take_share();
+    // Waits while another process holds the file for a moment.
+    std::unique_ptr<LockFile> take_when_free(const Path& path, const LockHolder& self) const;
     // Of the group: for a moment.
     std::unique_ptr<LockFile> take_moment() const;
     struct Lease {
@@ -80,6 +88,7 @@ using LockWait = std::function<void(std::chrono::milliseconds pause, const Error
 // half a minute at last. Error locked when that was not within `patience`.
 std::unique_ptr<Lock> wait_for_lock(FileSystem& file_system, const Path& directory,
                                     std::string_view command, std::chrono::milliseconds patience,
-                                    const LockWait& wait, std::string_view group = {});
+                                    const LockWait& wait, std::string_view group = {},
+                                    const std::optional<LockShare>& share = {});
 
 }  // namespace hot_backup

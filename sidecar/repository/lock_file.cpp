@@ -195,8 +195,8 @@ LockFile::LockFile(FileSystem& file_system, const Path& path, const Path& reposi
       renewal_interval_(renewal_interval) {
     // A lease is found by its file.
     if (auto* objects = object_storage_of(file_system_);
-        objects != nullptr && (self.group.empty() || self.moment)) {
-        file_ = objects->open_claim(path_, content_for(self));
+        objects != nullptr && (self.group.empty() || self.moment || self.share)) {
+        file_ = objects->open_claim(path_, content_for(self), self.share ? self.share->token : "");
         is_claim_ = true;
     }
     if (is_claim_ && file_->try_lock()) {

@@ -3,9 +3,18 @@
 
 #include "sidecar/base/process_identity.hpp"
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 namespace hot_backup {
+
+// A part's share in the one lock of a cluster backup, as its coordinator has assigned it.
+struct LockShare {
+    std::string token;       // random: two clusters may give their backups the same ID
+    std::uint64_t rank = 0;  // unique among the parts and less than `parts`; 0 is the coordinator
+    std::uint64_t parts = 1;
+};
 
 struct LockHolder {
     ProcessIdentity process;
@@ -14,6 +23,7 @@ struct LockHolder {
     std::string group;    // the cluster backup whose parts are written; else empty
     std::string backup;   // the ID of the part; empty until it is chosen, and in `lock`
     bool moment = false;  // it holds the file for a short step only: who needs it too waits
+    std::optional<LockShare> share = {};  // not stored: its token is in the name of the claim
 };
 
 }  // namespace hot_backup

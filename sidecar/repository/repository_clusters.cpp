@@ -17,6 +17,44 @@ Error not_published(std::string_view cluster_id, const std::string& reason,
             "cluster backup " + std::string(cluster_id) + " was not published: " + reason, hint};
 }
 
+bool has_content(FileSystem& file_system, const Path& path, std::string_view text) {
+    try {
+        return read_current(file_system, path) == text;
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::interrupted) {
+            throw;
+        }
+        return false;
+    }
+}
+
+// Null if the repository has all parts that were written to it.
+const ClusterPart* find_missing_part(const Repository& repository,
+                                     const ClusterManifest& manifest) {
+    const auto missing = std::ranges::find_if(manifest.parts, [&](const ClusterPart& part) {
+        return part.repository == repository.id() && !repository.has_part(part);
+    });
+    return missing == manifest.parts.end() ? nullptr : &*missing;
+}
+
+// As confirm_publication(): while this machine was paused, another writer may have deleted the
+// parts.
+void confirm_cluster(const Repository& repository, const Lock& lock,
+                     const ClusterManifest& manifest, const Path& path) {
+    try {
+        lock.throw_unless_held();
+    } catch (const Error& error) {
+        const auto is_deleted = [&](const ClusterPart& part) {
+            return part.repository == repository.id() &&
+                   !repository.file_system().probe(repository.manifest_path(part.backup));
+        };
+        if (error.code() == ErrorCode::locked && std::ranges::any_of(manifest.parts, is_deleted)) {
+            repository.file_system().remove(path);
+        }
+        throw;
+    }
+}
+
 }  // namespace
 
 Path Repository::cluster_path(std::string_view cluster_id) const {
@@ -137,22 +175,28 @@ void Repository::publish_cluster(const Lock& lock, std::string_view cluster_id,
     if (!is_backup_id(cluster_id)) {
         throw not_published(cluster_id, "invalid backup ID", bug_hint);
     }
+    const bool in_store = is_in_store(directory_);
+    // The other parts get the text only after the coordinator has published it.
+    const bool is_first = lock.share() && lock.share()->rank == 0;
+    if (in_store && !lock.group().empty() && !is_first && has_content(*file_system_, path, text)) {
+        return;
+    }
     const HeldListing listing(*file_system_);
-    lock.exclusively([&] {
-        // Within the lock: before, a store may answer by a list that lacks the newest part.
-        for (const ClusterPart& part : manifest.parts) {
-            if (part.repository == id_ && !has_part(part)) {
-                throw not_published(cluster_id,
-                                    "the part of " + part.node + ", " + part.backup +
-                                        ", is missing from repository " + directory_.string() +
-                                        " or has changed",
-                                    "Check whether another process deletes from this repository, "
-                                    "then retry the backup.");
-            }
+    const auto publish = [&] {
+        if (const auto* part = find_missing_part(*this, manifest)) {
+            throw not_published(cluster_id,
+                                "the part of " + part->node + ", " + part->backup +
+                                    ", is missing from repository " + directory_.string() +
+                                    " or has changed",
+                                "Check whether another process deletes from this repository, "
+                                "then retry the backup.");
         }
-        lock.throw_unless_held();
         write_cluster(lock, cluster_id, text);
-    });
+    };
+    is_first ? publish() : lock.exclusively(publish);
+    if (in_store) {
+        confirm_cluster(*this, lock, manifest, path);
+    }
 }
 
 void Repository::write_cluster(const Lock& lock, std::string_view cluster_id,

@@ -12,6 +12,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -84,8 +85,9 @@ public:
     // All whose key begins with `prefix`. With a delimiter those that have it after the prefix are
     // only told as prefixes.
     virtual Listing list(const std::string& prefix, std::string_view delimiter = {}) = 0;
+    using KeyFilter = std::function<bool(const std::string& key)>;
     // Lets the store forget the uploads below the prefix that nobody will complete.
-    virtual void abort_uploads(const std::string& prefix) = 0;
+    virtual void abort_uploads(const std::string& prefix, const KeyFilter& is_spared = {}) = 0;
 
     virtual StoreTime now() = 0;
 };

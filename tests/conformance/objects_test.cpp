@@ -79,6 +79,7 @@ TEST_CASE("an upload is there when it is complete, and not before") {
     upload->put_part(1, "rest");
     upload->put_part(0, first);
     CHECK(!store->find("pack"));
+    store->abort_uploads("", [](const std::string& key) { return key == "pack"; });
     upload->complete();
     upload.reset();
     CHECK(store->find("pack")->size == first.size() + 4);

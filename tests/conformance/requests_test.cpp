@@ -18,12 +18,23 @@ namespace {
 struct Count {
     std::size_t all = 0;
     std::size_t put_or_list = 0;
+    std::map<std::string, std::size_t> by_subject = {};
 };
 
 bool is_put_or_list(const StandInRequest& request) {
     const bool has_query = request.target.find('?') != std::string::npos;
     return request.method == "PUT" || request.method == "POST" ||
            (request.method == "GET" && has_query);
+}
+
+std::string subject_of(const StandInRequest& request) {
+    for (const char* name : {"lock.claims", "writers", "claims", "manifests", "clusters", "packs",
+                             "marks", "repository.json"}) {
+        if (request.target.find(name) != std::string::npos) {
+            return name;
+        }
+    }
+    return "other";
 }
 
 class Scene {
@@ -40,23 +51,44 @@ public:
         set_on_all("retention", "[{keep_last," + std::to_string(backups) + "}]");
     }
 
+    // As if the node's program were of version 1.0.0, or current again.
+    void set_shares_lock(std::size_t node, const std::string& boolean) {
+        cluster_.at(node).eval(
+            "Edit = fun(#{shares_lock := _} = Hello) -> Hello#{shares_lock := " + boolean +
+            "};"
+            " (Other) -> Other end, sys:replace_state(rabbit_hot_backup_port,"
+            " fun(State) -> list_to_tuple(lists:map(Edit, tuple_to_list(State))) end), ok.");
+    }
+
+    void move_to_new_repository(std::initializer_list<std::size_t> nodes) {
+        const auto address = backend_.address(backend_.new_prefix());
+        for (const std::size_t node : nodes) {
+            schedule_tests::set(cluster_.at(node), "repository", '"' + address + '"');
+        }
+    }
+
+    Count round(const char* title) {
+        auto counted = count([&] {
+            REQUIRE(schedule_tests::run_now(cluster_.at(0)) == "done");
+            for (std::size_t node = 0; node < cluster_.size(); ++node) {
+                harness::wait_for("the end of the round", 5min,
+                                  [&] { return schedule_tests::is_idle(cluster_.at(node)); });
+            }
+            look();
+        });
+        REQUIRE(counted.put_or_list > 0);
+        std::cout << cluster_.size() << " nodes, " << title << ": " << counted.all << " requests, "
+                  << counted.put_or_list << " PUT or LIST";
+        for (const auto& [subject, number] : counted.by_subject) {
+            std::cout << "; " << subject << ' ' << number;
+        }
+        std::cout << '\n';
+        return counted;
+    }
+
     // Of three rounds, the one with the fewest requests: waiting for a lock adds some.
     Count cheapest_round(const char* title) {
-        std::vector<Count> counts;
-        for (int round = 0; round < 3; ++round) {
-            counts.push_back(count([&] {
-                REQUIRE(schedule_tests::run_now(cluster_.at(0)) == "done");
-                for (std::size_t node = 0; node < cluster_.size(); ++node) {
-                    harness::wait_for("the end of the round", 5min,
-                                      [&] { return schedule_tests::is_idle(cluster_.at(node)); });
-                }
-                look();
-            }));
-            REQUIRE(counts.back().put_or_list > 0);
-            std::cout << cluster_.size() << " nodes, " << title << ": " << counts.back().all
-                      << " requests, " << counts.back().put_or_list << " PUT or LIST\n";
-        }
-        return std::ranges::min(counts, {}, &Count::all);
+        return std::ranges::min({round(title), round(title), round(title)}, {}, &Count::all);
     }
 
     // What the page and a scrape of the metrics ask for.
@@ -74,8 +106,12 @@ public:
         action();
         auto requests = relay_.requests();
         requests.erase(requests.begin(), requests.begin() + before);
-        return {requests.size(),
-                static_cast<std::size_t>(std::ranges::count_if(requests, is_put_or_list))};
+        Count counted{requests.size(),
+                      static_cast<std::size_t>(std::ranges::count_if(requests, is_put_or_list))};
+        for (const auto& request : requests) {
+            ++counted.by_subject[subject_of(request)];
+        }
+        return counted;
     }
 
 private:
@@ -107,9 +143,21 @@ TEST_CASE("a node's round takes at most 40 requests, and a look at its backups n
 TEST_CASE("the requests of a cluster's round are bounded") {
     Scene scene(3);
     scene.keep(100);
-    CHECK(scene.cheapest_round("nothing to delete").all <= 500);
+    scene.round("first round");
+    const auto round = scene.cheapest_round("nothing to delete");
+    CHECK(round.all <= 120);
+    CHECK(!round.by_subject.contains("writers"));
     scene.keep(3);
-    CHECK(scene.cheapest_round("one deletion").all <= 500);
+    CHECK(scene.cheapest_round("one deletion").all <= 160);
+
+    scene.keep(100);
+    scene.set_shares_lock(2, "false");
+    CHECK(scene.round("one older node").by_subject.contains("writers"));
+    scene.set_shares_lock(2, "true");
+    scene.round("after its upgrade");
+
+    scene.move_to_new_repository({1, 2});
+    CHECK(!scene.round("two repositories").by_subject.contains("writers"));
 }
 
 }  // namespace requests_cases

@@ -42,7 +42,9 @@ public:
         }
         return listing;
     }
-    void abort_uploads(const std::string& prefix) override { reach().abort_uploads(prefix); }
+    void abort_uploads(const std::string& prefix, const KeyFilter& is_spared) override {
+        reach().abort_uploads(prefix, is_spared);
+    }
     StoreTime now() override { return reach().now(); }
 
 private:

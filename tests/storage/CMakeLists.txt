@@ -6,8 +6,14 @@ add_hot_backup_test(storage.objects
     LABEL unit
     OPTIMIZED
     SOURCES store_lock_test.cpp file_system_test.cpp repair_test.cpp object_lock_test.cpp repository_test.cpp
-        object_cache_test.cpp
+        object_cache_test.cpp shared_lock_test.cpp
     LIBRARIES storage_test_support Threads::Threads)
+
+add_hot_backup_test(storage.encrypted_shared_lock
+    LABEL unit
+    OPTIMIZED
+    SOURCES shared_lock_test.cpp ../repository/encrypted_by_default.cpp)
+set_tests_properties(storage.encrypted_shared_lock PROPERTIES ENVIRONMENT HOT_BACKUP_TEST_ENCRYPTED=1)
 
 add_hot_backup_test(storage.s3
     LABEL integration

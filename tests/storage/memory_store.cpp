@@ -181,12 +181,13 @@ ObjectStore::Listing MemoryStore::list(const std::string& prefix, std::string_vi
     return listing;
 }
 
-void MemoryStore::abort_uploads(const std::string& prefix) {
+void MemoryStore::abort_uploads(const std::string& prefix, const KeyFilter& is_spared) {
     pass();
     const std::lock_guard lock(contents_->mutex);
     contents_->requests.emplace_back("LIST uploads");
-    std::erase_if(contents_->uploads,
-                  [&](const auto& upload) { return upload.second.starts_with(prefix); });
+    std::erase_if(contents_->uploads, [&](const auto& upload) {
+        return upload.second.starts_with(prefix) && !(is_spared && is_spared(upload.second));
+    });
 }
 
 StoreTime MemoryStore::now() {

@@ -61,7 +61,7 @@ public:
     void retain(const std::string& key, StoreTime until) override;
     void put_retained(const std::string& key, std::string_view bytes, StoreTime until) override;
     Listing list(const std::string& prefix, std::string_view delimiter) override;
-    void abort_uploads(const std::string& prefix) override;
+    void abort_uploads(const std::string& prefix, const KeyFilter& is_spared) override;
     StoreTime now() override;
 
     void pass() const;

@@ -211,7 +211,7 @@ checked({checked, {ok, #{nodes := Nodes, missing := Missing} = Plan}},
     Monitors = maps:from_list([{erlang:monitor(process, {rabbit_hot_backup_part, Node}), Node}
                                || Node <- Nodes]),
     Joining = Data#cluster{plan = Plan, monitors = Monitors},
-    ok = tell_all({join, spec(Joining)}, Joining),
+    ok = join(Joining),
     {next_state, joining, Joining};
 checked({checked, {error, Error}}, Data) ->
     {next_state, ended, failed(Error, Data)};
@@ -225,6 +225,18 @@ checked(Reason, Data) ->
 -spec names([node()]) -> iodata().
 names(Nodes) ->
     lists:join(", ", [atom_to_list(Node) || Node <- Nodes]).
+
+-spec join(#cluster{}) -> ok.
+%% All parts get a share of the lock, or none: it would lock out a part without one.
+join(#cluster{id = Id, plan = #{shares_lock := true, nodes := Nodes}} = Data) ->
+    Spec = spec(Data),
+    Token = integer_to_binary(binary:decode_unsigned(crypto:strong_rand_bytes(16)), 36),
+    lists:foreach(fun({Rank, Node}) ->
+                          Share = #{token => Token, rank => Rank, parts => length(Nodes)},
+                          rabbit_hot_backup_part:tell(Node, Id, {join, Spec#{lock_share => Share}})
+                  end, lists:zip(lists:seq(0, length(Nodes) - 1), [node() | Nodes -- [node()]]));
+join(Data) ->
+    tell_all({join, spec(Data)}, Data).
 
 -spec spec(#cluster{}) -> rabbit_hot_backup_part:spec().
 spec(#cluster{id = Id, options = #{actor := Actor} = Options, plan = #{missing := Missing}}) ->

@@ -11,9 +11,10 @@
 -type allowed() :: [binary()] | any.
 
 -type plan() :: #{members := [node()], nodes := [node(), ...], missing := [node()],
-                  metadata := node() | leader}.
+                  metadata := node() | leader, shares_lock => boolean()}.
 %% `nodes` take part; the metadata of all is stored with the part of one of them. With Khepri that
-%% is the leader of the store, whichever node that is then.
+%% is the leader of the store, whichever node that is then. `shares_lock`: all of their plugins and
+%% programs can hold a repository's lock together.
 
 -type problem() :: {node(), rabbit_hot_backup_protocol:error()}.
 
@@ -107,9 +108,10 @@ agreed(Members, Missing, About) ->
         {[], [Theirs | _]} ->
             {error, differ(Members, Theirs)};
         {[], []} ->
+            SharesLock = lists:all(fun(Each) -> maps:get(shares_lock, Each, false) end, About),
             case metadata(rabbit_hot_backup_compat:metadata_store(), Members, About) of
                 {ok, Metadata} -> {ok, #{members => Members, nodes => Nodes, missing => Missing,
-                                         metadata => Metadata}};
+                                         metadata => Metadata, shares_lock => SharesLock}};
                 {error, Error} -> {error, Error}
             end
     end.

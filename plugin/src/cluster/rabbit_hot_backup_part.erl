@@ -31,11 +31,15 @@
 
 -type spec() :: #{conductor := pid(), part := rabbit_hot_backup_jobs:part(), missing := [binary()],
                   repository => binary(), new_repository => boolean(), full => boolean(),
-                  tags => [binary()],
+                  tags => [binary()], lock_share => lock_share(),
                   lock_patience := non_neg_integer(), actor := rabbit_hot_backup_jobs:actor()}.
 
+-type lock_share() :: #{token := binary(), rank := non_neg_integer(), parts := pos_integer()}.
+%% Lets the parts hold a repository's lock together: docs/internals/format.md, "The shared lock".
+
 -type about() :: #{node := node(), version := binary(), members := [node()], sees := [node()],
-                   is_disc := boolean(), schedules_cluster => boolean(), makes_copies => boolean()}.
+                   is_disc := boolean(), schedules_cluster => boolean(), makes_copies => boolean(),
+                   shares_lock => boolean()}.
 
 -type attempt() :: rabbit_hot_backup_instant:attempt().
 
@@ -219,7 +223,12 @@ about() ->
       sees => [node() | nodes()],
       is_disc => rabbit_hot_backup_compat:is_disc_node(),
       schedules_cluster => rabbit_hot_backup_settings:schedules_cluster(),
-      makes_copies => rabbit_hot_backup_settings:copy_to() =/= none}.
+      makes_copies => rabbit_hot_backup_settings:copy_to() =/= none,
+      shares_lock => shares_lock(rabbit_hot_backup_port:status())}.
+
+-spec shares_lock(rabbit_hot_backup_port:status()) -> boolean().
+shares_lock(#{program := #{shares_lock := true}}) -> true;
+shares_lock(_) -> false.
 
 %% ------------------------------------------------------------------
 %% Beginning and end
@@ -258,7 +267,8 @@ request(#{part := #{cluster_backup := Id, coordinator := Coordinator} = Part, ac
         repository => Repository, lock_patience => LockPatience,
         new_repository => maps:get(new_repository, Spec, false),
         full => maps:get(full, Spec, false),
-        part => #{cluster_backup => Id, coordinator => atom_to_binary(Coordinator),
+        part => (maps:with([lock_share], Spec))#{
+                  cluster_backup => Id, coordinator => atom_to_binary(Coordinator),
                   missing => Missing}}).
 
 -spec began(term(), #part{}) -> state().

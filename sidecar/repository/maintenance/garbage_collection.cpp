@@ -135,8 +135,12 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
                                  ? sweep(repository.cluster_manifests(), cluster_suffix)
                                  : std::vector<std::string>();
     const auto stored = sweep(repository.packs(), pack_suffix);
-    if (auto* objects = object_storage_of(file_system); objects != nullptr && spared.empty()) {
-        housekeeping.attempt([&] { objects->forget_unfinished(repository.directory()); });
+    if (auto* objects = object_storage_of(file_system); objects != nullptr) {
+        housekeeping.attempt([&] {
+            objects->forget_unfinished(repository.directory(), [&](const std::string& key) {
+                return is_spared(Path(key).filename().native(), spared);
+            });
+        });
     }
     std::vector<std::string_view> all;
     std::ranges::merge(ids, of_clusters, std::back_inserter(all));
@@ -162,7 +166,9 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
         }
     }
     if (!unused.empty() || !released.empty()) {
-        confirm_unused(repository, ids, unused, spared);
+        // With a share, `spared` is never empty, and may cover old backups whose IDs are ahead of
+        // the clock. No part has a manifest yet: that follows the pause, which waits for this one.
+        confirm_unused(repository, ids, unused, lock.share() ? "" : spared);
     }
     remove_unused_packs(editor, unused, result);
     if (!released.empty()) {

@@ -14,6 +14,18 @@
 namespace hot_backup {
 namespace {
 
+// From `id` on. The milliseconds belong to the ranks in turn, so no two parts choose the same.
+std::string first_id_of_share(std::string id, const LockShare& share) {
+    for (;;) {
+        const Timestamp time = time_of_backup(id);
+        const auto number = time.time_since_epoch() / std::chrono::milliseconds(1);
+        if (static_cast<std::uint64_t>(number) % share.parts == share.rank) {
+            return id;
+        }
+        id = next_backup_id(time, id);
+    }
+}
+
 // Of a new backup, after what earlier ones left is gone.
 std::string choose_id(const Repository& repository, const Lock& lock, Timestamp started,
                       const std::string& cluster_backup, GcResult& collected) {
@@ -22,10 +34,7 @@ std::string choose_id(const Repository& repository, const Lock& lock, Timestamp 
                     "the repository is locked for parts of cluster backup " + lock.group(),
                     bug_hint);
     }
-    std::string id;
-    lock.exclusively([&] {
-        // Leases first: who gives one up meanwhile has published its manifest by then.
-        const std::string chosen = lock.last_chosen_by_others();
+    const auto first_free_id = [&](const std::string& chosen) {
         collected = collect_garbage(repository, lock);
         if (!cluster_backup.empty() && repository.has_backup(cluster_backup)) {
             throw Error(ErrorCode::failed,
@@ -33,7 +42,15 @@ std::string choose_id(const Repository& repository, const Lock& lock, Timestamp 
                             " has a backup with the ID of the cluster backup, " + cluster_backup,
                         "Retry the backup: it will get a new ID.");
         }
-        id = next_backup_id(started, std::max({collected.last_id, cluster_backup, chosen}));
+        return next_backup_id(started, std::max({collected.last_id, cluster_backup, chosen}));
+    };
+    if (const auto& share = lock.share()) {
+        return first_id_of_share(first_free_id({}), *share);
+    }
+    std::string id;
+    lock.exclusively([&] {
+        // Leases first: who gives one up meanwhile has published its manifest by then.
+        id = first_free_id(lock.last_chosen_by_others());
         lock.choose(id);
     });
     return id;

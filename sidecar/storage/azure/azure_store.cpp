@@ -50,7 +50,7 @@ public:
         return list_blobs(client_, prefix, delimiter);
     }
     // Azure discards uncommitted blocks by itself.
-    void abort_uploads(const std::string&) override {}
+    void abort_uploads(const std::string&, const KeyFilter&) override {}
     StoreTime now() override;
 
 private:

@@ -158,10 +158,10 @@ FileStatus LockedObject::status() {
     return status_of(found.value_or(StoredObject{key_, 0, {}, {}}));
 }
 
-bool LockedObject::try_lock_for(std::string_view holder) {
+bool LockedObject::try_lock_for(std::string_view holder, std::string_view token) {
     claim_ = ask_store(path(), "lock", [&] {
         return StoreLock::make(context_.store, key_ + ".claims/", context_.times, holder, &rivals_,
-                               &context_.abandoned);
+                               &context_.abandoned, token);
     });
     if (rivals_.found_dead) {
         context_.found_dead = true;

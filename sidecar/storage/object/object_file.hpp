@@ -116,12 +116,12 @@ public:
     void sync() override;
     std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
     FileStatus status() override;
-    bool try_lock() override { return try_lock_for({}); }
+    bool try_lock() override { return try_lock_for({}, {}); }
     // Asks the store whether it has expired or was removed.
     virtual bool is_held() const;
 
 protected:
-    bool try_lock_for(std::string_view holder);
+    bool try_lock_for(std::string_view holder, std::string_view token);
     StoreLock* claim() const noexcept { return claim_.get(); }
     const std::string& rival() const noexcept { return rivals_.holder; }
 
@@ -138,11 +138,14 @@ private:
 // bucket with versioning does not pile up versions of one.
 class ClaimedLock final : public LockedObject {
 public:
-    ClaimedLock(Path path, std::string key, LockContext& context, std::string_view holder)
-        : LockedObject(std::move(path), std::move(key), context, false), holder_(holder) {}
+    ClaimedLock(Path path, std::string key, LockContext& context, std::string_view holder,
+                std::string_view token)
+        : LockedObject(std::move(path), std::move(key), context, false),
+          holder_(holder),
+          token_(token) {}
 
     std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
-    bool try_lock() override { return try_lock_for(holder_); }
+    bool try_lock() override { return try_lock_for(holder_, token_); }
     bool is_held() const override {
         return claim() != nullptr &&
                ask_store(path(), "examine", [&] { return claim()->confirm(); });
@@ -150,6 +153,7 @@ public:
 
 private:
     const std::string holder_;
+    const std::string token_;
 };
 
 }  // namespace hot_backup

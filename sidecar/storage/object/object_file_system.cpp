@@ -173,8 +173,9 @@ bool ObjectFileSystem::is_bypassed(const std::string& key) {
     return bypassed_.contains(key);
 }
 
-std::unique_ptr<OpenFile> ObjectFileSystem::open_claim(const Path& path, std::string_view holder) {
-    return std::make_unique<ClaimedLock>(path, key_of(path), locks_, holder);
+std::unique_ptr<OpenFile> ObjectFileSystem::open_claim(const Path& path, std::string_view holder,
+                                                       std::string_view token) {
+    return std::make_unique<ClaimedLock>(path, key_of(path), locks_, holder, token);
 }
 
 std::unique_ptr<OpenFile> ObjectFileSystem::open_or_create(const Path& path) {
@@ -297,7 +298,8 @@ unsigned ObjectFileSystem::reads_at_once() const noexcept {
     return 24;
 }
 
-void ObjectFileSystem::forget_unfinished(const Path& directory) {
+void ObjectFileSystem::forget_unfinished(const Path& directory,
+                                         const ObjectStore::KeyFilter& is_spared) {
     const auto key = key_below_root(directory).value_or("");
     // A writer that dies leaves its claim, too. An empty entry in the cache records the day.
     const auto today = std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now());
@@ -306,7 +308,8 @@ void ObjectFileSystem::forget_unfinished(const Path& directory) {
         cache_->find(done)) {
         return;
     }
-    ask_store(directory, "clean up", [&] { store_->abort_uploads(key.empty() ? "" : key + '/'); });
+    ask_store(directory, "clean up",
+              [&] { store_->abort_uploads(key.empty() ? "" : key + '/', is_spared); });
     if (cache_) {
         cache_->put(done, "");
     }

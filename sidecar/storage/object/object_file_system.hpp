@@ -49,11 +49,12 @@ public:
 
     // Replaces the modification time of a directory: it changes when a name is added or removed.
     std::chrono::nanoseconds names_changed(const Path& directory);
-    // Aborts the incomplete uploads below the directory. The caller must be its only writer.
-    void forget_unfinished(const Path& directory);
+    // Aborts the incomplete uploads below the directory. Those of other writers must be spared.
+    void forget_unfinished(const Path& directory, const ObjectStore::KeyFilter& is_spared);
     // A lock that needs no file, to try_lock() for `holder`. After a failed attempt, its content is
-    // the current holder.
-    std::unique_ptr<OpenFile> open_claim(const Path& path, std::string_view holder);
+    // the current holder. `token`: as for StoreLock::make().
+    std::unique_ptr<OpenFile> open_claim(const Path& path, std::string_view holder,
+                                         std::string_view token);
 
     // How long backups are to be kept under object lock; 0: not at all.
     std::chrono::days object_lock() const noexcept { return object_lock_; }

@@ -76,13 +76,16 @@ void pause_for_a_random_while(int looks) {
 
 std::unique_ptr<StoreLock> StoreLock::make(ObjectStore& store, const std::string& prefix,
                                            const StoreLockTimes& times, std::string_view holder,
-                                           RivalClaims* rivals, AbandonedClaims* abandoned) {
+                                           RivalClaims* rivals, AbandonedClaims* abandoned,
+                                           std::string_view token) {
+    // Shared claims sort before any UUID and so win a tie: an ally may already hold the lock.
+    const auto stem = token.empty() ? prefix : prefix + "0-" + std::string(token) + '.';
     std::unique_ptr<StoreLock> claim(
-        new StoreLock(store, prefix + random_uuid(), times, holder, abandoned));
+        new StoreLock(store, stem + random_uuid(), times, holder, abandoned));
     claim->put();
     const auto give_up = time_since_boot() + 2 * times.undecided_for;
     for (int looks = 0;; ++looks) {
-        const auto others = claim->look(prefix);
+        const auto others = claim->look(prefix, token.empty() ? claim->key_ : stem);
         if (rivals != nullptr) {
             *rivals = {others.claims.holder, rivals->found_dead || others.claims.found_dead};
         }
@@ -190,12 +193,12 @@ bool StoreLock::renew() {
     return is_held();
 }
 
-StoreLock::Others StoreLock::look(const std::string& prefix) {
+StoreLock::Others StoreLock::look(const std::string& prefix, const std::string& allies) {
     auto claims = store_.list(prefix).objects;
     if (const auto own = std::ranges::find(claims, key_, &StoredObject::key); own != claims.end()) {
         written_ = own->written;
-        claims.erase(own);
     }
+    std::erase_if(claims, [&](const StoredObject& claim) { return claim.key.starts_with(allies); });
     Others others;
     if (claims.empty()) {
         return others;

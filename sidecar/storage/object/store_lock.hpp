@@ -3,7 +3,7 @@
 //
 // Each contender puts its own object beside those of the others, then lists them. A listing
 // includes all earlier writes, so the second of two contenders sees the first: both may give up,
-// but both never hold the lock.
+// but both never hold the lock. Contenders with the same token ignore each other, and so share it.
 //
 // The lock is a lease, which a thread renews. It is stale if it has expired by the storage's clock,
 // if it was released, or if its process ran on this machine and has ended. The holder detects a
@@ -43,12 +43,14 @@ class StoreLock {
 public:
     // `prefix` is that of all claims to the same thing. Nothing when somebody else has it. Of some
     // who come at once, one gets it. `holder` is stored in the claim, for those who come later.
-    // `abandoned` outlives the lock, and takes over its claim if that cannot be removed.
+    // `abandoned` outlives the lock, and takes over its claim if that cannot be removed. Without a
+    // `token`, the lock is exclusive.
     static std::unique_ptr<StoreLock> make(ObjectStore& store, const std::string& prefix,
                                            const StoreLockTimes& times,
                                            std::string_view holder = {},
                                            RivalClaims* rivals = nullptr,
-                                           AbandonedClaims* abandoned = nullptr);
+                                           AbandonedClaims* abandoned = nullptr,
+                                           std::string_view token = {});
     // Takes it away, as far as the store can be reached.
     ~StoreLock();
     StoreLock(const StoreLock&) = delete;
@@ -75,8 +77,8 @@ private:
         bool undecided = false;  // all of them came just now
         RivalClaims claims;
     };
-    // Those that live. The dead ones are removed.
-    Others look(const std::string& prefix);
+    // Those that live. The dead ones are removed. Keys that begin with `allies` are ignored.
+    Others look(const std::string& prefix, const std::string& allies);
     // Nothing when it was given back meanwhile.
     std::optional<std::string> read(const StoredObject& claim) const;
 

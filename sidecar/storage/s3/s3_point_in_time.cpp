@@ -52,7 +52,7 @@ public:
     void put_retained(const std::string&, std::string_view, StoreTime) override {
         throw unchanging();
     }
-    void abort_uploads(const std::string&) override { throw unchanging(); }
+    void abort_uploads(const std::string&, const KeyFilter&) override { throw unchanging(); }
 
 private:
     static Error unchanging() {

@@ -64,7 +64,7 @@ public:
         normalize_directory_markers(listing);
         return listing;
     }
-    void abort_uploads(const std::string& prefix) override;
+    void abort_uploads(const std::string& prefix, const KeyFilter& is_spared) override;
     StoreTime now() override;
 
 private:
@@ -145,10 +145,12 @@ void S3Store::remove(const std::vector<std::string>& keys) {
     }
 }
 
-void S3Store::abort_uploads(const std::string& prefix) {
+void S3Store::abort_uploads(const std::string& prefix, const KeyFilter& is_spared) {
     try {
         for (const auto& [key, id] : list_uploads(client_, prefix)) {
-            abort_upload(client_, key, id, client_.place().patience);
+            if (!is_spared || !is_spared(key)) {
+                abort_upload(client_, key, id, client_.place().patience);
+            }
         }
     } catch (const S3Refusal& refusal) {
         // A policy or a store that does not allow this cleanup must not stop the backups.
