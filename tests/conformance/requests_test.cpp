@@ -140,15 +140,18 @@ TEST_CASE("a node's round takes at most 40 requests, and a look at its backups n
     CHECK(scene.cheapest_round("one deletion").all <= 60);
 }
 
-TEST_CASE("the requests of a cluster's round are bounded") {
+TEST_CASE("a cluster's round takes at most 120 requests, and an older node can join it") {
     Scene scene(3);
     scene.keep(100);
     scene.round("first round");
     const auto round = scene.cheapest_round("nothing to delete");
     CHECK(round.all <= 120);
+    CHECK(round.put_or_list <= 45);
     CHECK(!round.by_subject.contains("writers"));
     scene.keep(3);
-    CHECK(scene.cheapest_round("one deletion").all <= 160);
+    const auto deletion = scene.cheapest_round("one deletion");
+    CHECK(deletion.all <= 160);
+    CHECK(deletion.put_or_list <= 45);
 
     scene.keep(100);
     scene.set_shares_lock(2, "false");
@@ -156,6 +159,7 @@ TEST_CASE("the requests of a cluster's round are bounded") {
     scene.set_shares_lock(2, "true");
     scene.round("after its upgrade");
 
+    scene.move_to_new_repository({0});
     scene.move_to_new_repository({1, 2});
     CHECK(!scene.round("two repositories").by_subject.contains("writers"));
 }

@@ -58,6 +58,7 @@ void back_up_cluster(const std::shared_ptr<Contents>& contents, const MemoryStor
     for (std::uint64_t rank = 0; rank < 2; ++rank) {
         processes.emplace_back(contents, before).join(share_of(rank));
     }
+    parts.reserve(processes.size());
     for (Process& process : processes) {
         parts.push_back(process.write(parts.size()));
     }
@@ -76,6 +77,7 @@ TEST_CASE("parts that start at once get the lock without a retry, and IDs of the
     contents->requests.clear();
     std::deque<Process> processes;
     std::vector<std::future<std::string>> choices;
+    choices.reserve(nodes);
     for (std::uint64_t rank = 0; rank < nodes; ++rank) {
         choices.push_back(
             std::async(std::launch::async, [&process = processes.emplace_back(contents), rank] {
