@@ -30,6 +30,7 @@ struct RestoreArguments {
     bool force = false;
     bool salvage = false;
     bool single_directory = false;
+    bool crash_recovery = false;
     bool beside_cluster = false;
     std::vector<std::string> assumed_down = {};
 };

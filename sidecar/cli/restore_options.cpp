@@ -114,7 +114,7 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
         "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue: the local node.");
     into->type_name("NODE|URL")->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
-    into->excludes("--beside-cluster", "--assume-down", "--single-directory");
+    into->excludes("--beside-cluster", "--assume-down", "--single-directory", "--crash-recovery");
     const auto with_into = [&](CLI::Option* option) { option->needs(into); };
     // The parser calls this before it checks which options need others.
     const auto take_queues = [&arguments, &restore, into](const std::vector<std::string>& queues) {
@@ -262,6 +262,9 @@ void bind_restore(CLI::App& command, RestoreArguments& arguments) {
     command.add_flag("--single-directory", arguments.single_directory,
                      "Restore everything into --target-dir, even if the node kept quorum queues or "
                      "streams on separate disks.");
+    command.add_flag("--crash-recovery", arguments.crash_recovery,
+                     "With --target-dir: leave the recovery of classic queues to RabbitMQ, which "
+                     "then starts more slowly.");
     command
         .add_option("--assume-down", arguments.assumed_down,
                     "Restore even if the state of this cluster node cannot be determined, for "

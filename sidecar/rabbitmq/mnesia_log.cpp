@@ -39,15 +39,15 @@ MnesiaEntry entry_at(std::string_view content, std::size_t at) {
                                    : MnesiaEntry{};
 }
 
-std::string entry_of(const erlang::Term& term) {
+}  // namespace
+
+std::string mnesia_log_entry(const erlang::Term& term) {
     std::string message;
     erlang::encode_message(term, message);
     std::string entry = to_big_endian(message.size(), record_length_size);
     entry += message.size() < shortest_with_digest ? mark : old_mark;
     return entry + message;
 }
-
-}  // namespace
 
 std::optional<MnesiaEntryHeader> parse_mnesia_entry_header(std::string_view bytes) {
     if (bytes.size() < MnesiaEntryHeader::shortest) {
@@ -102,7 +102,7 @@ void append_to_mnesia_log(const Path& path, const std::vector<erlang::Term>& ter
     const std::uint64_t end = read_mnesia_log(path, [](const erlang::Term&) {});
     std::string entries;
     for (const erlang::Term& term : terms) {
-        entries += entry_of(term);
+        entries += mnesia_log_entry(term);
     }
     const Descriptor file = open_target(path, O_WRONLY);
     // What is behind the last whole one could swallow what is added.

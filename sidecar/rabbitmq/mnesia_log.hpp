@@ -31,6 +31,8 @@ struct MnesiaEntryHeader {
 std::optional<MnesiaEntryHeader> parse_mnesia_entry_header(std::string_view bytes);
 // The format has no checksum: an entry counts if it is a well-formed term.
 bool is_mnesia_term(std::string_view message);
+// The term with its entry header.
+std::string mnesia_log_entry(const erlang::Term& term);
 
 // Whether there is one, with its header.
 bool is_mnesia_log(const Path& path);

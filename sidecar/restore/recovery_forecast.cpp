@@ -17,9 +17,11 @@ constexpr double messages_a_second = 20'000;
 
 std::optional<RecoveryForecast> forecast_recovery(const Repository& repository,
                                                   const std::string& backup_id,
-                                                  const std::string& cluster) {
+                                                  const std::string& cluster,
+                                                  std::uint64_t recovered_messages,
+                                                  bool like_drill) {
     const auto booted = read_annotations(repository, cluster.empty() ? backup_id : cluster).booted;
-    if (booted && booted->boot_us > 0) {
+    if (like_drill && booted && booted->boot_us > 0) {
         return RecoveryForecast{static_cast<double>(booted->boot_us) / 1e6, true};
     }
     const auto summary = repository.read_manifest(backup_id).summary();
@@ -27,10 +29,12 @@ std::optional<RecoveryForecast> forecast_recovery(const Repository& repository,
         return std::nullopt;
     }
     const auto& counted = *summary.messages;
+    const std::uint64_t messages = counted.ready + counted.unacknowledged;
     return RecoveryForecast{
         seconds_to_boot +
             static_cast<double>(std::max(counted.queues, summary.counts.queues)) / queues_a_second +
-            static_cast<double>(counted.ready + counted.unacknowledged) / messages_a_second,
+            static_cast<double>(messages - std::min(messages, recovered_messages)) /
+                messages_a_second,
         false};
 }
 

@@ -1,5 +1,4 @@
-// Recovery forecast: estimates how long RabbitMQ needs to start from a backup, which it recovers as
-// after a power failure.
+// Recovery forecast: estimates how long RabbitMQ needs to start from a backup.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
@@ -15,9 +14,12 @@ struct RecoveryForecast {
 };
 
 // Of a node's backup, or of a part of the cluster's backup `cluster`. Nothing where nobody has
-// counted.
+// counted. `recovered_messages` need no crash recovery. `like_drill`: the node was restored as a
+// drill restores it.
 std::optional<RecoveryForecast> forecast_recovery(const Repository& repository,
                                                   const std::string& backup_id,
-                                                  const std::string& cluster);
+                                                  const std::string& cluster,
+                                                  std::uint64_t recovered_messages,
+                                                  bool like_drill);
 
 }  // namespace hot_backup

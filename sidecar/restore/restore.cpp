@@ -42,6 +42,7 @@ public:
         result_.left_out = repairs_.run(staging_.data(), target_.name(), layout_.summary().node);
         write_origin();
         make_links();
+        recover_classic_queues();
         finish_directories();
         rename_node();
         finish_disks();
@@ -215,6 +216,15 @@ private:
                 "Add --salvage to skip the link, then create what the node needs at that path.");
         }
         result_.lost.push_back({link.path, reason});
+    }
+
+    void recover_classic_queues() {
+        if (!options_.crash_recovery && result_.lost.empty()) {
+            result_.clean_start =
+                prepare_clean_start(staging_.data(), layout_.summary().rabbitmq_version,
+                                    {.created = [this](const Path& file) { ownership_.give(file); },
+                                     .interrupt = [this] { check_interrupt(); }});
+        }
     }
 
     Path final_place(const Path& staged) const {

@@ -13,6 +13,7 @@
 
 #include "sidecar/definitions/stray_binding.hpp"
 #include "sidecar/repository/repository.hpp"
+#include "sidecar/restore/clean_start.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -46,6 +47,7 @@ struct RestoreOptions {
     bool durable = true;  // false: for a directory that is thrown away, nothing is synced
     std::optional<Renaming> renaming = {};
     bool single_directory = false;  // never write to the node's separate disks
+    bool crash_recovery = false;    // leave the recovery of classic queues to RabbitMQ
 };
 
 // A file that is not, or not as a whole, in the restored directory (only with `salvage`).
@@ -78,6 +80,7 @@ struct RestoredNode {
     std::vector<StrayBinding> left_out;  // of the metadata, as the node would not start with it
     std::vector<MovedPart> separate_parts = {};  // restored to their original paths
     std::vector<std::string> warnings = {};
+    CleanStart clean_start = {};
 
     // The moved and the separate parts.
     std::vector<MovedPart> parts_with_settings() const;
@@ -92,7 +95,8 @@ struct RestoreCallbacks {
 // `backup_id` as Repository::resolve() gives it. Error usage: the target is not empty, or may not
 // be made. Error failed: a running node uses it, there is no space or no permission, or the backup
 // holds no files of the node. Error damaged: the bytes are not what was written; nothing is left at
-// the target then. Memory: one extent for each of a few threads.
+// the target then. Memory: one extent for each of a few threads, and what prepare_clean_start()
+// needs.
 RestoredNode restore_node(const Repository& repository, const std::string& backup_id,
                           const RestoreOptions& options, const RestoreCallbacks& callbacks = {});
 

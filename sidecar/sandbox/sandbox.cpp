@@ -305,7 +305,7 @@ BootedBackup::BootedBackup(const BackupSet& backup, const SandboxOptions& option
         throw_unless_nameable(node.summary.node);
     }
     const auto begin = Clock::now();
-    restore(backup, options.renaming, callbacks);
+    restore(backup, options, callbacks);
     restore_time_ = Clock::now() - begin;
     if (callbacks.restored) {
         callbacks.restored(restored_);
@@ -315,7 +315,7 @@ BootedBackup::BootedBackup(const BackupSet& backup, const SandboxOptions& option
     boot_time_ = Clock::now() - boot_begin;
 }
 
-void BootedBackup::restore(const BackupSet& backup, const std::optional<Renaming>& renaming,
+void BootedBackup::restore(const BackupSet& backup, const SandboxOptions& sandbox_options,
                            const BootCallbacks& callbacks) {
     for (std::size_t number = 0; number < backup.nodes.size(); ++number) {
         const auto& node = backup.nodes[number];
@@ -324,7 +324,8 @@ void BootedBackup::restore(const BackupSet& backup, const std::optional<Renaming
         RestoreOptions options;
         options.target = directory / "node";
         options.durable = false;
-        options.renaming = renaming;
+        options.renaming = sandbox_options.renaming;
+        options.crash_recovery = sandbox_options.crash_recovery;
         RestoreCallbacks of_node;
         of_node.interrupt = guard_.around(callbacks.interrupt);
         if (callbacks.progress) {

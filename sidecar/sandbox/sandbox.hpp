@@ -37,6 +37,7 @@ struct SandboxOptions {
     std::chrono::seconds boot_timeout{600};
     std::optional<Renaming> renaming = {};       // of the one node of a BootedBackup
     std::vector<NodeLimits> running_nodes = {};  // of this machine
+    bool crash_recovery = false;                 // as in RestoreOptions
 };
 
 // What decides how the restored nodes come up.
@@ -123,7 +124,7 @@ public:
     }
 
 private:
-    void restore(const BackupSet& backup, const std::optional<Renaming>& renaming,
+    void restore(const BackupSet& backup, const SandboxOptions& sandbox_options,
                  const BootCallbacks& callbacks);
     void boot(const BackupSet& backup, const SandboxOptions& options,
               const std::function<void()>& interrupt);

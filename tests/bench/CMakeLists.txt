@@ -21,6 +21,7 @@ add_executable(bench
     plan.cpp
     readers.cpp
     standby.cpp
+    start.cpp
     store.cpp
     transfer.cpp
     main.cpp)

@@ -23,6 +23,7 @@ namespace pause_bench { Command command; }
 namespace plan_bench { Command command; }
 namespace readers_bench { Command command; }
 namespace standby_bench { Command command; }
+namespace start_bench { Command command; }
 namespace store_bench { Command command; }
 namespace transfer_bench { Command command; }
 // clang-format on
@@ -44,6 +45,7 @@ int main(int argc, char** argv) {
         {"plan", plan_bench::command},
         {"readers", readers_bench::command},
         {"standby", standby_bench::command},
+        {"start", start_bench::command},
         {"store", store_bench::command},
         {"transfer", transfer_bench::command},
     };

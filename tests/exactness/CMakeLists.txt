@@ -25,8 +25,8 @@ add_hot_backup_test(exactness.controls
 add_hot_backup_test(exactness.cuts
     LABEL integration
     TIMEOUT 5400
-    SOURCES exactness_test.cpp
-    LIBRARIES exactness_support)
+    SOURCES clean_start_test.cpp exactness_test.cpp
+    LIBRARIES exactness_support hot_backup_backup)
 add_hot_backup_test(exactness.cluster
     LABEL integration
     TIMEOUT 5400

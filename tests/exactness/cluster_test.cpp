@@ -151,6 +151,7 @@ TEST_CASE("backups of a cluster under load hold what the queues of all nodes hel
         INFO(listing.problems());
         CHECK(listing.exact());
         // Or nothing would be proven.
+        CHECK((examination.clean_starts > 0) == expects_clean_start());
         CHECK(examination.verdict.checks > 1000);
         CHECK(listing.verdict.checks > 1000);
         CHECK(listing.expected > 0);

@@ -50,11 +50,11 @@ std::string back_up(const harness::Broker& broker, const fs::path& repository, L
 
 // As an operator does it.
 tools::Image restore(const fs::path& repository, const std::string& backup, const std::string& node,
-                     const fs::path& base) {
+                     const fs::path& base, std::vector<std::string> arguments = {}) {
     const tools::Image image{base, node};
-    const CliResult restored =
-        harness::run_cli({"restore", backup, "--target-dir", image.data_directory(), "--repository",
-                          repository, "--json"});
+    arguments.insert(arguments.begin(), {"restore", backup, "--target-dir", image.data_directory(),
+                                         "--repository", repository, "--json"});
+    const CliResult restored = harness::run_cli(arguments);
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
     return image;
@@ -153,6 +153,7 @@ TEST_CASE("backups under load hold what the queues held, and nothing else") {
         integration::check_same_definitions(settled(definitions_of(directory, backup)),
                                             settled(examination.definitions));
         // Or nothing would be proven.
+        CHECK((examination.clean_starts > 0) == expects_clean_start());
         CHECK((cut == 1 || taken_over(summary) > 0));
         CHECK(examination.verdict.checks > 2000);
         CHECK(listing.verdict.checks > 2000);
@@ -211,10 +212,12 @@ TEST_CASE("what random deletions leave of a chain under load is exact", "[chain]
     for (const auto& backup : backups) {
         const auto summary = repository.read_manifest(backup).summary();
         const TempDir scratch;
-        const auto examination = examine(restore(directory, backup, summary.node, scratch.path()),
-                                         broker, load, standstill_of(summary));
+        const auto examination =
+            examine(restore(directory, backup, summary.node, scratch.path(), {"--crash-recovery"}),
+                    broker, load, standstill_of(summary));
         INFO(backup << ": " << examination.problems());
         CHECK(examination.boot_failure.empty());
+        CHECK(examination.clean_starts == 0);
         CHECK(examination.exact());
         CHECK(examination.verdict.checks > 2000);
     }

@@ -81,6 +81,22 @@ void add(tools::StreamReport& sum, tools::StreamReport report) {
 
 }  // namespace
 
+bool expects_clean_start() {
+    const std::set<hot_backup::RabbitmqVersion> releases{{4, 1, 3}, {4, 2, 5}};
+    return releases.contains(harness::tested_version());
+}
+
+std::vector<std::string> cleanly_started_vhosts(const harness::Broker& broker) {
+    const erlang::Term found = broker.eval(
+        "[V || V <- lists:sort(rabbit_vhost:list_names()), true =:="
+        " (catch rabbit_vhost_msg_store:successfully_recovered_state(V, msg_store_persistent))].");
+    std::vector<std::string> names;
+    for (const erlang::Term& name : found.as<erlang::List>()->elements) {
+        names.push_back(name.as<erlang::Binary>()->bytes);
+    }
+    return names;
+}
+
 nlohmann::json without_deleted_queues(nlohmann::json definitions, const Ledger& ledger,
                                       const Standstill& standstill) {
     const auto deletions = ledger.deletions();
@@ -141,6 +157,7 @@ Examination examine(const tools::Image& image, const harness::Broker& original, 
         options.data = image.base;
         options.node = image.node;
         const harness::Broker booted(options);
+        examination.clean_starts = cleanly_started_vhosts(booted).size();
         try_messages(booted, load.ledger(), load.pipelines(), standstill, examination);
         // Every queue was used by now.
         examination.trespass = tools::open_below(booted.pid(), original.data_base());
@@ -162,6 +179,9 @@ Examination examine(const std::vector<tools::Image>& images, const Ledger& ledge
     examination.raft_problems = problems_of(examination.raft, ledger, standstill);
     try {
         const harness::Cluster booted(nodes, boot_options());
+        for (std::size_t node = 0; node < nodes.size(); ++node) {
+            examination.clean_starts += cleanly_started_vhosts(booted.at(node)).size();
+        }
         try_messages(booted.at(0), ledger, pipelines, standstill, examination);
     } catch (const hot_backup::Error& error) {
         examination.boot_failure = error.what();

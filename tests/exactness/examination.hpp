@@ -22,6 +22,7 @@ struct Examination {
     tools::StreamReport streams;
     Messages served;
     Verdict verdict;
+    std::size_t clean_starts = 0;          // vhosts of all nodes that needed no crash recovery
     nlohmann::json definitions;            // the booted node's own export
     std::vector<std::string> unavailable;  // queues that gave no messages, and why
     std::vector<std::string> trespass;     // files of the original that the booted node had open
@@ -35,6 +36,11 @@ struct Examination {
     // All that is wrong, for people.
     std::string problems() const;
 };
+
+// Whether a restore has to prepare a clean start for the release under test.
+bool expects_clean_start();
+// The vhosts whose shutdown files the broker accepted, sorted.
+std::vector<std::string> cleanly_started_vhosts(const harness::Broker& broker);
 
 // Of a queue that may have been about to be deleted the node may have a record that it cannot
 // recover after a crash: such queues are left out of a comparison of definitions.

@@ -28,6 +28,7 @@ add_hot_backup_test(restore.neighbours LABEL unit SOURCES distribution_test.cpp 
 
 add_hot_backup_test(restore.recovery_plan LABEL unit SOURCES recovery_plan_test.cpp LIBRARIES hot_backup_transfer)
 
+add_fuzzer(fuzz_classic_recovery hot_backup_backup)
 add_fuzzer(fuzz_node_configuration hot_backup_backup)
 
 add_hot_backup_test(restore.broker

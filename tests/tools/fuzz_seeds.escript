@@ -10,6 +10,7 @@ main([Directory]) ->
                {fuzz_cloud_settings, cloud_settings()}, {fuzz_external_term, external_terms()},
                {fuzz_json_value, json_texts()}, {fuzz_message_input, json_texts()},
                {fuzz_content_filter, encoded_messages()}, {fuzz_xml, xml_documents()},
+               {fuzz_classic_recovery, classic_segments()},
                {fuzz_node_configuration, configuration_files()}],
     [write(filename:join([Directory, Target, integer_to_list(erlang:phash2(Seed))]), Seed)
      || {Target, Seeds} <- Targets, Seed <- Seeds],
@@ -60,6 +61,11 @@ xml_documents() ->
      "<Error><!-- comment --><Code><![CDATA[<x>]]></Code></Error>"].
 
 %% ---- Classic queues: index version 2, then 1
+
+classic_segments() ->
+    Header = <<2, 0:64, 4096:64, 0:344>>,
+    [["RCQI", Header, Index, "||RCQS", Header, Store, "||", Shared]
+     || [Index, _, Store, _, Shared | _] <- classic_queues()].
 
 classic_queues() ->
     Term = term_to_binary({message, [<<"body">>]}),

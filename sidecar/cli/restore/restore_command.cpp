@@ -41,6 +41,7 @@ Restored restore(const Repository& repository, const std::string& id, const std:
     options.force = arguments.force;
     options.salvage = arguments.salvage;
     options.single_directory = arguments.single_directory;
+    options.crash_recovery = arguments.crash_recovery;
     options.owner = arguments.owner ? arguments.owner : service_owner(target);
     if (!arguments.as_node.empty() && arguments.as_node != repository.node_of(id)) {
         options.renaming = proven_renaming(repository, id, arguments, output);
@@ -66,12 +67,14 @@ Restored restore(const Repository& repository, const std::string& id, const std:
         coverage && coverage->transient_included > 0
             ? restore_missing_command(repository, cluster.empty() ? id : cluster, node.node)
             : std::string();
+    const auto recovery = forecast_recovery(repository, id, cluster, node.clean_start.messages,
+                                            !options.crash_recovery);
     return {std::move(node),
             id,
             time.count(),
             std::move(start_here),
             absent_files(repository, id),
-            forecast_recovery(repository, id, cluster),
+            recovery,
             options.renaming.has_value(),
             std::move(coverage),
             std::move(transient_command)};

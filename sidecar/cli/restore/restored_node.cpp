@@ -53,6 +53,9 @@ void print_places(const Restored& restored, Output& output) {
         print_lost(restored.backup, lost, output);
     }
     print_stray_bindings(node.left_out, "  left out        ", output);
+    for (const std::string& reason : node.clean_start.skipped) {
+        output.line("  crash recovery  " + printable(reason));
+    }
 }
 
 // Where the files that the configuration names are, when they were backed up with it.
@@ -190,6 +193,9 @@ OrderedJson to_json(const Restored& restored) {
         json["recovery"] = {{"seconds", restored.recovery->seconds},
                             {"measured", restored.recovery->measured}};
     }
+    json["clean_start"] = {{"messages", node.clean_start.messages},
+                           {"incomplete", node.clean_start.incomplete},
+                           {"skipped", node.clean_start.skipped}};
     add_start(restored, json);
     add_coverage(json, restored.coverage);
     if (!restored.transient_command.empty()) {

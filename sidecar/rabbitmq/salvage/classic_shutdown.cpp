@@ -31,14 +31,19 @@ std::optional<ShutdownState> shutdown_state_of(erlang::TermView properties) {
 
 }  // namespace
 
+bool proves_clean_shutdown(DataDirectory& data, const DataFile& file) {
+    return file.path.ends_with("/clean.dot") &&
+           data.read(file, 0, restored_shutdown_comment.size()) != restored_shutdown_comment;
+}
+
 std::map<std::string, ShutdownState> read_shutdown_states(DataDirectory& data,
                                                           const std::string& vhost_directory) {
     // An object {"DIRECTORY", Properties}, up to the low byte of the string's length.
     constexpr std::string_view prefix("\x83h\2k\0", 5);
     std::map<std::string, ShutdownState> states;
     const auto file = data.find(vhost_directory + "/recovery.dets");
-    // The shared store deletes clean.dot when it starts, and writes it after the queues stopped.
-    if (!file || !data.find(vhost_directory + "/msg_store_persistent/clean.dot")) {
+    const auto marker = data.find(vhost_directory + "/msg_store_persistent/clean.dot");
+    if (!file || !marker || !proves_clean_shutdown(data, *marker)) {
         return states;
     }
     const auto content = data.read(*file, 0, file->size);

@@ -8,6 +8,13 @@
 
 namespace hot_backup::classic_salvage {
 
+// Begins a clean.dot that a restore wrote. The node's other files are still those of a crash.
+inline constexpr std::string_view restored_shutdown_comment = "% Written by rabbitmq-hot-backup.\n";
+
+// Whether the file is a clean.dot that RabbitMQ wrote. The shared store deletes it when it starts,
+// and writes it after the queues stopped.
+bool proves_clean_shutdown(DataDirectory& data, const DataFile& file);
+
 struct ShutdownState {
     std::uint64_t persistent_messages = 0;
     // The unacknowledged entries of each index segment, including those of transient messages.

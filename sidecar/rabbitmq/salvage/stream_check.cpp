@@ -1,6 +1,7 @@
 #include "sidecar/rabbitmq/salvage/stream_check.hpp"
 
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/salvage/classic_shutdown.hpp"
 #include "sidecar/rabbitmq/salvage/stream_names.hpp"
 #include "sidecar/rabbitmq/salvage/stream_scan.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
@@ -415,8 +416,9 @@ void check_streams(NodeCheck& check) {
         return;
     }
     const bool stopped_cleanly =
-        std::ranges::any_of(check.data.original().list("msg_stores"),
-                            [](const DataFile& file) { return file.path.ends_with("/clean.dot"); });
+        std::ranges::any_of(check.data.original().list("msg_stores"), [&](const DataFile& file) {
+            return classic_salvage::proves_clean_shutdown(check.data.original(), file);
+        });
     for (auto& queue : name_streams(check, directories)) {
         check_stream({check, std::string(top) + queue.stream, queue.loss, stopped_cleanly});
         check.findings.queues.push_back(std::move(queue));

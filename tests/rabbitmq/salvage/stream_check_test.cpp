@@ -154,8 +154,10 @@ TEST_CASE("a power cut is no damage to a stream, but what it costs is counted") 
         const auto outcome = salvage(stream);
         CHECK(outcome.damaged_files() == Texts{});
         CHECK(outcome.loss.known == 2);
-        stream.data.files["msg_stores/vhosts/v/msg_store_persistent/clean.dot"];
+        auto& marker = stream.data.files["msg_stores/vhosts/v/msg_store_persistent/clean.dot"];
         CHECK(salvage(stream).damaged_files() == Texts{stream.segment});
+        marker = "% Written by rabbitmq-hot-backup.\n{client_refs,[]}.\n";
+        CHECK(salvage(stream).damaged_files() == Texts{});
     }
     SECTION("the index is behind") {
         stream.data.files[stream.index] = early.at(stream.index);
