@@ -22,6 +22,7 @@ add_executable(bench
     readers.cpp
     replayed_backups.cpp
     standby.cpp
+    start.cpp
     store.cpp
     transfer.cpp
     main.cpp)

@@ -10,6 +10,7 @@ main([Directory]) ->
                {fuzz_cloud_settings, cloud_settings()}, {fuzz_external_term, external_terms()},
                {fuzz_json_value, json_texts()}, {fuzz_message_input, json_texts()},
                {fuzz_content_filter, encoded_messages()}, {fuzz_xml, xml_documents()},
+               {fuzz_classic_recovery, classic_segments()},
                {fuzz_backup_listing, [[json("[['/','q','quorum']]\n"), <<0:256, 2, 500:64>>]]},
                {fuzz_node_configuration, configuration_files()},
                {fuzz_wal_index, [<<0:At/unit:8, 1>> || At <- [0, 9, 14, 32, 40, 66, 69, 500]]}],
@@ -62,6 +63,11 @@ xml_documents() ->
      "<Error><!-- comment --><Code><![CDATA[<x>]]></Code></Error>"].
 
 %% ---- Classic queues: index version 2, then 1
+
+classic_segments() ->
+    Header = <<2, 0:64, 4096:64, 0:344>>,
+    [["RCQI", Header, Index, "||RCQS", Header, Store, "||", Shared]
+     || [Index, _, Store, _, Shared | _] <- classic_queues()].
 
 classic_queues() ->
     Term = term_to_binary({message, [<<"body">>]}),
