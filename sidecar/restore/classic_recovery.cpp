@@ -20,8 +20,8 @@ int compare_message_ids(const ClassicMessageId& left, const ClassicMessageId& ri
     return std::memcmp(left.data(), right.data(), left.size());
 }
 
-bool add_shared_reference(SharedRecords& records, const ClassicMessageId& id) {
-    const auto found = std::ranges::partition_point(records, [&](const SharedRecord& record) {
+bool add_shared_reference(StoreIndexRecords& records, const ClassicMessageId& id) {
+    const auto found = std::ranges::partition_point(records, [&](const StoreIndexRecord& record) {
         return compare_message_ids(record.id, id) < 0;
     });
     if (found == records.end() || found->id != id) {
@@ -58,7 +58,7 @@ bool has_segment_header(std::string_view content, std::string_view magic, std::u
 
 }  // namespace
 
-void add_shared_records(std::uint32_t file, std::string_view content, SharedRecords& records) {
+void add_shared_records(std::uint32_t file, std::string_view content, StoreIndexRecords& records) {
     constexpr std::size_t length_size = 8;
     for (auto rest = content; rest.size() > length_size && !is_all_zeros(rest);) {
         const std::uint64_t length = stored_length(rest.data());
@@ -75,13 +75,13 @@ void add_shared_records(std::uint32_t file, std::string_view content, SharedReco
     }
 }
 
-void sort_shared_records(SharedRecords& records) {
-    std::ranges::sort(records, [](const SharedRecord& left, const SharedRecord& right) {
+void sort_shared_records(StoreIndexRecords& records) {
+    std::ranges::sort(records, [](const StoreIndexRecord& left, const StoreIndexRecord& right) {
         const int order = compare_message_ids(left.id, right.id);
         return order != 0 ? order < 0 : left.file > right.file;
     });
     // Compaction fails on a copy with another size.
-    const auto is_copy = [](const SharedRecord& left, const SharedRecord& right) {
+    const auto is_copy = [](const StoreIndexRecord& left, const StoreIndexRecord& right) {
         require_regular(left.id != right.id || left.size == right.size,
                         "two copies of a message differ");
         return left.id == right.id;
@@ -90,7 +90,7 @@ void sort_shared_records(SharedRecords& records) {
 }
 
 RecoveredSegment recover_segment(std::uint32_t number, std::string_view index,
-                                 std::string_view store, SharedRecords& shared) {
+                                 std::string_view store, StoreIndexRecords& shared) {
     RecoveredSegment segment{.number = number};
     if (index.empty()) {
         return segment;

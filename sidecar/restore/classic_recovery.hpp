@@ -16,19 +16,19 @@ namespace hot_backup {
 // RabbitMQ's default. Other sizes are not accepted.
 inline constexpr std::uint64_t index_segment_slots = 4096;
 
-struct SharedRecord {
+struct StoreIndexRecord {
     ClassicMessageId id = {};
     std::uint64_t offset = 0;
     std::uint64_t size = 0;  // including its length and end marker
     std::uint32_t file = 0;
     std::uint32_t references = 0;  // from index entries
 };
-using SharedRecords = std::vector<SharedRecord>;
+using StoreIndexRecords = std::vector<StoreIndexRecord>;
 
 // Appends the records of an .rdq file whose holes are closed.
-void add_shared_records(std::uint32_t file, std::string_view content, SharedRecords& records);
+void add_shared_records(std::uint32_t file, std::string_view content, StoreIndexRecords& records);
 // Sorts by ID, and keeps only the newest copy of each message.
-void sort_shared_records(SharedRecords& records);
+void sort_shared_records(StoreIndexRecords& records);
 
 struct RecoveredSegment {
     std::uint32_t number = 0;
@@ -42,6 +42,6 @@ struct RecoveredSegment {
 // `index` and `store` are the contents of NUMBER.qi and NUMBER.qs; a missing store is empty. Adds
 // the segment's references to `shared`, which is sorted.
 RecoveredSegment recover_segment(std::uint32_t number, std::string_view index,
-                                 std::string_view store, SharedRecords& shared);
+                                 std::string_view store, StoreIndexRecords& shared);
 
 }  // namespace hot_backup

@@ -50,8 +50,9 @@ public:
         for (const auto& queue : entries_of(vhost_ / "queues")) {
             read_queue(queue.path());
         }
-        std::erase_if(records_, [](const SharedRecord& record) { return record.references == 0; });
-        for (const SharedRecord& record : records_) {
+        std::erase_if(records_,
+                      [](const StoreIndexRecord& record) { return record.references == 0; });
+        for (const StoreIndexRecord& record : records_) {
             SharedFileUsage& usage = files_.at(record.file);
             usage.bytes += record.size;
             usage.end = std::max(usage.end, record.offset + record.size);
@@ -184,7 +185,7 @@ private:
     const Path store_;
     const CleanStartCallbacks& callbacks_;
     Path current_file_;
-    SharedRecords records_;
+    StoreIndexRecords records_;
     SharedFileUsages files_;
     RecoveredQueues queues_;
 };

@@ -92,8 +92,8 @@ void encode_store_clients(const RecoveredQueues& queues, const AppendBytes& appe
            joined(clients, ",\n") + "]}.\n");
 }
 
-void encode_store_index(const SharedRecords& records, const AppendBytes& append) {
-    const auto location_of = [](const SharedRecord& record) {
+void encode_store_index(const StoreIndexRecords& records, const AppendBytes& append) {
+    const auto location_of = [](const StoreIndexRecord& record) {
         return erlang::tuple({atom("msg_location"),
                               erlang::binary({record.id.data(), record.id.size()}),
                               integer(record.references), integer(record.file),

@@ -24,7 +24,7 @@ using AppendBytes = std::function<void(std::string_view)>;
 
 void encode_recovery_terms(const RecoveredQueues& queues, const AppendBytes& append);
 void encode_store_clients(const RecoveredQueues& queues, const AppendBytes& append);
-void encode_store_index(const SharedRecords& records, const AppendBytes& append);
+void encode_store_index(const StoreIndexRecords& records, const AppendBytes& append);
 void encode_file_summary(const SharedFileUsages& files, const AppendBytes& append);
 
 }  // namespace hot_backup

@@ -16,7 +16,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     };
     const std::string index = next_file();
     const std::string store = next_file();
-    SharedRecords records;
+    StoreIndexRecords records;
     add_shared_records(0, input, records);
     sort_shared_records(records);
     for (const std::size_t slot : recover_segment(0, index, store, records).dropped_slots) {
@@ -24,7 +24,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             std::abort();
         }
     }
-    for (const SharedRecord& record : records) {
+    for (const StoreIndexRecord& record : records) {
         if (record.offset + record.size > input.size()) {
             std::abort();
         }

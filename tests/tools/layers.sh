@@ -1,6 +1,7 @@
 #!/bin/sh
 # Each C++ file includes only headers of its own folder and of the layers below it. The layers are
 # the rows of the table in docs/internals/architecture.md, from the bottom up.
+# No two headers define a type with the same name: the linker would silently merge their templates.
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -18,5 +19,10 @@ FNR == 1 {
     other = folder_of(quoted[2])
     if (!(other in level)) fail(quoted[2] " is in no layer")
     else if (own in level && level[other] > level[own]) fail(quoted[2] " is in a higher layer")
+}
+/^namespace [a-z]/ { space = $2 }
+FILENAME ~ /hpp$/ && /^(struct|class) .*[{]/ {
+    if ((space, $2) in header) fail($2 " is also defined in " header[space, $2])
+    header[space, $2] = FILENAME
 }
 END { exit failed }'
