@@ -27,13 +27,15 @@ struct TrustedCheck {
 // Of the node's backup before this one, if it was found intact since then. That backup names all
 // that this one has of its packs and earlier ones (docs/internals/format.md, invariant 4).
 TrustedCheck intact_before(const Repository& repository, const std::string& backup_id,
-                           Timestamp since) {
+                           Timestamp since, std::vector<std::string>& ids) {
     if (repository.version() > usual_repository_version ||
         was_found_damaged(repository, repository.cluster_of(backup_id).value_or(backup_id))) {
         return {};
     }
     const auto node = repository.node_of(backup_id);
-    const auto ids = repository.list_manifests();
+    if (!std::ranges::binary_search(ids, backup_id)) {
+        ids = repository.list_manifests();
+    }
     for (const auto& id : std::views::reverse(ids)) {
         if (id < backup_id && repository.node_of(id) == node) {
             const auto check =
@@ -75,7 +77,8 @@ public:
                  const VerifyCallbacks& callbacks, const TrustedExtents& trusted)
         : repository_(repository),
           callbacks_(callbacks),
-          trusted_(trusted.since ? intact_before(repository, backup_id, *trusted.since)
+          trusted_(trusted.since ? intact_before(repository, backup_id, *trusted.since,
+                                                 (*trusted.listings)[repository.directory()])
                                  : TrustedCheck{}),
           period_(trusted.period),
           just_read_(trusted.just_read),

@@ -56,6 +56,9 @@ struct TrustedExtents {
     // Each extent has its turn once in such a period, and is read if that has come since the check
     // that is trusted. So a series of checks reads all shared bytes once in each period.
     std::optional<std::chrono::milliseconds> period = {};
+    // The manifests of each repository. Copies share them, so a series of checks lists them once.
+    using Listings = std::map<Path, std::vector<std::string>>;
+    std::shared_ptr<Listings> listings = std::make_shared<Listings>();
 };
 
 // For `verify --new`. Without a period: 30 days in object storage, and on a disk everything is read
