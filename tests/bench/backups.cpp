@@ -222,18 +222,15 @@ void measure_queries(const fs::path& repository, const Options& options) {
 }
 
 void measure_periods(const harness::Broker& broker, const fs::path& repository) {
-    const auto search = harness::run_cli(
-        {"search", "not in any message", "--queue", "q1", "--repository", repository, "--json"}, {},
-        std::chrono::minutes(30));
-    if (search.line("summary").is_null()) {
-        bench::check(search, "search");
+    for (const std::string queue : {"q1", "q2"}) {
+        tell("search in " + queue,
+             time_command(repository, {"search", "not in any message", "--queue", queue}));
+        tell("restore --since --dry-run of " + queue,
+             time_command(repository,
+                          {"restore", "--since", "2020-01-01 00:00", "--queue", queue, "--dry-run",
+                           "--into", broker.node()},
+                          broker.client_options()));
     }
-    tell("search in one queue", search.wall.count());
-    tell("restore --since --dry-run of one queue",
-         time_command(repository,
-                      {"restore", "--since", "2020-01-01 00:00", "--queue", "q1", "--dry-run",
-                       "--into", broker.node()},
-                      broker.client_options()));
 }
 
 void measure_backups(const Options& options) {

@@ -1,11 +1,13 @@
 #include "tests/bench/replayed_backups.hpp"
 
 #include "sidecar/capture/file_copy.hpp"
+#include "sidecar/rabbitmq/queue/wal_scan.hpp"
 #include "sidecar/rabbitmq/wal_record.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/file_reader.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
+#include "tests/rabbitmq/memory_directory.hpp"
 
 namespace bench {
 namespace replaying {
@@ -25,7 +27,7 @@ public:
             if (file->path.starts_with("data/quorum/") && file->path.ends_with(".wal")) {
                 log_ = files_.size();
             }
-            if (file->path != statistics_path) {
+            if (file->path != statistics_path && file->kind != wal_index_kind) {
                 file->state.reset();
                 files_.push_back(std::move(*file));
             }
@@ -54,6 +56,7 @@ public:
 
     Summary publish_next(BackupWriter& writer, Timestamp time) {
         extend_log(writer);
+        extend_index(writer);
         for (const auto& file : files_) {
             writer.add_entry(file);
         }
@@ -86,12 +89,24 @@ private:
         log.extents.push_back(writer.store(read(begin, log.size - begin)));
     }
 
+    void extend_index(BackupWriter& writer) {
+        const auto& log = files_[log_];
+        index_ = WalScan::build_index(directory_, {"log", log.size}, index_,
+                                      [](std::uint64_t) { return true; });
+        auto file = writer.add_file(wal_index_path(log.path.substr(log.path.find('/') + 1)),
+                                    std::string(wal_index_kind));
+        file.append(index_);
+        file.close();
+    }
+
     const Replay& replay_;
     const Repository source_;
     Summary summary_;
     std::vector<FileEntry> files_;
     std::size_t log_ = SIZE_MAX;
-    std::string whole_log_;
+    harness::MemoryDirectory directory_;
+    std::string& whole_log_ = directory_.files["log"];
+    std::string index_;
     QueueStatistics counts_;
     std::string lines_before_;
     std::string lines_after_;
