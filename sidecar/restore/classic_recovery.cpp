@@ -61,7 +61,7 @@ bool has_segment_header(std::string_view content, std::string_view magic, std::u
 void add_shared_records(std::uint32_t file, std::string_view content, SharedRecords& records) {
     constexpr std::size_t length_size = 8;
     for (auto rest = content; rest.size() > length_size && !is_all_zeros(rest);) {
-        const std::uint64_t length = stored_length(rest.data());
+        const std::uint64_t length = from_big_endian(rest.substr(0, length_size));
         if (length >= rest.size() - length_size) {
             // A write was under way.
             require_regular(stored_messages(rest).empty(), "a message has an invalid length");

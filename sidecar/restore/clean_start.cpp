@@ -126,6 +126,7 @@ private:
                 throw unexpected_file();
             }
         }
+        std::ranges::sort(numbers);  // so that every restore writes the same bytes
         for (const std::uint32_t number : numbers) {
             const auto index = map_file(visit(numbered_path(directory, number, ".qi")));
             const Path store = numbered_path(directory, number, ".qs");

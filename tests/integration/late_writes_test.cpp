@@ -92,11 +92,12 @@ int rounds_before(const Process& traffic, hot_backup::Timestamp time) {
 }
 
 // The node as a restore of the newest backup makes it.
+// Without a clean start, so that any shutdown file would be from the backup.
 void restore(const Broker& broker, const std::filesystem::path& repository,
              const std::filesystem::path& base) {
     std::filesystem::create_directory(base);
     const auto restored = run_cli({"restore", "latest", "--target-dir", base / broker.node(),
-                                   "--repository", repository.string()});
+                                   "--repository", repository.string(), "--crash-recovery"});
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
 }
