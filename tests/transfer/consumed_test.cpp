@@ -59,9 +59,7 @@ struct Shop {
     }
 
     std::string back_up() const {
-        return run({"create", "--cluster", "--allow-missing", "--node", broker.node()})
-            .line("summary")
-            .at("backup");
+        return run({"create", "--cluster", "--node", broker.node()}).line("summary").at("backup");
     }
 
     Texts printed(Texts period, int status = 0) const {
@@ -110,6 +108,7 @@ TEST_CASE("every confirmed message is replayed once and in order, or is in a nam
     shop.cluster.at(0).kill9();
     shop.publish_and_drop(50);
     shop.cluster.at(0).start();
+    shop.cluster.at(0).await();
     shop.cluster.wait_until_whole();
     shop.back_up();
     CHECK(shop.printed({}) == ledger);
