@@ -18,6 +18,21 @@ TEST_CASE("with an index, only the spans of the wanted server are read") {
     CHECK(log.scan("absent").empty());
 }
 
+TEST_CASE("an index has the documented layout") {
+    using hot_backup::to_big_endian;
+    SharedWal log;
+    log.update_index(1);
+    const auto last = log.entries["busy"][9] - 27;
+    const auto anchor = hot_backup::checksum(log.bytes.substr(last, 256)).bytes;
+    const auto binding = [](std::uint64_t writer, std::uint64_t offset, const char* uid) {
+        return to_big_endian(writer, 3) + to_big_endian(offset, 5) + to_big_endian(4, 4) + uid;
+    };
+    CHECK(log.index() == "RHWI\1" + to_big_endian(last + 100'027, 5) + to_big_endian(last, 5) +
+                             std::string(anchor.begin(), anchor.end()) + to_big_endian(2, 2) +
+                             binding(0, 5, "rare") + binding(1, 100'038, "busy") +
+                             to_big_endian(2, 2) + to_big_endian(0, 3) + to_big_endian(1, 3));
+}
+
 TEST_CASE("an index is continued where it ended, and is only appended to") {
     SharedWal log;
     log.update_index(6'000'000);

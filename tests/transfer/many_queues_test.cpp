@@ -1,5 +1,6 @@
 // Queues whose messages alternate in the files that they share: the bytes read must not grow with
 // the product of the queues and the size of those files.
+#include "sidecar/base/spare_cores.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
@@ -30,6 +31,17 @@ void fill_alternately(harness::AmqpClient& client, const std::string& type) {
     }
 }
 
+// The threads of a `messages` that waits for its reader. The plugin sets the variable.
+int threads_of_export(const harness::Broker& broker, const std::string& port_node) {
+    const auto* script = R"(mkfifo "$3" || exit
+        HOT_BACKUP_PORT_NODE=$2 "$0" messages latest --queue quorum1 --repository "$1" > "$3" &
+        { read -r line && ls /proc/$!/task | wc -l; cat > /dev/null; } < "$3"; wait)";
+    const harness::TempDir directory;
+    return std::stoi(harness::run("sh", {"-c", script, harness::cli_path(), broker.repository(),
+                                         port_node, directory / "pipe"})
+                         .output);
+}
+
 }  // namespace
 
 TEST_CASE("the files that many queues share are read a few times, not once for each queue") {
@@ -58,6 +70,8 @@ TEST_CASE("the files that many queues share are read a few times, not once for e
         run({"search", body(1), "--queue", "small", "--since", since}).line("summary");
     CHECK(small.at("messages") == 1);
     CHECK(small.at("bytes") < bytes_per_type / 2);
+    CHECK(threads_of_export(broker, "") - threads_of_export(broker, broker.node()) ==
+          static_cast<int>(hot_backup::spare_cores()));
 
     for (const std::string type : {"quorum", "classic"}) {
         CAPTURE(type);

@@ -1,5 +1,6 @@
 // `fingerprint`: what the plugin runs on the node of a queue's leader. It reads a description of
 // each queue from standard input: docs/internals/protocol.md, "Reading a live queue".
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/contents/live_queue.hpp"
@@ -27,6 +28,8 @@ bool fingerprint_next_queue(ScanCache& scans, Output& output) {
         transient += decoded("transient");
     }
     if (request.is_null()) {
+        // To the plugin, exit status 0 would mean that the next queue is empty.
+        throw_if_interrupted();
         return false;
     }
     const LiveQueue queue{{decoded("vhost"), decoded("queue")},
