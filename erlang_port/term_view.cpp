@@ -189,7 +189,8 @@ TermView TermView::operator[](std::size_t position) const {
 }
 
 TermView TermView::after(TermView element) const {
-    auto at = static_cast<std::size_t>(element.bytes_.end() - bytes_.begin());
+    auto at =
+        static_cast<std::size_t>(element.bytes_.data() - bytes_.data()) + element.bytes_.size();
     if (at == bytes_.size()) {
         not_the_type("longer tuple");
     }

@@ -202,11 +202,11 @@ std::optional<WalScan::Record> WalScan::last_of(DataDirectory& data, const DataF
 }
 
 std::optional<std::uint32_t> WalScan::server_at(std::uint64_t writer, std::uint64_t offset) const {
-    auto binding = writers_.upper_bound({writer, offset});
-    if (binding == writers_.begin() || (--binding)->first.first != writer) {
+    const auto next = writers_.upper_bound({writer, offset});
+    if (next == writers_.begin() || std::prev(next)->first.first != writer) {
         return std::nullopt;
     }
-    return binding->second;
+    return std::prev(next)->second;
 }
 
 std::uint32_t WalScan::bind(Binding binding) {

@@ -35,7 +35,8 @@ std::optional<std::string> TextMatcher::find(std::string_view bytes) const {
         return excerpt_around(bytes, bytes.substr(at, wanted_.size()));
     }
     if (!is_utf8(bytes)) {
-        return find(replace_invalid_utf8(bytes));
+        const auto valid = replace_invalid_utf8(bytes);
+        return find(valid);
     }
     const auto match = find_pattern(bytes);
     return match ? std::optional(excerpt_around(bytes, *match)) : std::nullopt;
