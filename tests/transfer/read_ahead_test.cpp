@@ -91,8 +91,12 @@ TEST_CASE("reading ahead reports a corrupt extent only when it is needed") {
         if (number == 3 || number == 10) {
             CHECK((backup.extents_read > number + 1) == (number == 10 && spare_cores() > 0));
         }
+        if (number == 19) {
+            CHECK(backup.extents_read == (spare_cores() > 0 ? 21 : 20));
+        }
     }
-    CHECK(backup.extents_read <= all_extents + 2);
+    // An error ends the run, so what was ahead of it may be read again.
+    CHECK(backup.extents_read <= all_extents + 10);
     std::mt19937 random(54);
     for (std::uint64_t step = 0, number = 0; step < 300; ++step) {
         number = (random() % 10 == 0 ? random() : number + 1) % all_extents;
