@@ -256,6 +256,7 @@ Job Broker::begin_job(const std::string& repository, std::optional<std::uint64_t
         }
     }
     begun.has_census = fields.find("census") != nullptr;
+    begun.has_message_log = fields.find("message_log") != nullptr;
     return begun;
 }
 

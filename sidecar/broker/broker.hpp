@@ -93,6 +93,7 @@ struct Job {
     std::chrono::milliseconds pacing{0};  // over how long the copy may be spread
     bool transient = false;               // whether transient messages are backed up
     bool has_census = false;              // the plugin can flush and count queues
+    bool has_message_log = false;         // this backup stores a slice of it
 };
 
 // Mnesia's log at a moment when all that was committed was in it.

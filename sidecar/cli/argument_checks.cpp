@@ -69,7 +69,7 @@ void check_backup_choice(const BackupArguments& backup) {
 }
 
 void check_period(const PeriodArguments& period) {
-    const auto& [since, until, typed, consumed] = period;
+    const auto& [since, until, typed, consumed, as_of] = period;
     if (since && until && *since > *until) {
         throw Error(ErrorCode::usage, "the period ends before it begins: " + typed,
                     "--since must be earlier than --until.");

@@ -55,6 +55,7 @@ struct PeriodArguments {
     std::optional<Timestamp> until;
     std::string typed;  // both as typed, because "2 hours ago" is a different time in each run
     bool consumed = false;
+    bool as_of = false;  // the contents at one instant, which is both `since` and `until`
 };
 
 struct NodeArguments {

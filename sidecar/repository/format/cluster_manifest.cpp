@@ -39,6 +39,9 @@ OrderedJson to_json(const ClusterSummary& summary) {
     if (summary.messages) {
         json["messages"] = hot_backup::to_json(*summary.messages);
     }
+    if (summary.message_log) {
+        json["message_log"] = hot_backup::to_json(*summary.message_log);
+    }
     if (summary.coverage) {
         json["coverage"] = hot_backup::to_json(*summary.coverage);
     }
@@ -129,6 +132,9 @@ ClusterSummary read_summary(const Fields& fields) {
     summary.counts = read_counts(fields.object("counts"));
     if (fields.has("messages")) {
         summary.messages = read_messages(fields.object("messages"));
+    }
+    if (fields.has("message_log")) {
+        summary.message_log = read_slice_summary(fields.object("message_log"));
     }
     if (fields.has("coverage")) {
         summary.coverage = read_coverage(fields.object("coverage"));

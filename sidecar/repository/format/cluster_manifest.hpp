@@ -38,8 +38,9 @@ struct ClusterSummary {
     std::string metadata_node;  // whose part has the metadata
     MetadataSummary metadata;
     Counts counts;
-    std::optional<MessageTotals> messages;  // of all nodes
-    std::optional<Coverage> coverage = {};  // of all nodes
+    std::optional<MessageTotals> messages;         // of all nodes
+    std::optional<Coverage> coverage = {};         // of all nodes
+    std::optional<SliceSummary> message_log = {};  // of all nodes
     StopSummary stop;
     std::uint64_t files = 0;  // this and the next three are sums of the parts: add_up()
     std::uint64_t bytes = 0;

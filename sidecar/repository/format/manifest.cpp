@@ -62,6 +62,9 @@ OrderedJson to_json(const Summary& summary) {
     if (summary.messages) {
         json["messages"] = to_json(*summary.messages);
     }
+    if (summary.message_log) {
+        json["message_log"] = to_json(*summary.message_log);
+    }
     if (summary.coverage) {
         json["coverage"] = to_json(*summary.coverage);
     }
@@ -174,6 +177,9 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
     }
     if (fields.has("messages")) {
         summary.messages = read_messages(fields.object("messages"));
+    }
+    if (fields.has("message_log")) {
+        summary.message_log = read_slice_summary(fields.object("message_log"));
     }
     if (fields.has("coverage")) {
         summary.coverage = read_coverage(fields.object("coverage"));

@@ -11,6 +11,7 @@
 #include "sidecar/repository/format/data_identity.hpp"
 #include "sidecar/repository/format/file_lists.hpp"
 #include "sidecar/repository/format/log_event.hpp"
+#include "sidecar/repository/format/slice_summary.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -107,7 +108,8 @@ struct Summary {
     Counts counts;
     std::optional<MessageTotals> messages;
     std::optional<Coverage> coverage = {};  // none: its queues were not flushed
-    std::optional<CutSummary> cut;          // a bootable backup without one holds no messages
+    std::optional<SliceSummary> message_log = {};
+    std::optional<CutSummary> cut;  // a bootable backup without one holds no messages
     // Why it was made from a stopped node's files without a boot; its metadata is then synthesized.
     std::optional<std::string> not_bootable = {};
     std::uint64_t files = 0;

@@ -1,6 +1,22 @@
 #include "sidecar/repository/format/summary_fields.hpp"
 
 namespace hot_backup {
+namespace {
+
+std::vector<std::string> read_texts(const Fields& fields, const char* key,
+                                    const std::string& what) {
+    std::vector<std::string> texts;
+    for (const JsonValue& value : fields.array(key)) {
+        const auto text = value.text();
+        if (!text) {
+            throw BadField(what + " is not a string");
+        }
+        texts.emplace_back(*text);
+    }
+    return texts;
+}
+
+}  // namespace
 
 OrderedJson to_json(const MetadataSummary& metadata) {
     OrderedJson skipped = OrderedJson::array();
@@ -39,6 +55,27 @@ OrderedJson to_json(const Coverage& coverage) {
             {"unflushed_queues", coverage.unflushed_queues},
             {"uncounted_queues", coverage.uncounted_queues},
             {"dead_letters_at_risk", coverage.dead_letters_at_risk}};
+}
+
+OrderedJson to_json(const LogGap& gap) {
+    return {{"node", gap.node},
+            {"vhost", gap.vhost},
+            {"queue", gap.queue},
+            {"from", to_text(gap.from)},
+            {"to", to_text(gap.to)},
+            {"cause", gap.cause},
+            {"other_members", gap.other_members}};
+}
+
+OrderedJson to_json(const SliceSummary& slice) {
+    auto gaps = OrderedJson::array();
+    for (const auto& gap : slice.gaps) {
+        gaps.push_back(to_json(gap));
+    }
+    return {{"pattern", slice.pattern},    {"keep_seconds", slice.keep.count()},
+            {"from", to_text(slice.from)}, {"queues", slice.queues},
+            {"bytes", slice.bytes},        {"has_restores", slice.has_restores},
+            {"gaps", std::move(gaps)},     {"unlisted_gaps", slice.unlisted_gaps}};
 }
 
 OrderedJson to_json(const CutSummary& cut) {
@@ -82,12 +119,7 @@ MetadataSummary read_metadata(const Fields& fields) {
     metadata.activation_us = fields.number("activation_us");
     metadata.messages = fields.number("messages");
     metadata.items = fields.number("items");
-    for (const JsonValue& table : fields.array("tables")) {
-        if (!table.text()) {
-            throw BadField("the name of a table is not a string");
-        }
-        metadata.tables.emplace_back(*table.text());
-    }
+    metadata.tables = read_texts(fields, "tables", "the name of a table");
     for (const JsonValue& table : fields.array("skipped")) {
         const Fields skipped(table);
         metadata.skipped.push_back({skipped.text("table"), skipped.text("reason")});
@@ -128,6 +160,23 @@ Coverage read_coverage(const Fields& fields) {
     return coverage;
 }
 
+SliceSummary read_slice_summary(const Fields& fields) {
+    SliceSummary slice{.pattern = fields.text("pattern"),
+                       .keep = std::chrono::seconds(fields.number("keep_seconds", UINT32_MAX)),
+                       .from = fields.time("from"),
+                       .queues = fields.number("queues"),
+                       .bytes = fields.number("bytes"),
+                       .has_restores = fields.boolean("has_restores"),
+                       .unlisted_gaps = fields.number("unlisted_gaps")};
+    for (const JsonValue& value : fields.array("gaps")) {
+        const Fields gap(value);
+        slice.gaps.push_back({gap.text("node"), gap.text("vhost"), gap.text("queue"),
+                              gap.time("from"), gap.time("to"), gap.text("cause"),
+                              read_texts(gap, "other_members", "a member")});
+    }
+    return slice;
+}
+
 CutSummary read_cut(const Fields& fields) {
     CutSummary cut;
     cut.acquisition_us = fields.number("acquisition_us");
@@ -147,12 +196,7 @@ DataIdentity read_identity(const Fields& summary) {
         identity.id = summary.text("identity");
     }
     if (summary.has("supersedes")) {
-        for (const JsonValue& other : summary.array("supersedes")) {
-            if (!other.text()) {
-                throw BadField("an identity is not a string");
-            }
-            identity.supersedes.emplace_back(*other.text());
-        }
+        identity.supersedes = read_texts(summary, "supersedes", "an identity");
     }
     if (summary.has("timeline")) {
         identity.timeline = summary.text("timeline");

@@ -13,6 +13,8 @@ OrderedJson to_json(const MetadataSummary& metadata);
 OrderedJson to_json(const Counts& counts);
 OrderedJson to_json(const MessageTotals& messages);
 OrderedJson to_json(const Coverage& coverage);
+OrderedJson to_json(const LogGap& gap);
+OrderedJson to_json(const SliceSummary& slice);
 OrderedJson to_json(const CutSummary& cut);
 // Each adds only the keys that differ from their defaults.
 void add_identity(OrderedJson& summary, const DataIdentity& identity);
@@ -23,6 +25,7 @@ MetadataSummary read_metadata(const Fields& fields);
 Counts read_counts(const Fields& fields);
 MessageTotals read_messages(const Fields& fields);
 Coverage read_coverage(const Fields& fields);
+SliceSummary read_slice_summary(const Fields& fields);
 CutSummary read_cut(const Fields& fields);
 DataIdentity read_identity(const Fields& summary);
 BackupStamp read_stamp(const Fields& summary);

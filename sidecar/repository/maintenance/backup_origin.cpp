@@ -26,6 +26,7 @@ BackupOrigin common_origin(const std::string& backup_id, const auto& summary) {
         origin.lacks_messages = coverage->unflushed_queues > 0 ||
                                 (coverage->transient_requested && coverage->transient_omitted > 0);
     }
+    origin.message_log = summary.message_log;
     origin.queues = summary.counts.queues;
     origin.messages = estimate_messages(summary);
     return origin;

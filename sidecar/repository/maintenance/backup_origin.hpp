@@ -40,6 +40,7 @@ struct BackupOrigin {
     std::optional<std::uint64_t> messages;
     bool lacks_messages = false;  // that it was meant to contain
     bool bootable = true;
+    std::optional<SliceSummary> message_log = {};
 
     // assign_lineages() sets the rest.
     std::size_t position = 0;  // in the order of the data
