@@ -1,4 +1,4 @@
-#include "sidecar/sidecar/repository/format/slice_summary.hpp"
+#include "sidecar/repository/format/slice_summary.hpp"
 
 namespace hot_backup {
 
